@@ -28,7 +28,7 @@ public sealed partial class CheckerTests
         }
 
         HistoryBuilder lost = TwoLeases(secondAtMs: 400);
-        lost.Ack(2, (410, 420), 12, fence: 2, status: TokenStatus.LeaseLost);
+        lost.Ack(2, (410, 420), 12, fence: 2, status: LeaseVerbStatus.LeaseLost);
         FenceChecker.Check(lost.Record());
     }
 
@@ -87,7 +87,7 @@ public sealed partial class CheckerTests
         }
 
         HistoryBuilder refused = TwoLeases(secondAtMs: 110, beforeSecond: history =>
-            history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, TokenStatus.LeaseLost)
+            history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, LeaseVerbStatus.LeaseLost)
         );
         Fails("P2", "too early", FenceChecker.Check, refused);
     }

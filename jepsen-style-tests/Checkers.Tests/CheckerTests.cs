@@ -465,7 +465,7 @@ public sealed partial class CheckerTests
                 (420, 430),
                 13,
                 2,
-                TokenStatus.LeaseLost,
+                LeaseVerbStatus.LeaseLost,
                 key: "k",
                 body: "b",
                 replayed: true,
@@ -475,7 +475,7 @@ public sealed partial class CheckerTests
             HistoryBuilder twice = TwoLeases(secondAtMs: 300, beforeSecond: history =>
                 history.OnLease(kind, 2, (90, 95), 10, 2, key: "k", body: "b")
             );
-            twice.OnLease(kind, 2, (400, 410), 12, 2, TokenStatus.LeaseLost, key: "k", body: "b");
+            twice.OnLease(kind, 2, (400, 410), 12, 2, LeaseVerbStatus.LeaseLost, key: "k", body: "b");
             Fails("P9", "was new to", IdempotencyChecker.Check, twice);
         }
 

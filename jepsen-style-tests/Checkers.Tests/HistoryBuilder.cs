@@ -119,7 +119,7 @@ internal sealed class HistoryBuilder
         (int From, int To) ms,
         int? index,
         int fence,
-        TokenStatus status = TokenStatus.Ok,
+        LeaseVerbStatus status = LeaseVerbStatus.Ok,
         long? delayMs = null,
         string? newPayload = null,
         string? key = null,
@@ -151,7 +151,7 @@ internal sealed class HistoryBuilder
             index
         );
 
-    public Operation Ack(int job, (int From, int To) ms, int? index, int fence, TokenStatus status = TokenStatus.Ok) =>
+    public Operation Ack(int job, (int From, int To) ms, int? index, int fence, LeaseVerbStatus status = LeaseVerbStatus.Ok) =>
         OnLease(OperationKind.Ack, job, ms, index, fence, status);
 
     public Operation Read(

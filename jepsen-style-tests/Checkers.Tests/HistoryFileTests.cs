@@ -15,7 +15,7 @@ public sealed class HistoryFileTests
         history.Enqueue(4, (1, 13), 2).Code = ResultCode.UniqueConflict;
         history.Lease(1, (20, 30), 3, 1);
         history.OnLease(OperationKind.Extend, 1, (31, 32), 4, 1, delayMs: 5);
-        history.Ack(1, (36, 40), 5, 1, TokenStatus.LeaseLost);
+        history.Ack(1, (36, 40), 5, 1, LeaseVerbStatus.LeaseLost);
         history.Read(1, (50, 60), 6, JobState.Leased, 2, client: 3);
         history.Add(
             new Operation

@@ -81,12 +81,12 @@ public sealed class HttpHistoryTests
     }
 
     [Theory]
-    [InlineData("ok", OperationEnd.Applied, TokenStatus.Ok)]
-    [InlineData("lease_lost", OperationEnd.Applied, TokenStatus.LeaseLost)]
-    [InlineData("not_applied", OperationEnd.NotApplied, TokenStatus.Ok)]
-    [InlineData("unknown", OperationEnd.Info, TokenStatus.Ok)]
-    [InlineData("invalid", OperationEnd.NotApplied, TokenStatus.Ok)]
-    public void EachTokenStatusMapsToAnOutcome(string status, OperationEnd end, TokenStatus expected)
+    [InlineData("ok", OperationEnd.Applied, LeaseVerbStatus.Ok)]
+    [InlineData("lease_lost", OperationEnd.Applied, LeaseVerbStatus.LeaseLost)]
+    [InlineData("not_applied", OperationEnd.NotApplied, LeaseVerbStatus.Ok)]
+    [InlineData("unknown", OperationEnd.Info, LeaseVerbStatus.Ok)]
+    [InlineData("invalid", OperationEnd.NotApplied, LeaseVerbStatus.Ok)]
+    public void EachTokenStatusMapsToAnOutcome(string status, OperationEnd end, LeaseVerbStatus expected)
     {
         Operation call = _history.OnLease(
             OperationKind.Ack,

@@ -149,12 +149,12 @@ internal static class HttpHistory
         switch (row.GetProperty("status").GetString())
         {
             case "ok":
-                call.Status = TokenStatus.Ok;
+                call.Status = LeaseVerbStatus.Ok;
                 if (call.Kind == OperationKind.Extend)
                     call.ExpiresAtMs = HttpJob.Time(row, "expiresAt");
                 break;
             case "lease_lost":
-                call.Status = TokenStatus.LeaseLost;
+                call.Status = LeaseVerbStatus.LeaseLost;
                 break;
             case "unknown":
                 call.End = OperationEnd.Info;

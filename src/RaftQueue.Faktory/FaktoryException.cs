@@ -39,11 +39,11 @@ internal sealed class FaktoryException(string message) : Exception(message)
         };
 
     /// <summary>Returns the error message for an ACK or FAIL, or null if it took effect or the lease is lost.</summary>
-    public static string? ErrorOf(in TokenResult result) =>
+    public static string? ErrorOf(in LeaseVerbResult result) =>
         result switch
         {
-            { State: TokenState.Ok or TokenState.LeaseLost } => null,
-            { State: TokenState.Unknown } => Unknown,
+            { State: LeaseVerbState.Ok or LeaseVerbState.LeaseLost } => null,
+            { State: LeaseVerbState.Unknown } => Unknown,
             { Reason: not NotAppliedReason.None } => ErrorOf(result.Reason),
             _ => ErrorOf(result.Refusal),
         };

@@ -73,7 +73,7 @@ public sealed class FaktoryFrontEnd(
     /// Acks, nacks or extends a lease. <paramref name="error"/> applies to a nack, and <paramref name="leaseMs"/> is the new
     /// duration for an extend.
     /// </summary>
-    internal async Task<TokenResult> FinishAsync(
+    internal async Task<LeaseVerbResult> FinishAsync(
         Caller caller,
         LeaseVerb verb,
         LeaseToken token,
@@ -84,9 +84,9 @@ public sealed class FaktoryFrontEnd(
         byte[] text = Encoding.ASCII.GetBytes(token.ToString());
         return (await requests.FinishAsync(caller, MakeBatch, CancellationToken.None))[0];
 
-        TokenBatch MakeBatch()
+        LeaseVerbBatch MakeBatch()
         {
-            var batch = new TokenBatch(verb, requests.Services.ShardCount, key: null);
+            var batch = new LeaseVerbBatch(verb, requests.Services.ShardCount, key: null);
             batch.Add(text, new LeaseUpdate { Error = error, LeaseMs = leaseMs });
             return batch;
         }

@@ -97,22 +97,22 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
         );
 
     /// <summary>Finishes, extends or releases leases. The batch is rebuilt for each attempt.</summary>
-    public async Task<IReadOnlyList<TokenResult>> FinishAsync(
+    public async Task<IReadOnlyList<LeaseVerbResult>> FinishAsync(
         Caller caller,
-        Func<TokenBatch> makeBatch,
+        Func<LeaseVerbBatch> makeBatch,
         CancellationToken aborted
     )
     {
         return await RetryAsync(
                 SendAsync,
-                static tokens => !tokens.Any(static token => token.State is TokenState.NotApplied or TokenState.Unknown),
+                static tokens => !tokens.Any(static token => token.State is LeaseVerbState.NotApplied or LeaseVerbState.Unknown),
                 aborted
             )
             .ConfigureAwait(false);
 
-        async ValueTask<IReadOnlyList<TokenResult>> SendAsync()
+        async ValueTask<IReadOnlyList<LeaseVerbResult>> SendAsync()
         {
-            using TokenBatch batch = makeBatch();
+            using LeaseVerbBatch batch = makeBatch();
             return (await services.Leases.FinishAsync(caller, batch).ConfigureAwait(false)).Tokens;
         }
     }

@@ -66,7 +66,7 @@ public sealed class ProtocolTests
 
     [Theory]
     [InlineData("EnqueueCommand.WriteStart(writer);", "EnqueueCommand")]
-    [InlineData("using Tokens = RaftQueue.Jobs.Commands.TokenCommand;", "TokenCommand")]
+    [InlineData("using Tokens = RaftQueue.Jobs.Commands.LeaseVerbCommand;", "LeaseVerbCommand")]
     [InlineData("await context.Server.Node.SubmitAsync(shard, type, body);", "Node")]
     [InlineData("class Cluster(Node node);", "Node")]
     public void TheScanDetectsABannedName(string code, string name) => Assert.Equal([name], FindBannedNames(code));

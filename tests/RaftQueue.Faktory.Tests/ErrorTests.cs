@@ -43,8 +43,8 @@ public sealed class ErrorTests
 
     private static string? ErrorOfAck(CommandOutcome outcome)
     {
-        using var batch = new TokenBatch(LeaseVerb.Ack, shards: 1, key: null);
+        using var batch = new LeaseVerbBatch(LeaseVerb.Ack, shards: 1, key: null);
         batch.Add(Encoding.ASCII.GetBytes(new LeaseToken(new JobId(1, default, 1), 1).ToString()), default);
-        return FaktoryException.ErrorOf(new TokenResults(batch, [outcome]).Tokens[0]);
+        return FaktoryException.ErrorOf(new LeaseVerbResults(batch, [outcome]).Tokens[0]);
     }
 }

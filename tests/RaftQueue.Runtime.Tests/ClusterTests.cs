@@ -108,7 +108,7 @@ public sealed class ClusterTests
             ValueTask<CommandOutcome> ack = cluster
                 .AwaitLeader()
                 .Node!.SubmitAsync(job.Shard, CommandType.Ack, TestCommands.Ack(job, fence));
-            Assert.Equal(TokenStatus.Ok, TestCommands.Status(cluster.Await(ack, "an ack on a full disk")));
+            Assert.Equal(LeaseVerbStatus.Ok, TestCommands.Status(cluster.Await(ack, "an ack on a full disk")));
         }
 
         foreach (SimulatedNode node in cluster.Nodes)

@@ -217,7 +217,7 @@ public sealed class Operation
     public bool Replayed { get; set; }
 
     /// <summary>For calls that present a lease token: whether the server accepted the token, or why it did not.</summary>
-    public TokenStatus Status { get; set; }
+    public LeaseVerbStatus Status { get; set; }
 
     /// <summary>For extends: the lease's new expiry time.</summary>
     public long ExpiresAtMs { get; set; }
@@ -281,7 +281,7 @@ public sealed class Operation
     /// Whether the call presented a lease token and the server accepted it. This includes idempotent repeats of such a call.
     /// </summary>
     [JsonIgnore]
-    public bool TokenAccepted => IsOnLease && IsOk && Status == TokenStatus.Ok;
+    public bool TokenAccepted => IsOnLease && IsOk && Status == LeaseVerbStatus.Ok;
 
     /// <summary>
     /// Returns a copy of the request without its response, so that any client can send it again through any node.

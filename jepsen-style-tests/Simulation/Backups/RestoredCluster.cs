@@ -210,7 +210,7 @@ internal sealed class RestoredCluster : IDisposable
                     Encode(
                         (in writer) =>
                         {
-                            TokenCommand.WriteStart(writer, default, grants.Count);
+                            LeaseVerbCommand.WriteStart(writer, default, grants.Count);
                             foreach ((JobId job, ulong fence, _) in grants)
                                 new AckItem { Lease = new LeaseReference(job.Slot, job.Sequence, fence) }.Write(writer);
                         }

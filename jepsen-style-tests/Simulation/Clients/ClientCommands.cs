@@ -53,7 +53,7 @@ internal static class ClientCommands
         Encode(
             (in MessagePackWriter writer) =>
             {
-                TokenCommand.WriteStart(writer, Envelope(operation), items.Count);
+                LeaseVerbCommand.WriteStart(writer, Envelope(operation), items.Count);
                 foreach (ModelItem item in items)
                     WriteItem(writer, operation.Kind, item);
             }

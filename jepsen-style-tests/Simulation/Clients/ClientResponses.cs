@@ -86,7 +86,7 @@ internal static class ClientResponses
                 break;
             default:
                 Require.Readable(body.TryOpenRows(out _));
-                Require.Readable(TokenRow.TryRead(ref body, out TokenRow row));
+                Require.Readable(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow row));
                 operation.Status = row.Status;
                 break;
         }
@@ -171,7 +171,7 @@ internal static class ClientResponses
                 continue;
             }
 
-            Require.Readable(TokenRow.TryRead(ref body, out TokenRow token));
+            Require.Readable(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow token));
             row.Status = token.Status;
         }
     }

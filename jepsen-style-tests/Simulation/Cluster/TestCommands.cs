@@ -62,7 +62,7 @@ internal static class TestCommands
     {
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
-        TokenCommand.WriteStart(writer, default, 1);
+        LeaseVerbCommand.WriteStart(writer, default, 1);
         new AckItem { Lease = new LeaseReference(job.Slot, job.Sequence, fence) }.Write(writer);
         return buffer.WrittenSpan.ToArray();
     }
@@ -76,12 +76,12 @@ internal static class TestCommands
     }
 
     /// <summary>Returns the per-lease status from the result of a call on a single lease, such as an ack.</summary>
-    public static TokenStatus Status(in CommandOutcome outcome)
+    public static LeaseVerbStatus Status(in CommandOutcome outcome)
     {
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
         MessagePackReader body = result.Body;
         Require.Readable(body.TryOpenRows(out _));
-        Require.Readable(TokenRow.TryRead(ref body, out TokenRow row));
+        Require.Readable(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow row));
         return row.Status;
     }
 

@@ -56,13 +56,13 @@ internal static class FetchHandler
         // never extend a lease, so apply that duration here.
         if (job.ReserveMs != Reservation.DefaultMs && !context.Aborted.IsCancellationRequested)
         {
-            TokenResult extended = await context.FrontEnd.FinishAsync(
+            LeaseVerbResult extended = await context.FrontEnd.FinishAsync(
                 context.Caller,
                 LeaseVerb.Extend,
                 job.Token,
                 leaseMs: job.ReserveMs
             );
-            if (extended.State == TokenState.LeaseLost)
+            if (extended.State == LeaseVerbState.LeaseLost)
                 return Reply.Null;
         }
 

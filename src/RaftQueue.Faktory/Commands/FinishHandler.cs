@@ -30,7 +30,7 @@ internal static class FinishHandler
     {
         if (await context.FrontEnd.Leased.FindAsync(context.Caller, jid, context.Worker) is not { } token)
             return;
-        TokenResult result = await context.FrontEnd.FinishAsync(context.Caller, verb, token, error);
+        LeaseVerbResult result = await context.FrontEnd.FinishAsync(context.Caller, verb, token, error);
         if (FaktoryException.ErrorOf(result) is { } failure)
             throw new FaktoryException(failure);
         context.FrontEnd.Leased.Remove(jid);

@@ -33,7 +33,7 @@ public sealed class LeaseParameters
     /// <summary>
     /// The acks, nacks and reschedules that the worker sent with this request, which are applied before leasing.
     /// </summary>
-    public IReadOnlyList<TokenBatch> Finish { get; init; } = [];
+    public IReadOnlyList<LeaseVerbBatch> Finish { get; init; } = [];
 
     /// <summary>
     /// The request's idempotency key. If it is set, all queues that the request leases from must belong to one shard.

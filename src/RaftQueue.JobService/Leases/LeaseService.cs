@@ -26,9 +26,9 @@ public sealed class LeaseService(Node node)
 
         // Submit the finished jobs' outcomes and a first lease attempt together, so that they share one round trip through the
         // log. Applying the outcomes may make more jobs available, so the request only starts waiting for a job afterwards.
-        Task<TokenResults>[] finishing = [.. request.Finish.Select(SubmitAsync)];
+        Task<LeaseVerbResults>[] finishing = [.. request.Finish.Select(SubmitAsync)];
         CommandOutcome leased = await node.LeaseAsync(segments, waitMs: 0, aborted).ConfigureAwait(false);
-        TokenResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);
+        LeaseVerbResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
         {
             long waitMs = finished.All(static result => result.AreOk) ? request.WaitMs : 0;
@@ -56,13 +56,13 @@ public sealed class LeaseService(Node node)
     /// Submits the batch's commands to all shards concurrently. Its buffers may be reused as soon as this method returns its
     /// task.
     /// </summary>
-    public Task<TokenResults> FinishAsync(Caller caller, TokenBatch batch) => SubmitAsync(batch);
+    public Task<LeaseVerbResults> FinishAsync(Caller caller, LeaseVerbBatch batch) => SubmitAsync(batch);
 
-    private async Task<TokenResults> SubmitAsync(TokenBatch batch)
+    private async Task<LeaseVerbResults> SubmitAsync(LeaseVerbBatch batch)
     {
         var sent = new List<Task<CommandOutcome>>(1);
         foreach ((ShardId shard, PooledBuffer command) in batch.Commands())
             sent.Add(node.SubmitAsync(shard, batch.Verb.ToCommand(), command).AsTask());
-        return new TokenResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
+        return new LeaseVerbResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
     }
 }

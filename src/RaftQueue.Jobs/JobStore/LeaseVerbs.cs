@@ -24,11 +24,11 @@ internal sealed class LeaseVerbs(
     private long _postponedUntilMs;
 
     /// <summary>Applies one item and writes its result row.</summary>
-    private delegate void TokenVerb<TItem>(scoped in TItem item, in MessagePackWriter writer)
-        where TItem : ITokenItem<TItem>, allows ref struct;
+    private delegate void ItemHandler<TItem>(scoped in TItem item, in MessagePackWriter writer)
+        where TItem : ILeaseVerbItem<TItem>, allows ref struct;
 
     /// <summary>
-    /// Applies an ack, nack, extend, release, revoke or reschedule to every item of the <see cref="TokenCommand"/> in
+    /// Applies an ack, nack, extend, release, revoke or reschedule to every item of the <see cref="LeaseVerbCommand"/> in
     /// <paramref name="body"/>.
     /// </summary>
     public ResultCode Apply(CommandType type, ReadOnlySpan<byte> body) =>
@@ -42,10 +42,10 @@ internal sealed class LeaseVerbs(
             _ => ApplyToAll<RescheduleItem>(body, Reschedule),
         };
 
-    private ResultCode ApplyToAll<TItem>(ReadOnlySpan<byte> body, TokenVerb<TItem> verb)
-        where TItem : ITokenItem<TItem>, allows ref struct
+    private ResultCode ApplyToAll<TItem>(ReadOnlySpan<byte> body, ItemHandler<TItem> verb)
+        where TItem : ILeaseVerbItem<TItem>, allows ref struct
     {
-        if (!TokenCommand.TryReadStart(body, out TokenCommand command))
+        if (!LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command))
             return ResultCode.InvalidCommand;
         MessagePackReader items = command.Items;
         for (int i = 0; i < command.Count; i++)
@@ -123,7 +123,7 @@ internal sealed class LeaseVerbs(
         if (!_entry.NeedsResult)
             return;
         writer.WriteRecordHeader(ExtendRow.RequiredFields);
-        writer.WriteInt64((byte)(live ? TokenStatus.Ok : TokenStatus.LeaseLost));
+        writer.WriteInt64((byte)(live ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost));
         writer.WriteInt64(live ? job.Time : 0);
         writer.WriteInt64(live ? job.Time - _entry.Now : 0);
         writer.WriteBool(live && job.Has(JobFlags.CancelRequested));
@@ -234,8 +234,8 @@ internal sealed class LeaseVerbs(
             followUps.HoldDependencies(next);
         if (!_entry.NeedsResult)
             return live;
-        RecordWriter row = writer.WriteRecordHeader(TokenRow.RequiredFields);
-        writer.WriteInt64((byte)(live || repeat ? TokenStatus.Ok : TokenStatus.LeaseLost));
+        RecordWriter row = writer.WriteRecordHeader(LeaseVerbRow.RequiredFields);
+        writer.WriteInt64((byte)(live || repeat ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost));
         row.BeginOptional(live && !next.IsEmpty); // FollowUps.Enqueue writes the ids.
         return live;
     }
@@ -254,8 +254,8 @@ internal sealed class LeaseVerbs(
         _entry.MixOutcome((ulong)code << 8);
         if (!_entry.NeedsResult)
             return true;
-        RecordWriter row = writer.WriteRecordHeader(TokenRow.RequiredFields);
-        writer.WriteInt64((byte)TokenStatus.Refused);
+        RecordWriter row = writer.WriteRecordHeader(LeaseVerbRow.RequiredFields);
+        writer.WriteInt64((byte)LeaseVerbStatus.Refused);
         row.BeginOptional(isPresent: false); // No follow-up job has an id.
         row.BeginOptional(isPresent: true);
         writer.WriteInt64((byte)code);

@@ -62,7 +62,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         int remaining = MaxTokens;
         while (remaining > 0 && CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
-            if (!HasTokens(frame) || !TokenCommand.TryReadStart(frame.Body, out TokenCommand command))
+            if (!HasTokens(frame) || !LeaseVerbCommand.TryReadStart(frame.Body, out LeaseVerbCommand command))
                 continue;
             MessagePackReader items = command.Items;
             for (int i = 0; i < command.Count && remaining > 0; i++, remaining--)
@@ -138,7 +138,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
     /// </summary>
     private void AddDueTimes(ReadOnlySpan<byte> body, ref int remaining)
     {
-        if (!TokenCommand.TryReadStart(body, out TokenCommand command))
+        if (!LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command))
             return;
         MessagePackReader items = command.Items;
         for (int i = 0; i < command.Count && remaining > 0; i++, remaining--)

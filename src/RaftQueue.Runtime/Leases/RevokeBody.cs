@@ -17,7 +17,7 @@ internal static class RevokeBody
             return null;
         using var buffer = new PooledBuffer(64 * count + 64);
         var writer = new MessagePackWriter(buffer);
-        TokenCommand.WriteStart(writer, default, count);
+        LeaseVerbCommand.WriteStart(writer, default, count);
         for (int i = 0; i < count; i++)
         {
             if (!GrantView.TryRead(ref body, out GrantView grant))

@@ -100,7 +100,7 @@ internal static class JitWarmup
     private static ReadOnlyMemory<byte> WriteToken(LeaseReference lease, Action<LeaseReference, MessagePackWriter> write) =>
         CommandBodies.Write(writer =>
         {
-            TokenCommand.WriteStart(writer, default, 1);
+            LeaseVerbCommand.WriteStart(writer, default, 1);
             write(lease, writer);
         });
 

@@ -60,7 +60,7 @@ internal static class LeaseEndpoints
     /// Decides whether a lease request that was granted no jobs fails as a whole. Returns the problem, or null to respond with
     /// 200, for example because the results of its <c>finish</c> tokens must be reported.
     /// </summary>
-    private static Problem? RequestProblem(IReadOnlyList<TokenResults> finished, Problem? refused)
+    private static Problem? RequestProblem(IReadOnlyList<LeaseVerbResults> finished, Problem? refused)
     {
         // If the outcome of leasing is unknown, fail the whole request. The results of its `finish` items, such as acks, are not
         // lost, because a retry with the same idempotency key returns them.
@@ -90,7 +90,7 @@ internal static class LeaseEndpoints
         }
 
         if (response.Finish is { } requests)
-            TokenReplies.Write(reply, requests.Zip(response.Outcome.Finished));
+            LeaseVerbReplies.Write(reply, requests.Zip(response.Outcome.Finished));
         if (response.RetryAfterMs is { } milliseconds)
             reply.Member("retryAfterMs"u8, milliseconds);
         reply.EndObject();
@@ -102,7 +102,7 @@ internal static class LeaseEndpoints
     /// <param name="RetryAfterMs">The delay to suggest to the client if leasing was temporarily rejected.</param>
     private readonly record struct LeaseResponseBody(
         LeaseOutcome Outcome,
-        IReadOnlyList<TokensRequest>? Finish,
+        IReadOnlyList<LeaseVerbRequest>? Finish,
         long? RetryAfterMs
     );
 }

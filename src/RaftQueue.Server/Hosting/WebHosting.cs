@@ -90,7 +90,7 @@ internal static class WebHosting
         DeadReasonsEndpoint.Map(app, server);
         LeaseEndpoints.Map(app, server);
         WaitingEndpoint.Map(app, server);
-        TokenEndpoints.Map(app, server);
+        LeaseVerbEndpoints.Map(app, server);
         QueueEndpoints.Map(app, server);
         OperationEndpoints.Map(app, server);
         ScheduleEndpoints.Map(app, server);

@@ -71,7 +71,7 @@ internal static class Finishing
     /// </summary>
     private static async Task<IReadOnlyList<SqsError?>> DeleteAsync(ActionContext context, IReadOnlyList<string> handles)
     {
-        IReadOnlyList<TokenResult> results = await context.Cluster.Requests.FinishAsync(
+        IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
             context.Caller,
             () => BatchOf(context, LeaseVerb.Ack, handles, static _ => default),
             context.CallerGone
@@ -82,7 +82,7 @@ internal static class Finishing
         {
             bool isLate =
                 LeaseToken.TryParse(Encoding.UTF8.GetBytes(handles[i]), out LeaseToken lease)
-                && results[i].State == TokenState.LeaseLost;
+                && results[i].State == LeaseVerbState.LeaseLost;
             if (!isLate)
                 errors[i] = ErrorOf(results[i]);
             else if (isFifo)
@@ -105,12 +105,12 @@ internal static class Finishing
             return NoLeader;
         if (LaterLeaseOf(read, late, context.Queue()) is not { } current)
             return null;
-        IReadOnlyList<TokenResult> results = await context.Cluster.Requests.FinishAsync(
+        IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
             context.Caller,
             () => BatchOf(context, LeaseVerb.Ack, [current.ToString()], static _ => default),
             context.CallerGone
         );
-        return results[0].State == TokenState.LeaseLost ? null : ErrorOf(results[0]);
+        return results[0].State == LeaseVerbState.LeaseLost ? null : ErrorOf(results[0]);
     }
 
     /// <summary>Returns the error for a change of visibility whose receipt handle no longer holds the lease.</summary>
@@ -172,7 +172,7 @@ internal static class Finishing
         )
         {
             int[] indexes = [.. verb];
-            IReadOnlyList<TokenResult> results = await context.Cluster.Requests.FinishAsync(
+            IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
                 context.Caller,
                 () => BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs),
                 context.CallerGone
@@ -180,7 +180,7 @@ internal static class Finishing
             for (int i = 0; i < indexes.Length; i++)
             {
                 errors[indexes[i]] =
-                    results[i].State == TokenState.LeaseLost
+                    results[i].State == LeaseVerbState.LeaseLost
                         ? await LostLeaseErrorAsync(context, changes[indexes[i]].Handle)
                         : ErrorOf(results[i]);
             }
@@ -189,14 +189,14 @@ internal static class Finishing
         return errors;
     }
 
-    private static TokenBatch BatchOf(
+    private static LeaseVerbBatch BatchOf(
         ActionContext context,
         LeaseVerb verb,
         IReadOnlyList<string> handles,
         Func<int, long> leaseMs
     )
     {
-        var batch = new TokenBatch(verb, context.Cluster.Services.ShardCount, key: null);
+        var batch = new LeaseVerbBatch(verb, context.Cluster.Services.ShardCount, key: null);
         for (int i = 0; i < handles.Count; i++)
         {
             // A visibility timeout of zero nacks the message. The zero delay then makes it available again immediately, without a
@@ -212,11 +212,11 @@ internal static class Finishing
         return batch;
     }
 
-    private static SqsError? ErrorOf(in TokenResult result) =>
+    private static SqsError? ErrorOf(in LeaseVerbResult result) =>
         result.State switch
         {
-            TokenState.Ok => null,
-            TokenState.NotApplied or TokenState.Unknown => NoLeader,
+            LeaseVerbState.Ok => null,
+            LeaseVerbState.NotApplied or LeaseVerbState.Unknown => NoLeader,
             _ => BadHandle,
         };
 

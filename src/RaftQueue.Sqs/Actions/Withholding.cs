@@ -29,7 +29,7 @@ internal static class Withholding
                 .Select(message => services.Jobs.CancelAsync(context.Caller, message.Job, ifVersion: null))
         );
         bool areCancelled = cancelled.All(static result => Cluster.ErrorOf(result.Outcome) is null);
-        using TokenBatch batch = NackAsDead(
+        using LeaseVerbBatch batch = NackAsDead(
             services,
             queue,
             withheld.Where(message => areCancelled || !message.HasExpired(queue))
@@ -41,9 +41,9 @@ internal static class Withholding
     private static bool IsWithheld(ReceivedMessage message, QueueState queue) =>
         message.HasExpired(queue) || message.Lifetime?.ExceedsRedrivePolicy(queue) == true;
 
-    private static TokenBatch NackAsDead(NodeServices services, QueueState queue, IEnumerable<ReceivedMessage> messages)
+    private static LeaseVerbBatch NackAsDead(NodeServices services, QueueState queue, IEnumerable<ReceivedMessage> messages)
     {
-        var batch = new TokenBatch(LeaseVerb.Nack, services.ShardCount, key: null);
+        var batch = new LeaseVerbBatch(LeaseVerb.Nack, services.ShardCount, key: null);
         foreach (ReceivedMessage message in messages)
         {
             ReadOnlySpan<byte> error = message.HasExpired(queue)

@@ -283,7 +283,7 @@ public static class Bodies
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
-                TokenCommand.WriteStart(writer, Envelope(idempotency), tokens.Count);
+                LeaseVerbCommand.WriteStart(writer, Envelope(idempotency), tokens.Count);
                 foreach (LeaseToken token in tokens)
                     item(token, writer);
             }

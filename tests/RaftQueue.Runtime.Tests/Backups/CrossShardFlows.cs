@@ -157,7 +157,7 @@ internal sealed class CrossShardFlows(SimulatedCluster cluster)
         byte[] body = Encode(
             (in writer) =>
             {
-                TokenCommand.WriteStart(writer, default, 1);
+                LeaseVerbCommand.WriteStart(writer, default, 1);
                 if (queue == s_notices)
                     new NackItem { Lease = lease, Dead = true }.Write(writer);
                 else

@@ -52,7 +52,7 @@ public sealed class LogBoundTests
             leader.Node.SubmitAsync(new ShardId(0), CommandType.Ack, TestCommands.Ack(job, fence)),
             "an ack"
         );
-        Assert.Equal(TokenStatus.Ok, TestCommands.Status(acked));
+        Assert.Equal(LeaseVerbStatus.Ok, TestCommands.Status(acked));
 
         foreach (SimulatedNode node in cluster.Nodes)
             node.Loops!.Hold("checkpoint", 0);

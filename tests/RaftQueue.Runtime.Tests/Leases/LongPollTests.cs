@@ -285,7 +285,7 @@ public sealed class LongPollTests
         cluster.RunUntil(() => repeat.IsCompleted, "the repeated request completes");
         cluster.RunFor(1_000);
         ValueTask<CommandOutcome> ack = leader.Node.SubmitAsync(default, CommandType.Ack, TestCommands.Ack(job, fence));
-        Assert.Equal(TokenStatus.Ok, TestCommands.Status(cluster.Await(ack, "an ack of the first request's lease")));
+        Assert.Equal(LeaseVerbStatus.Ok, TestCommands.Status(cluster.Await(ack, "an ack of the first request's lease")));
 
         CommandOutcome Request(SimulatedNode node, CancellationToken callerGone) =>
             cluster.Await(node.Node!.LeaseAsync([new LeaseSegment(default, body)], 0, callerGone), "a lease");

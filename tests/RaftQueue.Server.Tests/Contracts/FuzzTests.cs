@@ -70,7 +70,7 @@ public sealed class FuzzTests
                 if (Parsing.Enqueue(body, format, out RequestScratch scratch) is null)
                     Assert.NotEmpty(Parsing.Jobs(scratch));
                 Parsing.Lease(body, format);
-                foreach (LeaseVerb verb in TokensRequest.Verbs)
+                foreach (LeaseVerb verb in LeaseVerbRequest.Verbs)
                     Parsing.Tokens(body, format, verb);
                 if (format != BodyFormat.Json)
                     continue;

@@ -93,7 +93,7 @@ public sealed class OtherBodyTests
     {
         using var scratch = new RequestScratch();
         scratch.Body.Write(Encoding.UTF8.GetBytes(json));
-        using var request = new TokensRequest(new RequestLimits(), scratch, verb, 1, null);
+        using var request = new LeaseVerbRequest(new RequestLimits(), scratch, verb, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.Equal(ProblemCode.InvalidRequest, request.Items[0].Refusal!.Code);
         Assert.Null(request.Items[1].Refusal);
@@ -116,7 +116,7 @@ public sealed class OtherBodyTests
     {
         using var scratch = new RequestScratch();
         scratch.Body.Write("""{"nacks":[{"token":"t","delayMs":-1},{"token":"u","delayMs":-2}]}"""u8);
-        using var request = new TokensRequest(new RequestLimits(), scratch, LeaseVerb.Nack, 1, null);
+        using var request = new LeaseVerbRequest(new RequestLimits(), scratch, LeaseVerb.Nack, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.NotNull(request.Items[0].Refusal);
         Assert.Same(request.Items[0].Refusal, request.Items[1].Refusal);
@@ -131,7 +131,7 @@ public sealed class OtherBodyTests
                 $"{{\"acks\":[{{\"token\":\"a\",\"result\":\"{new string('x', 1 << 20)}\"}},{{\"token\":\"b\"}}]}}"
             )
         );
-        using var request = new TokensRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 1, null);
+        using var request = new LeaseVerbRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.Equal(ProblemCode.PayloadTooLarge, request.Items[0].Refusal!.Code);
         Assert.Null(request.Items[1].Refusal);

@@ -134,16 +134,16 @@ public sealed class OutcomesTests
             )
         );
         scratch.Body.Write(Encoding.UTF8.GetBytes($"{{\"acks\":[{acks}]}}"));
-        using var request = new TokensRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 2, null);
+        using var request = new LeaseVerbRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 2, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.Equal([First, Second], request.Batch.Commands().Select(command => command.Shard));
-        var results = new TokenResults(request.Batch, outcomes);
+        var results = new LeaseVerbResults(request.Batch, outcomes);
         if (Outcomes.Refused(results) is { } whole)
             return $"{whole.Code.Status} {whole.Code.Text}";
         using var reply = new ReplyWriter();
         reply.Start(BodyFormat.Json);
         reply.BeginObject();
-        TokenReplies.Write(reply, [(request, results)]);
+        LeaseVerbReplies.Write(reply, [(request, results)]);
         reply.EndObject();
         reply.Finish();
         JsonArray rows = JsonNode.Parse(reply.Written.Span)!["results"]!.AsArray();

@@ -43,7 +43,7 @@ internal static class Parsing
     public static Problem? Tokens(byte[] body, BodyFormat format, LeaseVerb verb)
     {
         RequestScratch scratch = Receive(body);
-        using var request = new TokensRequest(new RequestLimits(), scratch, verb, 1, null);
+        using var request = new LeaseVerbRequest(new RequestLimits(), scratch, verb, 1, null);
         return BodyParsing.Run(request, scratch, format);
     }
 

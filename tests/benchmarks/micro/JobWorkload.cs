@@ -105,7 +105,7 @@ internal sealed class JobWorkload : IDisposable
         while (GrantView.TryRead(ref result.Body, out GrantView grant))
             _leases.Add(new LeaseReference(grant.Job.Slot, grant.Job.Sequence, grant.Fence));
         var writer = new MessagePackWriter(_body);
-        TokenCommand.WriteStart(writer, default, _leases.Count);
+        LeaseVerbCommand.WriteStart(writer, default, _leases.Count);
         return writer;
     }
 

@@ -12,7 +12,7 @@ public sealed class ModelEffect
 
     public List<(ModelJob Job, bool Created, bool? Replaced)> Enqueued { get; } = [];
 
-    public List<TokenStatus> Statuses { get; } = [];
+    public List<LeaseVerbStatus> Statuses { get; } = [];
 
     public List<ModelJob> Granted { get; } = [];
 }

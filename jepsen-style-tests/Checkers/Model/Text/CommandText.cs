@@ -178,7 +178,7 @@ internal static class CommandText
 
         if (type is not (CommandType.Ack or CommandType.Nack or CommandType.Extend))
             return null;
-        Require.Readable(TokenCommand.TryReadStart(frame.Body, out TokenCommand tokens));
+        Require.Readable(LeaseVerbCommand.TryReadStart(frame.Body, out LeaseVerbCommand tokens));
         MessagePackReader items = tokens.Items;
         return Item(type, ref items).Text;
     }
@@ -340,7 +340,7 @@ internal static class CommandText
 
     private static string OnTokens(JobModel model, CommandType type, ReadOnlySpan<byte> body)
     {
-        Require.Readable(TokenCommand.TryReadStart(body, out TokenCommand command));
+        Require.Readable(LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command));
         (Int128, Int128)? key = KeyOf(command.Envelope);
         MessagePackReader reader = command.Items;
         var items = new List<ModelItem>(command.Count);

@@ -170,14 +170,14 @@ public static class ResultText
                 Require.Readable(ExtendRow.TryRead(ref body, out ExtendRow extend));
                 return extend.ToString();
             default:
-                Require.Readable(TokenRow.TryRead(ref body, out TokenRow token));
+                Require.Readable(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow token));
                 return Token(token, ids);
         }
     }
 
-    private static string Token(TokenRow token, List<JobId>? ids)
+    private static string Token(LeaseVerbRow token, List<JobId>? ids)
     {
-        if (token.Status == TokenStatus.Refused)
+        if (token.Status == LeaseVerbStatus.Refused)
             return $"{token.Status} {token.Refusal} {token.Refused}";
         if (token.FollowUps is null)
             return token.Status.ToString();

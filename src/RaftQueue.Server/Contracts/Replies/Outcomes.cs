@@ -131,7 +131,7 @@ internal static class Outcomes
     /// Returns the error response for an ack, nack or similar request in which all lease tokens failed for the same reason, or
     /// null if the response should list a result for each token.
     /// </summary>
-    public static Problem? Refused(TokenResults results) =>
+    public static Problem? Refused(LeaseVerbResults results) =>
         results.CommonFailure is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
 
     /// <summary>

@@ -21,7 +21,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     private long? _leaseMs;
     private long _pullAheadMs;
     private byte[] _worker = [];
-    private List<TokensRequest>? _finish;
+    private List<LeaseVerbRequest>? _finish;
     private IdempotencyKey? _finishKey;
 
     public long WaitMs { get; private set; }
@@ -30,7 +30,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     /// The acks, nacks and reschedules to apply before leasing, in request order, or null if the request has no <c>finish</c>
     /// member.
     /// </summary>
-    public IReadOnlyList<TokensRequest>? Finish { get; private set; }
+    public IReadOnlyList<LeaseVerbRequest>? Finish { get; private set; }
 
     public override void Read(scoped ref ValueReader reader)
     {
@@ -115,7 +115,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
                 "nacks" => LeaseVerb.Nack,
                 _ => LeaseVerb.Reschedule,
             };
-            var tokens = new TokensRequest(limits, scratch, verb, shards, _finishKey?.Part(verb));
+            var tokens = new LeaseVerbRequest(limits, scratch, verb, shards, _finishKey?.Part(verb));
             _finish.Add(tokens);
             tokens.ReadList(ref reader, list, min: 0);
         }

@@ -128,7 +128,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
 
     private async Task AckAsync(HttpContext http, RequestScratch scratch)
     {
-        using var request = new TokensRequest(_limits, scratch, LeaseVerb.Ack, shards: 1, key: null);
+        using var request = new LeaseVerbRequest(_limits, scratch, LeaseVerb.Ack, shards: 1, key: null);
         if (BodyParsing.Run(request, scratch, BodyFormat.Json) is { } problem)
         {
             await RejectAsync(http, problem);
@@ -148,12 +148,12 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
                 reply.BeginArray("results"u8);
                 for (int i = 0; i < count; i++)
                 {
-                    TokenItem item = request.Items[i];
-                    if (!TokenRow.TryRead(ref body, out TokenRow row))
+                    LeaseVerbItem item = request.Items[i];
+                    if (!LeaseVerbRow.TryRead(ref body, out LeaseVerbRow row))
                         return false;
                     reply.BeginObject();
                     reply.Member("token"u8, request.Texts.WrittenSpan.Slice(item.Start, item.Length));
-                    reply.Member("status"u8, row.Status == TokenStatus.Ok ? "ok" : "lease_lost");
+                    reply.Member("status"u8, row.Status == LeaseVerbStatus.Ok ? "ok" : "lease_lost");
                     reply.EndObject();
                 }
 

@@ -10,7 +10,7 @@ namespace RaftQueue.JobService;
 /// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
 /// <param name="expectedBytes">The estimated total size of the commands.</param>
-public sealed class TokenBatch(LeaseVerb verb, int shards, IdempotencyKey? key, int expectedBytes = 0) : IDisposable
+public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? key, int expectedBytes = 0) : IDisposable
 {
     private readonly List<ShardId?> _tokenShards = [];
     private readonly SortedDictionary<ushort, ShardTokens> _byShard = [];
@@ -74,7 +74,7 @@ public sealed class TokenBatch(LeaseVerb verb, int shards, IdempotencyKey? key, 
         public ShardTokens(IdempotencyKey? key, int expectedBytes)
         {
             var writer = new MessagePackWriter(_body);
-            TokenCommand.WriteStart(writer, IdempotencyKey.EnvelopeOf(key), ushort.MaxValue);
+            LeaseVerbCommand.WriteStart(writer, IdempotencyKey.EnvelopeOf(key), ushort.MaxValue);
             _header = _body.Length - MessagePackPatching.HeaderBytes;
             _body.Reserve(expectedBytes);
         }

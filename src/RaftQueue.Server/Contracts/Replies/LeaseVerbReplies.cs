@@ -6,19 +6,19 @@ namespace RaftQueue.Server.Contracts;
 /// <summary>
 /// Writes the response to an ack, nack, extend, release or reschedule request, with one result per lease token.
 /// </summary>
-internal static class TokenReplies
+internal static class LeaseVerbReplies
 {
     /// <summary>
     /// Writes the <c>results</c> array with one entry per token, in the order of the given operations (ack, nack and so on).
     /// </summary>
-    public static void Write(ReplyWriter reply, IEnumerable<(TokensRequest Request, TokenResults Results)> verbs)
+    public static void Write(ReplyWriter reply, IEnumerable<(LeaseVerbRequest Request, LeaseVerbResults Results)> verbs)
     {
         reply.BeginArray("results"u8);
-        foreach ((TokensRequest request, TokenResults results) in verbs)
+        foreach ((LeaseVerbRequest request, LeaseVerbResults results) in verbs)
         {
             for (int i = 0; i < request.Items.Count; i++)
             {
-                TokenItem item = request.Items[i];
+                LeaseVerbItem item = request.Items[i];
                 reply.BeginObject();
                 reply.Member("token"u8, request.Texts.WrittenSpan.Slice(item.Start, item.Length));
                 if (item.Refusal is { } refusal)
@@ -32,9 +32,9 @@ internal static class TokenReplies
         reply.EndArray();
     }
 
-    private static void WriteResult(ReplyWriter reply, LeaseVerb verb, in TokenResult result)
+    private static void WriteResult(ReplyWriter reply, LeaseVerb verb, in LeaseVerbResult result)
     {
-        if (result.State == TokenState.Invalid)
+        if (result.State == LeaseVerbState.Invalid)
         {
             Problem problem = Outcomes.Refused(result.Refusal)!;
             string what =
@@ -49,15 +49,15 @@ internal static class TokenReplies
             "status"u8,
             result.State switch
             {
-                TokenState.Ok => "ok",
-                TokenState.LeaseLost => "lease_lost",
-                TokenState.NotApplied => "not_applied",
+                LeaseVerbState.Ok => "ok",
+                LeaseVerbState.LeaseLost => "lease_lost",
+                LeaseVerbState.NotApplied => "not_applied",
                 _ => "unknown",
             }
         );
         if (result.FollowUps is { } ids)
             WriteIds(reply, ids);
-        if (verb != LeaseVerb.Extend || result.State != TokenState.Ok)
+        if (verb != LeaseVerb.Extend || result.State != LeaseVerbState.Ok)
             return;
         reply.Name("expiresAt"u8);
         reply.Time(result.ExpiresAtMs);

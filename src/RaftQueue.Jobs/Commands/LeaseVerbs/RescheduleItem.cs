@@ -6,7 +6,7 @@ namespace RaftQueue.Jobs.Commands;
 /// One lease in a reschedule command: <c>[ slot, sequence, fence, delayMs|nil, runAtMs|nil, payloadKind|nil, payload|nil,
 /// contentType|nil, priority|nil, followUps|nil ]</c>.
 /// </summary>
-public ref struct RescheduleItem : ITokenItem<RescheduleItem>
+public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 7;
 

@@ -2,7 +2,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.JobService;
 
-internal static class LeaseVerbCommands
+internal static class LeaseVerbExtensions
 {
     public static CommandType ToCommand(this LeaseVerb verb) =>
         verb switch

@@ -4,13 +4,13 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>The result of an ack, nack, extend, release or reschedule for one lease token.</summary>
-/// <param name="Refusal">The error, if the state is <see cref="TokenState.Invalid"/>.</param>
+/// <param name="Refusal">The error, if the state is <see cref="LeaseVerbState.Invalid"/>.</param>
 /// <param name="ExpiresAtMs">For an extend, when the lease expires.</param>
 /// <param name="RemainingMs">For an extend, the time until the lease expires.</param>
-/// <param name="FollowUps">The ids of the follow-up jobs. See <see cref="Jobs.Views.TokenRow.FollowUps"/>.</param>
+/// <param name="FollowUps">The ids of the follow-up jobs. See <see cref="Jobs.Views.LeaseVerbRow.FollowUps"/>.</param>
 /// <param name="Refused">The index of the follow-up job that was rejected, or null if none was.</param>
-public readonly record struct TokenResult(
-    TokenState State,
+public readonly record struct LeaseVerbResult(
+    LeaseVerbState State,
     ResultCode Refusal = default,
     long ExpiresAtMs = 0,
     long RemainingMs = 0,

@@ -13,8 +13,8 @@ namespace RaftQueue.Jobs.Views;
 /// </param>
 /// <param name="Refusal">Why a follow-up job was rejected.</param>
 /// <param name="Refused">The index of the rejected follow-up job.</param>
-public readonly record struct TokenRow(
-    TokenStatus Status,
+public readonly record struct LeaseVerbRow(
+    LeaseVerbStatus Status,
     IReadOnlyList<string?>? FollowUps = null,
     ResultCode Refusal = default,
     int Refused = 0
@@ -22,10 +22,10 @@ public readonly record struct TokenRow(
 {
     internal const int RequiredFields = 1;
 
-    public static bool TryRead(scoped ref MessagePackReader reader, out TokenRow row)
+    public static bool TryRead(scoped ref MessagePackReader reader, out LeaseVerbRow row)
     {
         row = default;
-        if (!reader.TryReadRecordHeader(RequiredFields, out int rest) || !reader.TryReadEnum(out TokenStatus status))
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest) || !reader.TryReadEnum(out LeaseVerbStatus status))
             return false;
         string?[]? followUps = null;
         ResultCode refusal = default;
@@ -35,7 +35,7 @@ public readonly record struct TokenRow(
             && (reader.TryReadAbsent(ref rest) || reader.TryReadEnum(out refusal))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt32(out refused))
             && reader.TryEndRecord(rest);
-        row = new TokenRow(status, followUps, refusal, refused);
+        row = new LeaseVerbRow(status, followUps, refusal, refused);
         return isRead;
     }
 

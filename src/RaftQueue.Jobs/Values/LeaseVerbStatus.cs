@@ -1,7 +1,7 @@
 namespace RaftQueue.Jobs;
 
 /// <summary>The outcome for one token of an ack, nack, extend, release or reschedule.</summary>
-public enum TokenStatus : byte
+public enum LeaseVerbStatus : byte
 {
     Ok = 0,
     LeaseLost = 1,

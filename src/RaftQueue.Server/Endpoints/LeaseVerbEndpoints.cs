@@ -9,11 +9,11 @@ using RaftQueue.Server.Http;
 namespace RaftQueue.Server.Endpoints;
 
 /// <summary><c>POST /v1/leases/ack|nack|extend|release|reschedule</c>.</summary>
-internal static class TokenEndpoints
+internal static class LeaseVerbEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        foreach (LeaseVerb verb in TokensRequest.Verbs)
+        foreach (LeaseVerb verb in LeaseVerbRequest.Verbs)
         {
             string path = $"/v1/leases/{verb.ToString().ToLowerInvariant()}";
             routes.MapPost(path, server.Handle(WorkLane.Finishing, context => HandleAsync(context, verb)));
@@ -26,20 +26,20 @@ internal static class TokenEndpoints
             return receiveError;
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
-        using var request = new TokensRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
+        using var request = new LeaseVerbRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
 
-        Task<TokenResults> submitted = context.Services.Leases.FinishAsync(context.Caller, request.Batch);
+        Task<LeaseVerbResults> submitted = context.Services.Leases.FinishAsync(context.Caller, request.Batch);
         context.ReleaseScratch();
-        TokenResults results = await submitted;
+        LeaseVerbResults results = await submitted;
         context.MarkDecided(results.Decided);
         if (Outcomes.Refused(results) is { } refused)
             return refused;
         return await context.WriteAsync(StatusCodes.Status200OK, (request, results), static (reply, done) =>
         {
             reply.BeginObject();
-            TokenReplies.Write(reply, [done]);
+            LeaseVerbReplies.Write(reply, [done]);
             reply.EndObject();
             return true;
         });

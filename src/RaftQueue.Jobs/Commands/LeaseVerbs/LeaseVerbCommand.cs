@@ -6,7 +6,7 @@ namespace RaftQueue.Jobs.Commands;
 /// The common layout of the ack, nack, extend, release and reschedule commands, with one item per lease: <c>[ envelope, [ item, …
 /// ] ]</c>.
 /// </summary>
-public ref struct TokenCommand
+public ref struct LeaseVerbCommand
 {
     private const int RequiredFields = 2;
 
@@ -31,7 +31,7 @@ public ref struct TokenCommand
     /// <summary>
     /// Reads the start of the command, up to its list of per-lease items. The caller must read and validate the items.
     /// </summary>
-    public static bool TryReadStart(ReadOnlySpan<byte> body, out TokenCommand command)
+    public static bool TryReadStart(ReadOnlySpan<byte> body, out LeaseVerbCommand command)
     {
         command = default;
         return CommandEnvelope.TryBegin(body, RequiredFields, out command.Items, out command.Rest, out command.Envelope)

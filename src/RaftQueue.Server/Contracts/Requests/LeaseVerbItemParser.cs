@@ -4,7 +4,7 @@ using RaftQueue.JobService;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>Parses one item of an ack, nack, extend, release or reschedule request: a lease token and its options.</summary>
-internal sealed class TokenItemParser(RequestLimits limits, RequestScratch scratch, LeaseVerb verb, int shards) : IDisposable
+internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch scratch, LeaseVerb verb, int shards) : IDisposable
 {
     /// <summary>
     /// The maximum length of a token string, valid or not. It is limited because the response echoes each token.

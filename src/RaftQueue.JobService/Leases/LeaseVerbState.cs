@@ -1,7 +1,7 @@
 namespace RaftQueue.JobService;
 
 /// <summary>Whether an ack, nack, extend, release or reschedule took effect.</summary>
-public enum TokenState
+public enum LeaseVerbState
 {
     Ok,
 

@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ]</c>.</summary>
-public ref struct NackItem : ITokenItem<NackItem>
+public ref struct NackItem : ILeaseVerbItem<NackItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 4;
 

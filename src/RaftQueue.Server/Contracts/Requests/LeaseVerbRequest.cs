@@ -10,32 +10,32 @@ namespace RaftQueue.Server.Contracts;
 /// <param name="verb">The operation on the leases.</param>
 /// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
-public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, LeaseVerb verb, int shards, IdempotencyKey? key)
+public sealed class LeaseVerbRequest(RequestLimits limits, RequestScratch scratch, LeaseVerb verb, int shards, IdempotencyKey? key)
     : BodyRequest,
         IDisposable
 {
-    private static readonly Dictionary<LeaseVerb, Fields> Names = TokenItemParser.Verbs.ToDictionary(
+    private static readonly Dictionary<LeaseVerb, Fields> Names = LeaseVerbItemParser.Verbs.ToDictionary(
         verb => verb,
         verb => new Fields($"{verb.ToString().ToLowerInvariant()}s")
     );
 
     private readonly RequestErrors _errors = scratch.Errors;
-    private readonly TokenItemParser _parser = new(limits, scratch, verb, shards);
-    private readonly List<TokenItem> _items = [];
+    private readonly LeaseVerbItemParser _parser = new(limits, scratch, verb, shards);
+    private readonly List<LeaseVerbItem> _items = [];
 
     /// <summary>
     /// The operations that take a lease token. The body's list is named after the operation, such as <c>acks</c> for
     /// <see cref="LeaseVerb.Ack"/>.
     /// </summary>
-    public static IReadOnlyCollection<LeaseVerb> Verbs => TokenItemParser.Verbs;
+    public static IReadOnlyCollection<LeaseVerb> Verbs => LeaseVerbItemParser.Verbs;
 
-    public IReadOnlyList<TokenItem> Items => _items;
+    public IReadOnlyList<LeaseVerbItem> Items => _items;
 
-    /// <summary>The concatenated texts of all tokens. Each <see cref="TokenItem"/> holds the range of its token.</summary>
+    /// <summary>The concatenated texts of all tokens. Each <see cref="LeaseVerbItem"/> holds the range of its token.</summary>
     public PooledBuffer Texts { get; } = new(1024);
 
     /// <summary>The tokens to submit to their shards, in the order of <see cref="Items"/>.</summary>
-    public TokenBatch Batch { get; } = new(verb, shards, key, scratch.Body.Length);
+    public LeaseVerbBatch Batch { get; } = new(verb, shards, key, scratch.Body.Length);
 
     public override void Read(scoped ref ValueReader reader)
     {
@@ -67,10 +67,10 @@ public sealed class TokensRequest(RequestLimits limits, RequestScratch scratch, 
 
     private void ReadItem(scoped ref ValueReader reader)
     {
-        var draft = new TokenItemParser.Draft();
+        var draft = new LeaseVerbItemParser.Draft();
         if (!_parser.Read(ref reader, ref draft))
             return;
-        _items.Add(new TokenItem(Texts.Length, draft.Token.Length, draft.Refusal));
+        _items.Add(new LeaseVerbItem(Texts.Length, draft.Token.Length, draft.Refusal));
         Texts.Write(draft.Token);
         if (draft.Refusal is null)
             Batch.Add(draft.Token, draft.Update);

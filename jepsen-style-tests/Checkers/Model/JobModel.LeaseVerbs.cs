@@ -77,7 +77,7 @@ public sealed partial class JobModel
         foreach (ModelItem item in items)
         {
             bool live = IsLive(item.Token, "extend", out ModelJob? job);
-            Last.Statuses.Add(live ? TokenStatus.Ok : TokenStatus.LeaseLost);
+            Last.Statuses.Add(live ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost);
             if (live)
             {
                 job!.LeaseEnd = Math.Min(Now + item.LeaseMs, job.LatestEnd);
@@ -120,7 +120,7 @@ public sealed partial class JobModel
                 && Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null) is { } refusal
             )
             {
-                Last.Statuses.Add(TokenStatus.Refused);
+                Last.Statuses.Add(LeaseVerbStatus.Refused);
                 rows.Add($"Refused {refusal}");
                 Coverage.Add("follow-up jobs rejected");
                 continue;
@@ -128,7 +128,7 @@ public sealed partial class JobModel
 
             bool live = IsLive(item.Token, verb, out ModelJob? job);
             bool repeat = !live && job is not null && job.Fence == item.Token.Fence && job.EndedBy == verb;
-            Last.Statuses.Add(live || repeat ? TokenStatus.Ok : TokenStatus.LeaseLost);
+            Last.Statuses.Add(live || repeat ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost);
             if (!live)
             {
                 rows.Add(repeat ? "Ok" : "LeaseLost");

@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>One lease in an ack command: <c>[ slot, sequence, fence, result|nil, followUps|nil ]</c>.</summary>
-public ref struct AckItem : ITokenItem<AckItem>
+public ref struct AckItem : ILeaseVerbItem<AckItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 2;
 

@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ]</c>.</summary>
-public ref struct ExtendItem : ITokenItem<ExtendItem>
+public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 2;
 

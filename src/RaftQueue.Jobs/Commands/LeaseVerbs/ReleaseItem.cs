@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ]</c>.</summary>
-public ref struct ReleaseItem : ITokenItem<ReleaseItem>
+public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 1;
 

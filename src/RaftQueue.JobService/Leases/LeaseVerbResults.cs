@@ -6,17 +6,17 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>The results of a <see cref="TokenBatch"/> from all its shards, merged into the order of its tokens.</summary>
-public sealed class TokenResults
+/// <summary>The results of a <see cref="LeaseVerbBatch"/> from all its shards, merged into the order of its tokens.</summary>
+public sealed class LeaseVerbResults
 {
-    private readonly TokenResult[] _tokens;
+    private readonly LeaseVerbResult[] _tokens;
 
-    internal TokenResults(TokenBatch batch, IReadOnlyList<CommandOutcome> outcomes)
+    internal LeaseVerbResults(LeaseVerbBatch batch, IReadOnlyList<CommandOutcome> outcomes)
     {
         Verb = batch.Verb;
         Decided = [.. outcomes.Where(outcome => outcome.Kind == OutcomeKind.Applied)];
-        _tokens = new TokenResult[batch.TokenShards.Count];
-        Array.Fill(_tokens, new TokenResult(TokenState.LeaseLost));
+        _tokens = new LeaseVerbResult[batch.TokenShards.Count];
+        Array.Fill(_tokens, new LeaseVerbResult(LeaseVerbState.LeaseLost));
         foreach (CommandOutcome outcome in outcomes)
             Read(batch, outcome);
         CommonFailure = FindCommonFailure(batch, outcomes);
@@ -29,7 +29,7 @@ public sealed class TokenResults
     public LeaseVerb Verb { get; }
 
     /// <summary>The result for each token, in the order in which they were added.</summary>
-    public IReadOnlyList<TokenResult> Tokens => _tokens;
+    public IReadOnlyList<LeaseVerbResult> Tokens => _tokens;
 
     /// <summary>The outcomes of the commands that were applied, at most one per shard.</summary>
     public CommandOutcome[] Decided { get; }
@@ -43,9 +43,9 @@ public sealed class TokenResults
     /// <summary>Whether the batch changed nothing, because every shard had already seen its idempotency key.</summary>
     public bool AreReplayed { get; }
 
-    public bool AreOk => Array.TrueForAll(_tokens, static token => token.State == TokenState.Ok);
+    public bool AreOk => Array.TrueForAll(_tokens, static token => token.State == LeaseVerbState.Ok);
 
-    private static CommandOutcome? FindCommonFailure(TokenBatch batch, IReadOnlyList<CommandOutcome> outcomes)
+    private static CommandOutcome? FindCommonFailure(LeaseVerbBatch batch, IReadOnlyList<CommandOutcome> outcomes)
     {
         if (outcomes.Count == 0)
             return null;
@@ -53,8 +53,8 @@ public sealed class TokenResults
             return outcomes[0];
         if (batch.TokenShards.Any(static shard => shard is null))
             return null;
-        TokenState? state = CommonState(outcomes[0]);
-        return state is TokenState.NotApplied or TokenState.Unknown && outcomes.All(outcome => CommonState(outcome) == state)
+        LeaseVerbState? state = CommonState(outcomes[0]);
+        return state is LeaseVerbState.NotApplied or LeaseVerbState.Unknown && outcomes.All(outcome => CommonState(outcome) == state)
             ? outcomes[0]
             : null;
     }
@@ -66,19 +66,19 @@ public sealed class TokenResults
     /// If a shard's command failed as a whole or its outcome is unknown, returns the state to report for all of its lease tokens.
     /// Returns null if the command succeeded, in which case each token has its own result.
     /// </summary>
-    private static TokenState? CommonState(in CommandOutcome outcome) =>
+    private static LeaseVerbState? CommonState(in CommandOutcome outcome) =>
         outcome switch
         {
-            { Kind: OutcomeKind.NotApplied } => TokenState.NotApplied,
-            { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => TokenState.Unknown,
+            { Kind: OutcomeKind.NotApplied } => LeaseVerbState.NotApplied,
+            { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => LeaseVerbState.Unknown,
             { Code: ResultCode.Ok } => null,
-            { Code: ResultCode.InvalidCommand or ResultCode.IdempotencyConflict } => TokenState.Invalid,
-            _ => TokenState.NotApplied,
+            { Code: ResultCode.InvalidCommand or ResultCode.IdempotencyConflict } => LeaseVerbState.Invalid,
+            _ => LeaseVerbState.NotApplied,
         };
 
-    private void Read(TokenBatch batch, CommandOutcome outcome)
+    private void Read(LeaseVerbBatch batch, CommandOutcome outcome)
     {
-        TokenState? shared = CommonState(outcome);
+        LeaseVerbState? shared = CommonState(outcome);
         CommandResultReader result = default;
         if (shared is null)
         {
@@ -91,24 +91,24 @@ public sealed class TokenResults
             if (batch.TokenShards[i] != outcome.Shard)
                 continue;
             _tokens[i] = shared is { } state
-                ? new TokenResult(state, outcome.Code) { Reason = outcome.Reason }
+                ? new LeaseVerbResult(state, outcome.Code) { Reason = outcome.Reason }
                 : ReadRow(ref result.Body);
         }
     }
 
-    private TokenResult ReadRow(ref MessagePackReader body)
+    private LeaseVerbResult ReadRow(ref MessagePackReader body)
     {
         if (Verb == LeaseVerb.Extend)
         {
             Invariant.That(ExtendRow.TryRead(ref body, out ExtendRow row), "a result row of an extend can be read");
-            return new TokenResult(StateOf(row.Status), ResultCode.Ok, row.ExpiresAtMs, row.RemainingMs, row.CancelRequested);
+            return new LeaseVerbResult(StateOf(row.Status), ResultCode.Ok, row.ExpiresAtMs, row.RemainingMs, row.CancelRequested);
         }
 
-        Invariant.That(TokenRow.TryRead(ref body, out TokenRow finished), "a result row of a token command can be read");
-        return finished.Status == TokenStatus.Refused
-            ? new TokenResult(TokenState.Invalid, finished.Refusal, Refused: finished.Refused)
-            : new TokenResult(StateOf(finished.Status), FollowUps: finished.FollowUps);
+        Invariant.That(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow finished), "a result row of a token command can be read");
+        return finished.Status == LeaseVerbStatus.Refused
+            ? new LeaseVerbResult(LeaseVerbState.Invalid, finished.Refusal, Refused: finished.Refused)
+            : new LeaseVerbResult(StateOf(finished.Status), FollowUps: finished.FollowUps);
     }
 
-    private static TokenState StateOf(TokenStatus status) => status == TokenStatus.Ok ? TokenState.Ok : TokenState.LeaseLost;
+    private static LeaseVerbState StateOf(LeaseVerbStatus status) => status == LeaseVerbStatus.Ok ? LeaseVerbState.Ok : LeaseVerbState.LeaseLost;
 }

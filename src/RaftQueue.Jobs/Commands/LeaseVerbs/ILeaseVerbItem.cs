@@ -1,0 +1,12 @@
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Commands;
+
+/// <summary>
+/// The part of an ack, nack, extend, release or reschedule command (<see cref="LeaseVerbCommand"/>) that applies to one lease.
+/// </summary>
+public interface ILeaseVerbItem<TSelf>
+    where TSelf : ILeaseVerbItem<TSelf>, allows ref struct
+{
+    static abstract bool TryRead(scoped ref MessagePackReader reader, out TSelf item);
+}

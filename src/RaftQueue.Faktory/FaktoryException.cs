@@ -65,6 +65,7 @@ internal sealed class FaktoryException(string message) : Exception(message)
         code switch
         {
             ResultCode.QueueFull or ResultCode.BatchTooLarge => "the queue is full",
+            ResultCode.Unauthorized => "the token has expired or was revoked",
             ResultCode.TooManyQueues => "the maximum number of queues has been reached",
             ResultCode.StateFull or ResultCode.IdempotencyFull or ResultCode.OperationsFull =>
                 "the cluster is at capacity; nothing was applied",

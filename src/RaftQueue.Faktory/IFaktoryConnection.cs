@@ -9,6 +9,9 @@ public interface IFaktoryConnection
 {
     IDuplexPipe Transport { get; }
 
+    /// <summary>The client's IP address, or empty if it is unknown.</summary>
+    string Address { get; }
+
     /// <summary>Signaled when the client disconnects or closes its sending side.</summary>
     CancellationToken Closed { get; }
 

@@ -15,13 +15,13 @@ public sealed class DependencyService(Node node)
     /// another shard (see <see cref="HoldDependenciesCommand"/>). Adds the jobs that do not exist to <paramref name="missing"/>.
     /// Returns the outcome of a command that did not succeed, or null if all did.
     /// </summary>
-    internal async Task<CommandOutcome?> HoldAsync(IEnumerable<JobId> jobs, HashSet<JobId> missing)
+    internal async Task<CommandOutcome?> HoldAsync(Caller caller, IEnumerable<JobId> jobs, HashSet<JobId> missing)
     {
         ArgumentNullException.ThrowIfNull(missing);
         ILookup<bool, JobId> byExistingShard = jobs.Distinct().ToLookup(job => job.Shard.Value < node.Shards.Count);
         missing.UnionWith(byExistingShard[false]);
         JobId[][] shards = [.. byExistingShard[true].GroupBy(job => job.Shard).Select(shard => shard.ToArray())];
-        CommandOutcome[] outcomes = await Task.WhenAll(shards.Select(HoldAsync)).ConfigureAwait(false);
+        CommandOutcome[] outcomes = await Task.WhenAll(shards.Select(held => HoldAsync(caller, held))).ConfigureAwait(false);
         foreach ((JobId[] held, CommandOutcome outcome) in shards.Zip(outcomes))
         {
             if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
@@ -36,17 +36,60 @@ public sealed class DependencyService(Node node)
     /// Reads up to <c>maxRows</c> of a job's dependencies, starting at index <c>first</c>. The result is encoded by
     /// <see cref="JobStore.TryWriteDependencies"/> and includes the total number of dependencies.
     /// </summary>
-    public ValueTask<ReadOutcome> ReadAsync(Caller caller, JobId job, int first, int maxRows, ReadConsistency consistency) =>
-        node.ReadAsync(job.Shard, consistency, (job, first, maxRows), static (store, page, into) =>
-            store.TryWriteDependencies(page.job, page.first, page.maxRows, new MessagePackWriter(into))
-        );
+    /// <returns>The read, and whether the caller may see the dependencies' results, as a worker may for a leased job.</returns>
+    public async ValueTask<(ReadOutcome Read, bool ShowsResults)> ReadAsync(
+        Caller caller,
+        JobId job,
+        int first,
+        int maxRows,
+        ReadConsistency consistency
+    )
+    {
+        bool showsResults = true;
+        if (caller.Token is not null)
+        {
+            ReadOutcome dependent = await node.ReadJobAsync(job, withPayload: false, waitMs: 0, consistency)
+                .ConfigureAwait(false);
+            if (!dependent.Found)
+                return (dependent, false);
+            showsResults = JobAccess.RequireDependencies(caller, dependent);
+        }
 
-    private async Task<CommandOutcome> HoldAsync(JobId[] jobs)
+        ReadOutcome read = await node.ReadAsync(job.Shard, consistency, (job, first, maxRows), static (store, page, into) =>
+                store.TryWriteDependencies(page.job, page.first, page.maxRows, new MessagePackWriter(into))
+            )
+            .ConfigureAwait(false);
+        return (read, showsResults);
+    }
+
+    /// <summary>
+    /// Requires that the jobs exist in the caller's queues. A missing job is denied too, because ids are predictable and another
+    /// queue may be about to get that one. Returns false if a shard could not be read.
+    /// </summary>
+    internal async Task<bool> TryRequireAllAsync(Caller caller, IEnumerable<JobId> jobs)
+    {
+        foreach (IGrouping<ShardId, JobId> shard in jobs.Distinct().GroupBy(static job => job.Shard))
+        {
+            ReadConsistency consistency = ReadConsistency.Linearizable;
+            foreach (JobId job in shard)
+            {
+                ReadOutcome read = await node.ReadJobAsync(job, withPayload: false, waitMs: 0, consistency).ConfigureAwait(false);
+                if (!read.Decided)
+                    return false;
+                if (!read.Found || !caller.MayUse(JobAccess.ViewOf(read).Queue))
+                    throw caller.Outside($"The dependency {job} does not exist or");
+                consistency = ReadConsistency.Stale; // the first read has brought the shard up to date
+            }
+        }
+
+        return true;
+    }
+
+    private async Task<CommandOutcome> HoldAsync(Caller caller, JobId[] jobs)
     {
         using var body = new PooledBuffer();
         HoldDependenciesCommand.Write(new MessagePackWriter(body), jobs);
-        return await node.SubmitAsync(jobs[0].Shard, CommandType.HoldDependencies, body.WrittenSpan.ToArray())
-            .ConfigureAwait(false);
+        return await node.SubmitAsync(caller, jobs[0].Shard, CommandType.HoldDependencies, body).ConfigureAwait(false);
     }
 
     private static int[] Positions(CommandOutcome outcome)

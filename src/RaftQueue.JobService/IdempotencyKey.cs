@@ -34,8 +34,10 @@ public sealed class IdempotencyKey
     /// <param name="body">The body as it was received.</param>
     public static IdempotencyKey Of(Caller caller, string path, string key, ReadOnlySpan<byte> body)
     {
-        // None of the three parts can contain a NUL character, so the separator is unambiguous.
-        return new IdempotencyKey(Hash(Encoding.UTF8.GetBytes($"{caller.Name}\0{path}\0{key}")), Hash(body));
+        // None of the three parts can contain a NUL character, so the separator is unambiguous. The AdminToken has no name here,
+        // because a client may repeat its request on a node of the release that had no tokens.
+        string name = caller.Token?.Name ?? "";
+        return new IdempotencyKey(Hash(Encoding.UTF8.GetBytes($"{name}\0{path}\0{key}")), Hash(body));
     }
 
     /// <summary>Returns the same key with a different body hash.</summary>

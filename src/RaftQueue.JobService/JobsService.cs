@@ -22,13 +22,16 @@ public sealed class JobsService(Node node)
     {
         ShardId shard = ShardOf(jobs.Queue);
         ReadOnlyMemory<byte> body = jobs.Body;
+        caller.RequireQueue(jobs.Queue);
+        if (jobs.HasDeadJobs)
+            caller.Require(Roles.Admin, "Enqueuing a dead job");
         List<(int Job, JobId Id)>? missing = null;
         if (jobs.DependenciesOutside(shard) is { Count: > 0 } others)
         {
             // An enqueue command can check only its own shard, so the other shards first retain the outcomes of their jobs. Even
             // if the outcome of that step is unknown, the enqueue itself has not been submitted and is therefore not applied.
             var ids = new HashSet<JobId>();
-            if (await _dependencies.HoldAsync(others.Select(one => one.Id), ids).ConfigureAwait(false) is { } failed)
+            if (await _dependencies.HoldAsync(caller, others.Select(one => one.Id), ids).ConfigureAwait(false) is { } failed)
             {
                 NotAppliedReason reason = failed.Kind == OutcomeKind.NotApplied ? failed.Reason : NotAppliedReason.NoLeader;
                 return new EnqueueOutcome(CommandOutcome.NotApplied(shard, reason), jobs.IsSingle);
@@ -41,38 +44,56 @@ public sealed class JobsService(Node node)
                 body = MissingDependencies.Replace(body.Span, ids);
         }
 
-        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, aborted).ConfigureAwait(false);
-        return new EnqueueOutcome(outcome, jobs.IsSingle) { Missing = missing };
+        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, caller.AddTo(body), waitMs, aborted)
+            .ConfigureAwait(false);
+        return new EnqueueOutcome(caller.ThrowIfDenied(outcome), jobs.IsSingle) { Missing = missing };
     }
 
     /// <summary>
     /// Reads a job as an encoded <see cref="JobView"/>, waiting up to <paramref name="waitMs"/> for it to finish. If
     /// <paramref name="aborted"/> is signaled during the wait, the read is undecided.
     /// </summary>
-    public ValueTask<ReadOutcome> GetAsync(
+    public async ValueTask<ReadOutcome> GetAsync(
         Caller caller,
         JobId id,
         long waitMs,
         ReadConsistency consistency,
         CancellationToken aborted
-    ) => node.ReadJobAsync(id, withPayload: true, waitMs, consistency, aborted);
+    )
+    {
+        // Without the first check, the time of the denial would reveal when the job finished.
+        if (waitMs > 0 && caller.Token is not null)
+            JobAccess.RequireRead(
+                caller,
+                await node.ReadJobAsync(id, withPayload: false, 0, consistency, aborted).ConfigureAwait(false)
+            );
+        ReadOutcome read = await node.ReadJobAsync(id, withPayload: true, waitMs, consistency, aborted).ConfigureAwait(false);
+        JobAccess.RequireRead(caller, read);
+        return read;
+    }
 
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
     public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion) =>
-        CancelOrRetryAsync(CommandType.Cancel, id, ifVersion, key: null);
+        CancelOrRetryAsync(caller, CommandType.Cancel, id, ifVersion, key: null);
 
     /// <summary>Runs a finished job again. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
     public Task<JobOutcome> RetryAsync(Caller caller, JobId id, long? ifVersion, IdempotencyKey? key) =>
-        CancelOrRetryAsync(CommandType.Retry, id, ifVersion, key);
+        CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key);
 
     public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change) =>
-        new(await node.SubmitAsync(change.Id.Shard, CommandType.Change, change.Body.Span).ConfigureAwait(false));
+        new(await node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body).ConfigureAwait(false));
 
-    private async Task<JobOutcome> CancelOrRetryAsync(CommandType type, JobId id, long? ifVersion, IdempotencyKey? key)
+    private async Task<JobOutcome> CancelOrRetryAsync(
+        Caller caller,
+        CommandType type,
+        JobId id,
+        long? ifVersion,
+        IdempotencyKey? key
+    )
     {
         using var body = new PooledBuffer(256);
         CancelOrRetryCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), id, ifVersion);
-        return new(await node.SubmitAsync(id.Shard, type, body).ConfigureAwait(false));
+        return new(await node.SubmitAsync(caller, id.Shard, type, body).ConfigureAwait(false));
     }
 
     private ShardId ShardOf(byte[] queue) => QueueName.ShardOf(queue, node.Shards.Count);

@@ -13,10 +13,11 @@ public sealed class LimitService(Node node)
 {
     /// <summary>
     /// Sets a limit in every shard, or deletes it if <paramref name="limit"/> is null. If some shards did not respond, the call
-    /// can be repeated to update the rest.
+    /// can be repeated to update the rest. A limit applies to all queues, so its name must match the caller's queue patterns.
     /// </summary>
     public async Task<ShardOutcomes> PutAsync(Caller caller, byte[] name, Limit? limit)
     {
+        caller.RequireQueue(name);
         using var body = new PooledBuffer();
         PutLimitCommand.Write(new MessagePackWriter(body), default, name, limit);
         byte[] command = body.WrittenSpan.ToArray();
@@ -28,7 +29,7 @@ public sealed class LimitService(Node node)
 
     /// <summary>Reads each shard's first limits after a name, for one page of a listing.</summary>
     public Task<ReadOutcome[]> ListAsync(Caller caller, ReadConsistency consistency, byte[] after, int limit) =>
-        NamedRows.ReadAsync(node, consistency, after, limit, static (store, name, rows, maxBytes, into) =>
+        NamedRows.ReadAsync(node, consistency, after, limit, isVisible: null, static (store, name, rows, maxBytes, into) =>
             store.WriteLimits(name, rows, maxBytes, into)
         );
 

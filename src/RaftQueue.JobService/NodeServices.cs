@@ -2,7 +2,10 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>The services of one node. They are the only way for a protocol to read or change the state. Thread-safe.</summary>
+/// <summary>
+/// The services of one node. They are the only way for a protocol to read or change the state. A method that
+/// takes a <see cref="Caller"/> throws <see cref="AccessDeniedException"/> for a queue that the caller may not use. Thread-safe.
+/// </summary>
 public sealed class NodeServices(Node node) : IDisposable
 {
     public int ShardCount => node.Shards.Count;
@@ -26,6 +29,12 @@ public sealed class NodeServices(Node node) : IDisposable
     public LimitService Limits { get; } = new(node);
 
     public ActivityService Activity { get; } = new(node);
+
+    public AccessService Access { get; } = new(node);
+
+    public TokenService Tokens => new(node, Access);
+
+    public AuditService Audit { get; } = new(node);
 
     public void Dispose() => Lists.Dispose();
 }

@@ -13,36 +13,54 @@ namespace RaftQueue.JobService;
 public sealed class OperationService(Node node)
 {
     public Task<ShardOutcomes> PurgeAsync(Caller caller, byte[] queue, IdempotencyKey? key) =>
-        BeginAsync(CommandType.Purge, queue, key);
+        BeginAsync(caller, CommandType.Purge, queue, key);
 
     public Task<ShardOutcomes> RedriveAsync(Caller caller, byte[] queue, IdempotencyKey? key) =>
-        BeginAsync(CommandType.Redrive, queue, key);
+        BeginAsync(caller, CommandType.Redrive, queue, key);
 
     /// <summary>
     /// Starts a bulk change in the shard of its queue, or in all shards concurrently if its filter names no queue. If only some
     /// shards started it, repeating the call with the same key starts the rest.
     /// </summary>
     public async Task<ShardOutcomes> ChangeAsync(Caller caller, BulkChange change) =>
-        new(await Task.WhenAll(ShardsOf(change).Select(shard => BeginPartAsync(shard, change).AsTask())).ConfigureAwait(false));
+        new(
+            await Task.WhenAll(ShardsOf(caller, change).Select(shard => BeginPartAsync(caller, shard, change).AsTask()))
+                .ConfigureAwait(false)
+        );
 
     /// <summary>Stops one shard's part of a move. Fails with <see cref="ResultCode.WrongState"/> if it has ended.</summary>
     public async Task<ResourceOutcome> StopMoveAsync(Caller caller, OperationId move, IdempotencyKey? key)
     {
         using var body = new PooledBuffer(256);
         StopMoveCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), move.Number);
-        return new(await node.SubmitAsync(move.Shard, CommandType.StopMove, body).ConfigureAwait(false));
+        return new(await node.SubmitAsync(caller, move.Shard, CommandType.StopMove, body).ConfigureAwait(false));
     }
 
-    internal IReadOnlyList<ShardId> ShardsOf(BulkChange change) => node.ShardsOf(change.Queue);
-
-    internal ValueTask<CommandOutcome> BeginPartAsync(ShardId shard, BulkChange change, CancellationToken aborted = default) =>
-        node.SubmitAsync(shard, CommandType.Bulk, change.Body.Span, aborted);
-
-    private async Task<ShardOutcomes> BeginAsync(CommandType type, byte[] queue, IdempotencyKey? key)
+    /// <summary>Returns the shards that a bulk change affects. The caller must be allowed to use all its queues.</summary>
+    internal IReadOnlyList<ShardId> ShardsOf(Caller caller, BulkChange change)
     {
+        caller.RequireQueue(change.Queue);
+        if (change.To.Length > 0)
+            caller.RequireQueue(change.To);
+        return node.ShardsOf(change.Queue);
+    }
+
+    /// <summary>A denial is returned as an outcome, because other shards may have started their parts.</summary>
+    internal ValueTask<CommandOutcome> BeginPartAsync(
+        Caller caller,
+        ShardId shard,
+        BulkChange change,
+        CancellationToken aborted = default
+    ) => node.SubmitAsync(shard, CommandType.Bulk, caller.AddTo(change.Body).Span, aborted);
+
+    private async Task<ShardOutcomes> BeginAsync(Caller caller, CommandType type, byte[] queue, IdempotencyKey? key)
+    {
+        caller.RequireQueue(queue);
         using var body = new PooledBuffer(256);
         QueueCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), queue);
-        return new([await node.SubmitAsync(QueueName.ShardOf(queue, node.Shards.Count), type, body).ConfigureAwait(false)]);
+        return new([
+            await node.SubmitAsync(caller, QueueName.ShardOf(queue, node.Shards.Count), type, body).ConfigureAwait(false),
+        ]);
     }
 
     /// <summary>

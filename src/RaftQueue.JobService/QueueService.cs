@@ -18,7 +18,7 @@ public sealed class QueueService(Node node)
         CancellationToken cancellationToken
     ) =>
         node.ReadAsync(
-            ShardOf(queue),
+            ShardOf(caller, queue),
             consistency,
             queue,
             static (store, name, into) => store.TryWriteQueue(name, new MessagePackWriter(into)),
@@ -27,34 +27,51 @@ public sealed class QueueService(Node node)
 
     /// <summary>Reads each shard's first queues after a name. <see cref="NamedRows.Merge"/> combines them into a page.</summary>
     public Task<ReadOutcome[]> ListAsync(Caller caller, ReadConsistency consistency, byte[] after, int limit) =>
-        NamedRows.ReadAsync(node, consistency, after, limit, static (store, name, rows, maxBytes, into) =>
-            store.WriteQueues(name, rows, maxBytes, into)
+        NamedRows.ReadAsync(
+            node,
+            consistency,
+            after,
+            limit,
+            caller.IsRestricted ? row => caller.MayUse(NamedRows.NameOf(row)) : null,
+            static (store, name, rows, maxBytes, into) => store.WriteQueues(name, rows, maxBytes, into)
         );
 
     /// <summary>Replaces or patches a queue's settings, and creates the queue if it does not exist.</summary>
-    public async Task<ResourceOutcome> ConfigureAsync(Caller caller, QueueSettingsChange change) =>
-        new(await node.SubmitAsync(ShardOf(change.Queue), CommandType.PutQueue, change.Body.Span).ConfigureAwait(false));
+    public async Task<ResourceOutcome> ConfigureAsync(Caller caller, QueueSettingsChange change)
+    {
+        ReadOnlyMemory<byte> body = change.Body;
+        if (change.DeadLetterQueue is { } target)
+            caller.RequireQueue(target);
+        return new(
+            await node.SubmitAsync(caller, ShardOf(caller, change.Queue), CommandType.PutQueue, body).ConfigureAwait(false)
+        );
+    }
 
     public Task<ResourceOutcome> PauseAsync(Caller caller, byte[] queue, IdempotencyKey? key) =>
-        ControlAsync(CommandType.Pause, queue, key);
+        ControlAsync(caller, CommandType.Pause, queue, key);
 
     public Task<ResourceOutcome> ResumeAsync(Caller caller, byte[] queue, IdempotencyKey? key) =>
-        ControlAsync(CommandType.Resume, queue, key);
+        ControlAsync(caller, CommandType.Resume, queue, key);
 
     /// <summary>Deletes a queue. A queue with unfinished jobs is deleted only if <paramref name="force"/> is true.</summary>
     public async Task<ResourceOutcome> DeleteAsync(Caller caller, byte[] queue, bool force)
     {
         using var body = new PooledBuffer(256);
         DeleteQueueCommand.Write(new MessagePackWriter(body), default, queue, force);
-        return new(await node.SubmitAsync(ShardOf(queue), CommandType.DeleteQueue, body).ConfigureAwait(false));
+        return new(await node.SubmitAsync(caller, ShardOf(caller, queue), CommandType.DeleteQueue, body).ConfigureAwait(false));
     }
 
-    private async Task<ResourceOutcome> ControlAsync(CommandType type, byte[] queue, IdempotencyKey? key)
+    private async Task<ResourceOutcome> ControlAsync(Caller caller, CommandType type, byte[] queue, IdempotencyKey? key)
     {
         using var body = new PooledBuffer(256);
         QueueCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), queue);
-        return new(await node.SubmitAsync(ShardOf(queue), type, body).ConfigureAwait(false));
+        return new(await node.SubmitAsync(caller, ShardOf(caller, queue), type, body).ConfigureAwait(false));
     }
 
-    private ShardId ShardOf(byte[] queue) => QueueName.ShardOf(queue, node.Shards.Count);
+    /// <summary>Returns the shard of a queue, which the caller must be allowed to use.</summary>
+    private ShardId ShardOf(Caller caller, byte[] queue)
+    {
+        caller.RequireQueue(queue);
+        return QueueName.ShardOf(queue, node.Shards.Count);
+    }
 }

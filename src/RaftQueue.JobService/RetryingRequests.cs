@@ -26,6 +26,12 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
 
     public long UnixMs => clock.WallUnixMs;
 
+    /// <summary>Retries <see cref="AccessService.TryAdmitAsync"/> while there is no leader.</summary>
+    public async ValueTask<bool> TryAdmitAsync(Caller caller, AccessPolicy policy, CancellationToken aborted) =>
+        await services.Access.TryAdmitAsync(caller, policy).ConfigureAwait(false)
+        || await RetryAsync(() => services.Access.TryAdmitAsync(caller, policy), static isAdmitted => isAdmitted, aborted)
+            .ConfigureAwait(false);
+
     /// <summary>Enqueues jobs, which must have an idempotency key because they may be sent more than once.</summary>
     public Task<EnqueueOutcome> EnqueueAsync(Caller caller, NewJobs jobs, CancellationToken aborted) =>
         RetryAsync(
@@ -46,10 +52,10 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
     public async Task<ShardOutcomes> ChangeAllAsync(Caller caller, BulkChange change, CancellationToken aborted)
     {
         var outcomes = new List<CommandOutcome>();
-        foreach (ShardId shard in services.Operations.ShardsOf(change))
+        foreach (ShardId shard in services.Operations.ShardsOf(caller, change))
         {
             outcomes.Add(
-                await RetryAsync(() => services.Operations.BeginPartAsync(shard, change, aborted), IsDecided, aborted)
+                await RetryAsync(() => services.Operations.BeginPartAsync(caller, shard, change, aborted), IsDecided, aborted)
                     .ConfigureAwait(false)
             );
             if (outcomes[^1] is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })

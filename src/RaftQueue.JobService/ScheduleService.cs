@@ -22,51 +22,83 @@ public sealed class ScheduleService(Node node)
     public async Task<ShardOutcomes> PutAsync(Caller caller, ScheduleDefinition schedule)
     {
         (byte[] name, byte[] queue, byte[] command) = (schedule.Name, schedule.Queue, schedule.Body.ToArray());
+        caller.RequireQueue(queue);
         ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
         ShardId[] others = [.. node.Shards.Where(shard => shard != home)];
         ReadOutcome[] previous = await ReadAsync(name, others, ReadConsistency.Linearizable).ConfigureAwait(false);
         int unread = Array.FindIndex(previous, static read => !read.Decided);
         if (unread >= 0)
             return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
-        CommandOutcome[] deleted = await DeleteAsync(name, others).ConfigureAwait(false);
-        if (Array.Exists(deleted, static outcome => outcome.Kind != OutcomeKind.Applied))
+        RequireQueues(caller, previous);
+        CommandOutcome[] deleted = await DeleteAsync(caller, name, others).ConfigureAwait(false);
+        if (!Array.TrueForAll(deleted, IsOkOrNotFound))
             return new ShardOutcomes(deleted);
         bool isPaused = Array.Exists(previous, IsPaused);
-        CommandOutcome put = await PutInShardAsync(home, name, command, isPaused).ConfigureAwait(false);
-        if (IsOk(put) && others.Length > 0 && !await TryReconcileAsync(home, name, command, isPaused).ConfigureAwait(false))
+        CommandOutcome put = await PutInShardAsync(caller, home, name, command, isPaused).ConfigureAwait(false);
+        if (
+            IsOk(put)
+            && others.Length > 0
+            && !await TryReconcileAsync(caller, home, name, command, isPaused).ConfigureAwait(false)
+        )
             put = CommandOutcome.Unknown(home);
         return new ShardOutcomes([put, .. deleted]);
     }
 
     public async Task<ShardOutcomes> DeleteAsync(Caller caller, byte[] name) =>
-        new(await DeleteAsync(name, node.Shards).ConfigureAwait(false));
+        new(await DeleteAsync(caller, name, node.Shards).ConfigureAwait(false));
 
     public async Task<ResourceOutcome> PauseAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
-        new(await ControlAsync(CommandType.PauseSchedule, name, key).ConfigureAwait(false));
+        new(await ControlAsync(caller, CommandType.PauseSchedule, name, key).ConfigureAwait(false));
 
     public async Task<ResourceOutcome> ResumeAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
-        new(await ControlAsync(CommandType.ResumeSchedule, name, key).ConfigureAwait(false));
+        new(await ControlAsync(caller, CommandType.ResumeSchedule, name, key).ConfigureAwait(false));
 
     /// <summary>Enqueues the schedule's job immediately.</summary>
     public async Task<EnqueueOutcome> RunAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
-        new(await ControlAsync(CommandType.RunSchedule, name, key).ConfigureAwait(false), IsSingle: true);
+        new(await ControlAsync(caller, CommandType.RunSchedule, name, key).ConfigureAwait(false), IsSingle: true);
 
     /// <summary>Reads each shard's first schedules after a name, for one page of a listing.</summary>
     public Task<ReadOutcome[]> ListAsync(Caller caller, ReadConsistency consistency, byte[] after, int limit) =>
-        NamedRows.ReadAsync(node, consistency, after, limit, static (store, name, rows, maxBytes, into) =>
-            store.WriteSchedules(name, rows, maxBytes, into)
+        NamedRows.ReadAsync(
+            node,
+            consistency,
+            after,
+            limit,
+            caller.IsRestricted ? row => caller.MayUse(QueueOf(row)) : null,
+            static (store, name, rows, maxBytes, into) => store.WriteSchedules(name, rows, maxBytes, into)
         );
 
-    public Task<ReadOutcome[]> ReadAsync(Caller caller, byte[] name, ReadConsistency consistency) =>
-        ReadAsync(name, node.Shards, consistency);
+    public async Task<ReadOutcome[]> ReadAsync(Caller caller, byte[] name, ReadConsistency consistency)
+    {
+        ReadOutcome[] reads = await ReadAsync(name, node.Shards, consistency).ConfigureAwait(false);
+        RequireQueues(caller, reads);
+        return reads;
+    }
 
-    private async Task<CommandOutcome> ControlAsync(CommandType type, byte[] name, IdempotencyKey? key)
+    private static void RequireQueues(Caller caller, ReadOutcome[] schedules)
+    {
+        if (Array.Exists(schedules, read => read.Found && !caller.MayUse(QueueOf(read.Result.Span))))
+            throw caller.Outside("The schedule with this name");
+    }
+
+    private static ReadOnlySpan<byte> QueueOf(ReadOnlySpan<byte> schedule)
+    {
+        var reader = new MessagePackReader(schedule);
+        bool isRead = ScheduleView.TryRead(ref reader, out ScheduleView view);
+        Invariant.That(
+            ScheduleDefinition.TryReadQueue(view.Spec, out ReadOnlySpan<byte> queue) && isRead,
+            "a schedule can be read"
+        );
+        return queue;
+    }
+
+    private async Task<CommandOutcome> ControlAsync(Caller caller, CommandType type, byte[] name, IdempotencyKey? key)
     {
         byte[] command = Body(name, key);
         CommandOutcome outcome = default;
         foreach (ShardId shard in node.Shards)
         {
-            outcome = await node.SubmitAsync(shard, type, command).ConfigureAwait(false);
+            outcome = await node.SubmitAsync(caller, shard, type, command).ConfigureAwait(false);
             if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound })
                 break;
         }
@@ -74,12 +106,14 @@ public sealed class ScheduleService(Node node)
         return outcome;
     }
 
-    private async Task<CommandOutcome> PutInShardAsync(ShardId home, byte[] name, byte[] command, bool isPaused)
+    private async Task<CommandOutcome> PutInShardAsync(Caller caller, ShardId home, byte[] name, byte[] command, bool isPaused)
     {
-        CommandOutcome put = await node.SubmitAsync(home, CommandType.PutSchedule, command).ConfigureAwait(false);
+        CommandOutcome put = await node.SubmitOwnedAsync(home, CommandType.PutSchedule, caller.AddTo(command))
+            .ConfigureAwait(false);
         if (!IsOk(put) || !isPaused)
             return put;
-        CommandOutcome paused = await node.SubmitAsync(home, CommandType.PauseSchedule, Body(name, null)).ConfigureAwait(false);
+        CommandOutcome paused = await node.SubmitOwnedAsync(home, CommandType.PauseSchedule, caller.AddTo(Body(name, null)))
+            .ConfigureAwait(false);
         // A concurrent request may have deleted the schedule since the put.
         return paused is { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound } ? put : paused;
     }
@@ -93,7 +127,7 @@ public sealed class ScheduleService(Node node)
     /// The reads are not atomic, and a delete can be based on an outdated read. Every write is followed by another read, however,
     /// so the request that writes last reads the final state and succeeds only if that state has exactly one copy.
     /// </remarks>
-    private async Task<bool> TryReconcileAsync(ShardId home, byte[] name, byte[] command, bool isPaused)
+    private async Task<bool> TryReconcileAsync(Caller caller, ShardId home, byte[] name, byte[] command, bool isPaused)
     {
         for (int round = 0; round < MaxReconcileRounds; round++)
         {
@@ -105,8 +139,8 @@ public sealed class ScheduleService(Node node)
                 return true;
             CommandOutcome[] writes =
                 holders.Length == 0
-                    ? [await PutInShardAsync(home, name, command, isPaused).ConfigureAwait(false)]
-                    : await DeleteAsync(name, holders.Skip(1)).ConfigureAwait(false);
+                    ? [await PutInShardAsync(caller, home, name, command, isPaused).ConfigureAwait(false)]
+                    : await DeleteAsync(caller, name, holders.Skip(1)).ConfigureAwait(false);
             if (!Array.TrueForAll(writes, IsOkOrNotFound))
                 return false;
         }
@@ -135,10 +169,10 @@ public sealed class ScheduleService(Node node)
             )
         );
 
-    private Task<CommandOutcome[]> DeleteAsync(byte[] name, IEnumerable<ShardId> shards)
+    private Task<CommandOutcome[]> DeleteAsync(Caller caller, byte[] name, IEnumerable<ShardId> shards)
     {
-        byte[] command = Body(name, null);
-        return Task.WhenAll(shards.Select(shard => node.SubmitAsync(shard, CommandType.DeleteSchedule, command).AsTask()));
+        ReadOnlyMemory<byte> command = caller.AddTo(Body(name, null));
+        return Task.WhenAll(shards.Select(shard => node.SubmitOwnedAsync(shard, CommandType.DeleteSchedule, command).AsTask()));
     }
 
     private static byte[] Body(byte[] name, IdempotencyKey? key)

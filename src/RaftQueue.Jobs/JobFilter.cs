@@ -36,6 +36,11 @@ public ref struct JobFilter
     public bool? Retrying;
     public ReadOnlySpan<byte> Group;
 
+    /// <summary>
+    /// The <see cref="QueuePatterns"/> to which a search is restricted, or empty for none. It is not part of the encoding.
+    /// </summary>
+    public ReadOnlySpan<byte> AllowedQueues;
+
     /// <summary>Whether the filter has no criteria and therefore matches every job.</summary>
     public readonly bool IsEmpty =>
         Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;

@@ -111,4 +111,9 @@ public static class JobLimits
     /// timers roughly in proportion to their size, so a high load cannot outrun the ticks.
     /// </summary>
     public const int CommandBytesPerTimer = 32;
+
+    /// <summary>The maximum number of secrets of all access tokens.</summary>
+    public const int MaxSecrets = 2_000;
+
+    public const int MaxAuditEntries = 10_000;
 }

@@ -9,6 +9,9 @@ public static class ClusterVersions
     /// <summary>The version of a state to which no entry has been applied, and of an entry that introduces no version.</summary>
     public const byte None = 0;
 
+    /// <summary>The version that introduced access tokens and the audit log.</summary>
+    public const byte AccessTokens = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

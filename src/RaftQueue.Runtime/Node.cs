@@ -45,6 +45,16 @@ public sealed class Node : IAsyncDisposable
     public IReadOnlyList<ShardId> ShardsOf(ReadOnlySpan<byte> queue) =>
         queue.IsEmpty ? Shards : [QueueName.ShardOf(queue, Shards.Count)];
 
+    public IClock Clock => _shared.Clock;
+
+    public INodeLog Log => _shared.Log;
+
+    /// <summary>The access tokens according to the entries that this node has applied.</summary>
+    public AccessTokenSet AccessTokens => _parts.Applies[0].Store.AccessTokens;
+
+    /// <summary>Returns a shard's cluster version according to the entries that this node has applied.</summary>
+    public byte ClusterVersionOf(ShardId shard) => _parts.Applies[shard.Value].Store.ClusterVersion;
+
     /// <summary>The node's components, exposed for tests that inspect a cluster's internals.</summary>
     internal NodeParts Parts => _parts;
 
@@ -93,7 +103,11 @@ public sealed class Node : IAsyncDisposable
     /// Submits a command from a pooled buffer, without copying it if it is large. The buffer is empty when the call returns.
     /// </summary>
     public ValueTask<CommandOutcome> SubmitAsync(ShardId shard, CommandType type, PooledBuffer command) =>
-        new(RouterOf(shard).Submit(type, command.Detach(), out _));
+        SubmitOwnedAsync(shard, type, command.Detach());
+
+    /// <summary>Submits a command without copying it. The caller must not modify <paramref name="body"/> afterward.</summary>
+    public ValueTask<CommandOutcome> SubmitOwnedAsync(ShardId shard, CommandType type, ReadOnlyMemory<byte> body) =>
+        new(RouterOf(shard).Submit(type, body, out _));
 
     /// <summary>
     /// Returns whether enqueues wait for capacity while the queue is full, according to the state applied on this node.

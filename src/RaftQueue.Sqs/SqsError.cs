@@ -31,6 +31,15 @@ public sealed record SqsError(int Status, string Name, string Message)
 
     public static SqsError NoLeader { get; } = Unavailable("Timed out waiting for a leader.");
 
+    public static SqsError InvalidToken { get; } =
+        new(
+            403,
+            "InvalidClientTokenId",
+            "The access key id must be a valid access token or the AdminToken setting of the nodes."
+        );
+
+    public static SqsError AccessDenied(string message) => new(403, "AccessDenied", message);
+
     public static SqsError Unsupported(string message) => new(400, "UnsupportedOperation", message);
 
     public static SqsError Invalid(string message) => new(400, "InvalidParameterValue", message);

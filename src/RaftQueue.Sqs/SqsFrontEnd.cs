@@ -56,7 +56,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
                     new SqsError(400, "InvalidAction", $"The action {MessageText.Sanitize(name)} is not supported.")
                 );
             RequestFields fields = request.Target is null ? FormFields.Parse(request.Body.Span) : JsonFields.Parse(request.Body);
-            Action<ReplyWriter> reply = await action.RunAsync(new ActionContext(_cluster, limits, request, fields, callerGone));
+            Action<ReplyWriter> reply = await RunAsync(action, new ActionContext(_cluster, limits, request, fields, callerGone));
             return request.Target is null
                 ? XmlReplyWriter.Write(name, request.RequestId, reply)
                 : JsonReplyWriter.Write(request.RequestId, reply);
@@ -64,6 +64,39 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         catch (SqsException exception)
         {
             return Refuse(request.Target, request.RequestId, exception.Error);
+        }
+    }
+
+    /// <summary>Admits and executes an action, and records it in the audit log if its policy requires that.</summary>
+    private async Task<Action<ReplyWriter>> RunAsync(SqsAction action, ActionContext context)
+    {
+        string outcome = "outcome_unknown";
+        try
+        {
+            if (!await requests.TryAdmitAsync(context.Caller, action.Policy, context.CallerGone))
+                throw new SqsException(SqsError.NoLeader);
+            Action<ReplyWriter> reply = await action.RunAsync(context);
+            outcome = "ok";
+            return reply;
+        }
+        catch (AccessDeniedException denied)
+        {
+            SqsError error = denied.IsRevoked ? SqsError.InvalidToken : SqsError.AccessDenied(denied.Message);
+            outcome = error.Name;
+            throw new SqsException(error);
+        }
+        catch (SqsException exception)
+        {
+            outcome = exception.Error.Name;
+            throw;
+        }
+        finally
+        {
+            if (action.Policy.IsAudited)
+            {
+                var audited = new AuditedRequest("SQS", context.Request.Worker, action.Name, context.DescribeTarget());
+                await requests.Services.Audit.RecordAsync(context.Caller, action.Policy, audited, outcome);
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 using RaftQueue.Faktory.Protocol;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Faktory.Commands;
 
@@ -9,7 +10,8 @@ namespace RaftQueue.Faktory.Commands;
 internal sealed record Command(
     Func<CommandContext, Task<ReadOnlyMemory<byte>>> RunAsync,
     Func<FaktoryLimits, int> MaxBytes,
-    bool IsNewWork
+    bool IsNewWork,
+    AccessPolicy Policy
 )
 {
     /// <summary>The maximum length of a command line, not counting a job's arguments, which have their own limit.</summary>
@@ -17,17 +19,22 @@ internal sealed record Command(
 
     private static readonly Dictionary<string, Command> All = new(StringComparer.Ordinal)
     {
-        ["PUSH"] = new(PushHandler.PushAsync, static limits => limits.ArgumentBytes + OtherBytes, IsNewWork: true),
-        ["PUSHB"] = new(PushHandler.PushManyAsync, static limits => limits.BatchBytes, IsNewWork: true),
-        ["FETCH"] = new(FetchHandler.FetchAsync, ShortLimit, IsNewWork: true),
-        ["ACK"] = new(FinishHandler.AckAsync, ShortLimit, IsNewWork: false),
+        ["PUSH"] = new(
+            PushHandler.PushAsync,
+            static limits => limits.ArgumentBytes + OtherBytes,
+            IsNewWork: true,
+            AccessPolicy.Enqueue
+        ),
+        ["PUSHB"] = new(PushHandler.PushManyAsync, static limits => limits.BatchBytes, IsNewWork: true, AccessPolicy.Enqueue),
+        ["FETCH"] = new(FetchHandler.FetchAsync, ShortLimit, IsNewWork: true, AccessPolicy.Work),
+        ["ACK"] = new(FinishHandler.AckAsync, ShortLimit, IsNewWork: false, AccessPolicy.Work),
         // FAIL has a larger line length limit than ACK, because it includes a backtrace.
-        ["FAIL"] = new(FinishHandler.FailAsync, static _ => 8 * OtherBytes, IsNewWork: false),
-        ["BEAT"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false),
-        ["END"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false),
-        ["INFO"] = new(InfoHandler.RunAsync, ShortLimit, IsNewWork: false),
-        ["QUEUE"] = new(QueueCommands.RunAsync, ShortLimit, IsNewWork: true),
-        ["MUTATE"] = new(MutateHandler.RunAsync, ShortLimit, IsNewWork: true),
+        ["FAIL"] = new(FinishHandler.FailAsync, static _ => 8 * OtherBytes, IsNewWork: false, AccessPolicy.Work),
+        ["BEAT"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false, AccessPolicy.AnyToken),
+        ["END"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false, AccessPolicy.AnyToken),
+        ["INFO"] = new(InfoHandler.RunAsync, ShortLimit, IsNewWork: false, AccessPolicy.Read),
+        ["QUEUE"] = new(QueueCommands.RunAsync, ShortLimit, IsNewWork: true, AccessPolicy.Operate),
+        ["MUTATE"] = new(MutateHandler.RunAsync, ShortLimit, IsNewWork: true, AccessPolicy.Operate),
         ["FLUSH"] = Unsupported(
             "FLUSH is refused: it would delete the jobs of every application in this cluster; delete queues individually instead"
         ),
@@ -42,8 +49,12 @@ internal sealed record Command(
 
     public static Command? Find(string name) => All.GetValueOrDefault(name);
 
+    /// <summary>Returns the policy for these arguments. QUEUE LATENCY is the only subcommand of QUEUE that changes nothing.</summary>
+    public AccessPolicy PolicyFor(CommandContext context) =>
+        ReferenceEquals(this, All["QUEUE"]) && context.Words() is ["LATENCY", ..] ? AccessPolicy.Read : Policy;
+
     private static int ShortLimit(FaktoryLimits limits) => OtherBytes;
 
     private static Command Unsupported(string reason) =>
-        new(_ => throw new FaktoryException(reason), ShortLimit, IsNewWork: false);
+        new(_ => throw new FaktoryException(reason), ShortLimit, IsNewWork: false, AccessPolicy.AnyToken);
 }

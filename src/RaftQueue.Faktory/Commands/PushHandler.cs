@@ -50,6 +50,8 @@ internal static class PushHandler
             .. jobs.GroupBy(static job => Encoding.ASCII.GetString(job.Queue), StringComparer.Ordinal)
                 .SelectMany(queue => queue.Chunk(context.FrontEnd.Limits.BatchJobs)),
         ];
+        foreach (PushedJob[] part in parts)
+            context.Caller.RequireQueue(part[0].Queue);
         string?[] partErrors = await Task.WhenAll(parts.Select((part, number) => EnqueueAsync(context, part, number)));
         for (int i = 0; i < parts.Length; i++)
         {

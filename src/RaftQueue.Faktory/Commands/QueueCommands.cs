@@ -23,7 +23,10 @@ internal static class QueueCommands
                 names.Add(Encoding.ASCII.GetString(queue.Name))
             );
         names.Remove("*");
-        foreach (byte[] queue in names.Select(QueueNames.Validate).ToArray())
+        byte[][] queues = [.. names.Select(QueueNames.Validate)];
+        foreach (byte[] queue in queues)
+            context.Caller.RequireQueue(queue);
+        foreach (byte[] queue in queues)
             await ChangeAsync(context, words[0], queue);
         return Reply.Ok;
     }
@@ -60,7 +63,11 @@ internal static class QueueCommands
         long nowMs = context.FrontEnd.Requests.UnixMs;
         var latencies = new SortedDictionary<string, double>(StringComparer.Ordinal);
         foreach (string name in names.Where(static name => name != "*"))
+        {
+            context.Caller.RequireQueue(Encoding.UTF8.GetBytes(name));
             latencies[name] = 0;
+        }
+
         await QueueNames.ReadAllAsync(context.FrontEnd.Requests, context.Caller, (scoped in QueueView queue) =>
         {
             string name = Encoding.ASCII.GetString(queue.Name);

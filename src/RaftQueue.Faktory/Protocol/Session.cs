@@ -4,6 +4,7 @@ using System.Text.Json;
 using RaftQueue.Faktory.Commands;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
+using RaftQueue.Runtime;
 
 namespace RaftQueue.Faktory.Protocol;
 
@@ -19,11 +20,16 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
     private static readonly TimeSpan LineTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LineReader _lines = new(client.Transport.Input);
+    private readonly Login? _login = frontEnd.Password is { } password
+        ? new Login(frontEnd.Requests.Services.Access, password)
+        : null;
     private byte[] _worker = [];
+    private Caller _caller = Caller.Anonymous;
+    private bool _isRevoked;
 
     public async Task RunAsync()
     {
-        await SendAsync(Reply.Line($"HI {{\"v\":2{(frontEnd.Password is { } password ? "," + password.Fields : "")}}}"));
+        await SendAsync(Reply.Line($"HI {{\"v\":2{(_login is null ? "" : "," + _login.Challenge)}}}"));
         string? error = await HandshakeAsync();
         await SendAsync(error is null ? Reply.Ok : Reply.Error(error));
         bool isOpen = error is null;
@@ -55,15 +61,8 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         try
         {
             using JsonDocument hello = JsonText.ParseObject(_lines.Line.AsMemory("HELLO ".Length));
-            bool isPrevious = false;
-            if (frontEnd.Password?.Verify(hello.RootElement.Text("pwdhash") ?? "", out isPrevious) == false)
-            {
-                client.ReportFailedLogin(isPasswordMissing: string.IsNullOrEmpty(hello.RootElement.Text("pwdhash")));
-                return "Invalid password";
-            }
-
-            if (isPrevious)
-                client.ReportPreviousPassword();
+            if (_login is not null)
+                _caller = await _login.VerifyAsync(hello.RootElement.Text("pwdhash"), client);
             _worker = Encoding.UTF8.GetBytes(hello.RootElement.Text("wid") ?? "");
             return _worker.Length <= JobLimits.MaxWorkerBytes ? null : $"a wid must be at most {JobLimits.MaxWorkerBytes} bytes";
         }
@@ -73,7 +72,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         }
     }
 
-    /// <summary>Reads and executes one command. Returns false if the client disconnected or sent END.</summary>
+    /// <summary>Reads and executes one command. Returns false if the client disconnected, sent END or lost its token.</summary>
     private async Task<bool> ProcessNextAsync()
     {
         LineState state = await _lines.ReadAsync(ShortLineBytes, frontEnd.Stopping);
@@ -91,7 +90,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
             );
             ReadOnlyMemory<byte> response = await ExecuteAsync(verb, isLong: state == LineState.TooLong);
             await SendAsync(response);
-            return verb != "END";
+            return verb != "END" && !_isRevoked;
         }
         finally
         {
@@ -121,11 +120,45 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
                         : $"the line is too long; the limit is {maxBytes} bytes"
                 );
             ReadOnlyMemory<byte> arguments = _lines.Line.AsMemory(Math.Min(verb.Length + 1, _lines.Line.Length));
-            return await command.RunAsync(new CommandContext(frontEnd, Caller.Anonymous, _worker, arguments, client.Closed));
+            return await RunAsync(verb, command, new CommandContext(frontEnd, _caller, _worker, arguments, client.Closed));
         }
         catch (FaktoryException exception)
         {
             return Reply.Error(exception.Message);
+        }
+    }
+
+    /// <summary>Admits and executes a command, and records it in the audit log if its policy requires that.</summary>
+    private async Task<ReadOnlyMemory<byte>> RunAsync(string verb, Command command, CommandContext context)
+    {
+        AccessPolicy policy = command.PolicyFor(context);
+        string outcome = "outcome_unknown";
+        try
+        {
+            if (!await frontEnd.Requests.TryAdmitAsync(_caller, policy, client.Closed))
+                throw FaktoryException.Of(ReadOutcome.Undecided(default), frontEnd.Requests.IsStopping);
+            ReadOnlyMemory<byte> response = await command.RunAsync(context);
+            outcome = "ok";
+            return response;
+        }
+        catch (AccessDeniedException denied)
+        {
+            _isRevoked = denied.IsRevoked;
+            outcome = denied.IsRevoked ? "unauthorized" : "forbidden";
+            throw new FaktoryException(denied.Message);
+        }
+        catch (FaktoryException exception)
+        {
+            outcome = exception.Message;
+            throw;
+        }
+        finally
+        {
+            if (policy.IsAudited)
+            {
+                var audited = new AuditedRequest("Faktory", client.Address, verb, string.Join(' ', context.Words()));
+                await frontEnd.Requests.Services.Audit.RecordAsync(_caller, policy, audited, outcome);
+            }
         }
     }
 

@@ -50,11 +50,12 @@ public sealed class LeaseParameters
     /// Splits the request's ordered list of queues into runs of consecutive queues that belong to the same shard, and builds one
     /// lease command for each run.
     /// </summary>
-    internal List<LeaseSegment> Segments(int shards, WeightedQueueSelector selector)
+    internal List<LeaseSegment> Segments(Caller caller, int shards, WeightedQueueSelector selector)
     {
         var segments = new List<LeaseSegment>(1);
         using var buffer = new PooledBuffer(512);
         CommandEnvelope envelope = Key is null ? default : CreateEnvelope(Key, buffer);
+        envelope.Caller = caller.Encoded;
         IReadOnlyList<byte[]> queues = Weights is null ? Queues : selector.Next(Queues, Weights);
         for (int start = 0; start < queues.Count; )
         {

@@ -21,24 +21,24 @@ public sealed class LeaseSearch(Node node)
 
     /// <summary>Returns an active lease that matches the query, or else an expired one that can still be finished.</summary>
     public async Task<FoundLease> FindAsync(Caller caller, LeaseQuery query) =>
-        await SearchAsync(query, isExpired: false).ConfigureAwait(false)
-        ?? await SearchAsync(query, isExpired: true).ConfigureAwait(false)
+        await SearchAsync(caller, query, isExpired: false).ConfigureAwait(false)
+        ?? await SearchAsync(caller, query, isExpired: true).ConfigureAwait(false)
         ?? new FoundLease(Token: null);
 
     /// <summary>Returns null if the search completed without a match, as do the methods that it calls.</summary>
-    private async Task<FoundLease?> SearchAsync(LeaseQuery query, bool isExpired)
+    private async Task<FoundLease?> SearchAsync(Caller caller, LeaseQuery query, bool isExpired)
     {
         FoundLease? found = query.Hint is { } hint
-            ? await ExamineAsync(query, isExpired, [hint], ReadConsistency.Linearizable).ConfigureAwait(false)
+            ? await ExamineAsync(caller, query, isExpired, [hint], ReadConsistency.Linearizable).ConfigureAwait(false)
             : null;
         for (int shard = 0; found is null && shard < node.Shards.Count; shard++)
-            found = await ScanAsync(query, isExpired, new ShardId((ushort)shard)).ConfigureAwait(false);
+            found = await ScanAsync(caller, query, isExpired, new ShardId((ushort)shard)).ConfigureAwait(false);
         return found;
     }
 
-    private async Task<FoundLease?> ScanAsync(LeaseQuery query, bool isExpired, ShardId shard)
+    private async Task<FoundLease?> ScanAsync(Caller caller, LeaseQuery query, bool isExpired, ShardId shard)
     {
-        byte[] filter = FilterOf(query.Worker, isExpired);
+        var filter = new SearchCriteria(FilterOf(query.Worker, isExpired), caller.Queues);
         long from = 0;
         do
         {
@@ -56,7 +56,7 @@ public sealed class LeaseSearch(Node node)
             ListedJob[] jobs = MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[sizeof(long)..]).ToArray();
             foreach (JobId[] ids in jobs.Select(job => new JobId(job.Sequence, shard, job.Slot)).Chunk(JobsPerRead))
             {
-                if (await ExamineAsync(query, isExpired, ids, ReadConsistency.Stale).ConfigureAwait(false) is { } found)
+                if (await ExamineAsync(caller, query, isExpired, ids, ReadConsistency.Stale).ConfigureAwait(false) is { } found)
                     return found;
             }
         } while (from != 0);
@@ -65,18 +65,24 @@ public sealed class LeaseSearch(Node node)
     }
 
     /// <summary>Reads the leases of jobs that belong to one shard, and returns the first that matches.</summary>
-    private async Task<FoundLease?> ExamineAsync(LeaseQuery query, bool isExpired, JobId[] ids, ReadConsistency consistency)
+    private async Task<FoundLease?> ExamineAsync(
+        Caller caller,
+        LeaseQuery query,
+        bool isExpired,
+        JobId[] ids,
+        ReadConsistency consistency
+    )
     {
         ReadOutcome read = await node.ReadAsync(
                 ids[0].Shard,
                 consistency,
-                (ids, query.Worker, isExpired),
+                (ids, query.Worker, caller.Queues, isExpired),
                 static (store, request, into) =>
                 {
                     var writer = new MessagePackWriter(into);
                     foreach (JobId id in request.ids)
                     {
-                        if (!store.TryWriteLease(id, request.Worker, request.isExpired, writer))
+                        if (!store.TryWriteLease(id, request.Worker, request.Queues, request.isExpired, writer))
                             writer.WriteNil();
                     }
 

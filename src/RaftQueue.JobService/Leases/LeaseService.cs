@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 
@@ -9,6 +8,7 @@ namespace RaftQueue.JobService;
 public sealed class LeaseService(Node node)
 {
     private readonly WeightedQueueSelector _selector = new();
+    private readonly DependencyService _dependencies = new(node);
 
     /// <summary>
     /// Applies the acks and nacks that the request carries, then leases jobs. If <paramref name="aborted"/> is signaled, the
@@ -17,16 +17,24 @@ public sealed class LeaseService(Node node)
     /// </summary>
     public async Task<LeaseOutcome> LeaseAsync(Caller caller, LeaseParameters request, CancellationToken aborted)
     {
-        List<LeaseSegment> segments = request.Segments(node.Shards.Count, _selector);
+        foreach (byte[] queue in request.Queues)
+            caller.RequireQueue(queue);
+        List<LeaseSegment> segments = request.Segments(caller, node.Shards.Count, _selector);
         if (request.Finish.Count == 0)
-            return new LeaseOutcome(await node.LeaseAsync(segments, request.WaitMs, aborted).ConfigureAwait(false), [])
-            {
-                HasKey = request.Key is not null,
-            };
+        {
+            CommandOutcome only = await node.LeaseAsync(segments, request.WaitMs, aborted).ConfigureAwait(false);
+            return new LeaseOutcome(caller.ThrowIfDenied(only), []) { HasKey = request.Key is not null };
+        }
+
+        List<(ShardId, ReadOnlyMemory<byte>)>[] commands = [.. request.Finish.Select(static batch => batch.TakeCommands())];
+        bool maySubmit = await TryAuthorizeAsync(caller, request.Finish).ConfigureAwait(false);
 
         // Submit the finished jobs' outcomes and a first lease attempt together, so that they share one round trip through the
         // log. Applying the outcomes may make more jobs available, so the request only starts waiting for a job afterwards.
-        Task<LeaseVerbResults>[] finishing = [.. request.Finish.Select(SubmitAsync)];
+        Task<LeaseVerbResults>[] finishing =
+        [
+            .. request.Finish.Select((batch, i) => SubmitAsync(caller, batch, commands[i], maySubmit)),
+        ];
         CommandOutcome leased = await node.LeaseAsync(segments, waitMs: 0, aborted).ConfigureAwait(false);
         LeaseVerbResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
@@ -56,13 +64,46 @@ public sealed class LeaseService(Node node)
     /// Submits the batch's commands to all shards concurrently. Its buffers may be reused as soon as this method returns its
     /// task.
     /// </summary>
-    public Task<LeaseVerbResults> FinishAsync(Caller caller, LeaseVerbBatch batch) => SubmitAsync(batch);
-
-    private async Task<LeaseVerbResults> SubmitAsync(LeaseVerbBatch batch)
+    public async Task<LeaseVerbResults> FinishAsync(Caller caller, LeaseVerbBatch batch)
     {
-        var sent = new List<Task<CommandOutcome>>(1);
-        foreach ((ShardId shard, PooledBuffer command) in batch.Commands())
-            sent.Add(node.SubmitAsync(shard, batch.Verb.ToCommand(), command).AsTask());
+        List<(ShardId, ReadOnlyMemory<byte>)> commands = batch.TakeCommands();
+        bool maySubmit = batch.FollowUps is null || await TryAuthorizeAsync(caller, [batch]).ConfigureAwait(false);
+        LeaseVerbResults results = await SubmitAsync(caller, batch, commands, maySubmit).ConfigureAwait(false);
+        if (results.CommonFailure is { } failure)
+            caller.ThrowIfDenied(failure);
+        return results;
+    }
+
+    /// <summary>Authorizes the follow-up jobs of the batches. Returns false if that needs a leader and there is none.</summary>
+    private async ValueTask<bool> TryAuthorizeAsync(Caller caller, IReadOnlyList<LeaseVerbBatch> batches)
+    {
+        foreach (LeaseVerbBatch batch in batches)
+        {
+            batch.FollowUps?.Authorize(caller);
+            if (!caller.IsRestricted || batch.FollowUps is not { Dependencies.Count: > 0 } followUps)
+                continue;
+            if (!await _dependencies.TryRequireAllAsync(caller, followUps.Dependencies).ConfigureAwait(false))
+                return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Submits a batch's commands, or reports them as not applied unless <paramref name="maySubmit"/> is true.</summary>
+    private async Task<LeaseVerbResults> SubmitAsync(
+        Caller caller,
+        LeaseVerbBatch batch,
+        List<(ShardId Shard, ReadOnlyMemory<byte> Body)> commands,
+        bool maySubmit
+    )
+    {
+        var sent = new List<Task<CommandOutcome>>(commands.Count);
+        foreach ((ShardId shard, ReadOnlyMemory<byte> body) in commands)
+            sent.Add(
+                maySubmit
+                    ? node.SubmitOwnedAsync(shard, batch.Verb.ToCommand(), caller.AddTo(body)).AsTask()
+                    : Task.FromResult(CommandOutcome.NotApplied(shard, NotAppliedReason.NoLeader))
+            );
         return new LeaseVerbResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
     }
 }

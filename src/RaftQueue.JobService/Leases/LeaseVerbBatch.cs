@@ -23,10 +23,15 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     /// </summary>
     public IReadOnlyList<ShardId?> TokenShards => _tokenShards;
 
+    /// <summary>What the batch's follow-up jobs refer to, or null if it has none.</summary>
+    internal FollowUpTargets? FollowUps { get; private set; }
+
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
     public void Add(ReadOnlySpan<byte> token, scoped in LeaseUpdate update)
     {
         ShardId? shard = null;
+        if (!update.FollowUps.IsEmpty)
+            (FollowUps ??= new FollowUpTargets()).Add(update.FollowUps);
         if (LeaseToken.TryParse(token, out LeaseToken lease) && lease.Job.Shard.Value < shards)
         {
             shard = lease.Job.Shard;
@@ -49,11 +54,15 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     }
 
     /// <summary>
-    /// Returns the command body for each shard that has tokens in this batch. The caller may take ownership of a body's bytes
-    /// instead of copying them.
+    /// Takes the command body for each shard that has tokens in this batch out of the batch's buffers.
     /// </summary>
-    internal IEnumerable<(ShardId Shard, PooledBuffer Body)> Commands() =>
-        _byShard.Select(pair => (new ShardId(pair.Key), pair.Value.Finish()));
+    internal List<(ShardId Shard, ReadOnlyMemory<byte> Body)> TakeCommands()
+    {
+        var commands = new List<(ShardId, ReadOnlyMemory<byte>)>(_byShard.Count);
+        foreach ((ushort shard, ShardTokens tokens) in _byShard)
+            commands.Add((new ShardId(shard), tokens.Finish().Detach()));
+        return commands;
+    }
 
     private ShardTokens TokensOf(ShardId shard)
     {

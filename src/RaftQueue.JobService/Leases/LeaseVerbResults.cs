@@ -36,7 +36,7 @@ public sealed class LeaseVerbResults
 
     /// <summary>
     /// The failure of the whole batch if all shards failed in the same way: the command was not applied, its outcome is unknown,
-    /// or the idempotency key conflicts. Null if the lease tokens have individual results.
+    /// the idempotency key conflicts, or access was denied. Null if the lease tokens have individual results.
     /// </summary>
     public CommandOutcome? CommonFailure { get; }
 
@@ -49,12 +49,13 @@ public sealed class LeaseVerbResults
     {
         if (outcomes.Count == 0)
             return null;
-        if (outcomes.All(static outcome => IsConflict(outcome)))
+        if (outcomes.All(static outcome => IsConflict(outcome)) || outcomes.All(static outcome => outcome.IsDenial()))
             return outcomes[0];
         if (batch.TokenShards.Any(static shard => shard is null))
             return null;
         LeaseVerbState? state = CommonState(outcomes[0]);
-        return state is LeaseVerbState.NotApplied or LeaseVerbState.Unknown && outcomes.All(outcome => CommonState(outcome) == state)
+        return
+            state is LeaseVerbState.NotApplied or LeaseVerbState.Unknown && outcomes.All(outcome => CommonState(outcome) == state)
             ? outcomes[0]
             : null;
     }
@@ -72,7 +73,9 @@ public sealed class LeaseVerbResults
             { Kind: OutcomeKind.NotApplied } => LeaseVerbState.NotApplied,
             { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest } => LeaseVerbState.Unknown,
             { Code: ResultCode.Ok } => null,
-            { Code: ResultCode.InvalidCommand or ResultCode.IdempotencyConflict } => LeaseVerbState.Invalid,
+            { Code: ResultCode.Unauthorized } => LeaseVerbState.NotApplied, // a repeat is rejected as a whole
+            { Code: ResultCode.InvalidCommand or ResultCode.IdempotencyConflict or ResultCode.Forbidden } =>
+                LeaseVerbState.Invalid,
             _ => LeaseVerbState.NotApplied,
         };
 
@@ -110,5 +113,6 @@ public sealed class LeaseVerbResults
             : new LeaseVerbResult(StateOf(finished.Status), FollowUps: finished.FollowUps);
     }
 
-    private static LeaseVerbState StateOf(LeaseVerbStatus status) => status == LeaseVerbStatus.Ok ? LeaseVerbState.Ok : LeaseVerbState.LeaseLost;
+    private static LeaseVerbState StateOf(LeaseVerbStatus status) =>
+        status == LeaseVerbStatus.Ok ? LeaseVerbState.Ok : LeaseVerbState.LeaseLost;
 }

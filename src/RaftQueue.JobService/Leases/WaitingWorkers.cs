@@ -11,18 +11,22 @@ internal static class WaitingWorkers
     /// <summary>
     /// Collects the waiting workers from all nodes that respond before <paramref name="timeoutToken"/> is signaled.
     /// </summary>
-    public static async Task<SortedDictionary<string, SortedSet<string>>> ReadAsync(Node node, CancellationToken timeoutToken)
+    public static async Task<SortedDictionary<string, SortedSet<string>>> ReadAsync(
+        Node node,
+        Caller caller,
+        CancellationToken timeoutToken
+    )
     {
         var workers = new SortedDictionary<string, SortedSet<string>>(StringComparer.Ordinal);
         foreach (ReadOnlyMemory<byte> leases in await node.WaitingLeasesAsync(timeoutToken).ConfigureAwait(false))
-            Add(workers, leases.Span);
+            Add(workers, caller, leases.Span);
         return workers;
     }
 
     /// <summary>
     /// Adds the workers and queues from one node's encoded lease commands. Multiple requests from the same worker are merged.
     /// </summary>
-    private static void Add(SortedDictionary<string, SortedSet<string>> workers, ReadOnlySpan<byte> leases)
+    private static void Add(SortedDictionary<string, SortedSet<string>> workers, Caller caller, ReadOnlySpan<byte> leases)
     {
         var reader = new MessagePackReader(leases);
         while (reader.Position < leases.Length)
@@ -31,12 +35,13 @@ internal static class WaitingWorkers
             if (!LeaseCommand.TryRead(leases[reader.Position..], out LeaseCommand command) || !reader.TrySkip())
                 return;
             string worker = Encoding.UTF8.GetString(command.Worker);
-            if (!workers.TryGetValue(worker, out SortedSet<string>? queues))
-                workers.Add(worker, queues = new SortedSet<string>(StringComparer.Ordinal));
             for (int i = 0; i < command.QueueCount; i++)
             {
-                if (command.Queues.TryReadString(out ReadOnlySpan<byte> queue))
-                    queues.Add(Encoding.UTF8.GetString(queue));
+                if (!command.Queues.TryReadString(out ReadOnlySpan<byte> queue) || !caller.MayUse(queue))
+                    continue;
+                if (!workers.TryGetValue(worker, out SortedSet<string>? queues))
+                    workers.Add(worker, queues = new SortedSet<string>(StringComparer.Ordinal));
+                queues.Add(Encoding.UTF8.GetString(queue));
             }
         }
     }

@@ -11,12 +11,13 @@ public sealed class EventFeed
     private const int EventsPerRead = 1_000;
 
     private readonly Node _node;
+    private readonly Caller _caller;
     private readonly byte[] _queue;
     private readonly FollowedShard[] _shards;
 
-    internal EventFeed(Node node, byte[] queue)
+    internal EventFeed(Node node, Caller caller, byte[] queue)
     {
-        (_node, _queue) = (node, queue);
+        (_node, _caller, _queue) = (node, caller, queue);
         _shards = [.. node.ShardsOf(queue).Select(shard => new FollowedShard(shard))];
     }
 
@@ -70,7 +71,7 @@ public sealed class EventFeed
             foreach (JobEvent jobEvent in shard.Events)
             {
                 shard.Position = jobEvent.Position;
-                if (_queue.Length == 0 || _queue.AsSpan().SequenceEqual(jobEvent.Queue))
+                if (_queue.Length == 0 ? _caller.MayUse(jobEvent.Queue) : _queue.AsSpan().SequenceEqual(jobEvent.Queue))
                     into.Add((jobEvent, PositionText()));
             }
 

@@ -26,7 +26,7 @@ public sealed class JobLists(Node node) : IDisposable
     /// read from that state.
     /// </summary>
     public Task<ReadOutcome[]> CatchUpAsync(Caller caller, JobQuery query, ReadConsistency consistency) =>
-        Task.WhenAll(node.ShardsOf(query.Queue).Select(shard => CatchUpAsync(shard, consistency).AsTask()));
+        Task.WhenAll(ShardsOf(caller, query).Select(shard => CatchUpAsync(shard, consistency).AsTask()));
 
     internal ValueTask<ReadOutcome> CatchUpAsync(ShardId shard, ReadConsistency consistency) =>
         node.ReadAsync(shard, consistency, 0, static (_, _, _) => true);
@@ -40,8 +40,9 @@ public sealed class JobLists(Node node) : IDisposable
         CancellationToken cancellationToken
     )
     {
+        var criteria = new SearchCriteria(query.Filter, caller.Queues);
         if (
-            await _search.FindAsync(query.Filter, node.ShardsOf(query.Queue), after, cancellationToken).ConfigureAwait(false)
+            await _search.FindAsync(criteria, ShardsOf(caller, query), after, cancellationToken).ConfigureAwait(false)
             is not { } found
         )
             return null;
@@ -53,7 +54,7 @@ public sealed class JobLists(Node node) : IDisposable
             ReadOutcome read = await node.ReadAsync(
                     next.Span[0].Shard,
                     ReadConsistency.Stale,
-                    (query, next),
+                    (criteria, query.Parts, next),
                     static (store, request, into) => WriteJobs(store, request, into),
                     cancellationToken
                 )
@@ -71,8 +72,15 @@ public sealed class JobLists(Node node) : IDisposable
             return new JobPage(parts, Next: null);
         JobPosition last = found.Positions.Span[done - 1];
         if (!positions.IsEmpty)
-            _search.Cache(query.Filter, after with { Job = last }, found with { Positions = positions });
+            _search.Cache(criteria, after with { Job = last }, found with { Positions = positions });
         return new JobPage(parts, last);
+    }
+
+    private IReadOnlyList<ShardId> ShardsOf(Caller caller, JobQuery query)
+    {
+        if (query.Queue.Length > 0)
+            caller.RequireQueue(query.Queue);
+        return node.ShardsOf(query.Queue);
     }
 
     /// <summary>
@@ -90,18 +98,22 @@ public sealed class JobLists(Node node) : IDisposable
     /// Reads the jobs at the given positions for a page of a listing, until the page is full. Writes the number of positions that
     /// were examined, the number of jobs that still match the filter, and then those jobs.
     /// </summary>
-    private static bool WriteJobs(JobStore store, (JobQuery What, ReadOnlyMemory<JobPosition> Places) request, PooledBuffer into)
+    private static bool WriteJobs(
+        JobStore store,
+        (SearchCriteria Criteria, JobParts Parts, ReadOnlyMemory<JobPosition> Places) request,
+        PooledBuffer into
+    )
     {
         ReadOnlySpan<JobPosition> positions = request.Places.Span;
         into.Write(stackalloc byte[2 * sizeof(int)]);
-        Invariant.That(JobFilter.TryRead(request.What.Filter, out JobFilter filter), "a locally encoded filter can be read");
+        JobFilter filter = request.Criteria.Decode();
         int examined = 0;
         int matching = 0;
         while (examined < positions.Length && into.Length < PageBytes)
         {
             JobPosition position = positions[examined++];
             var id = new JobId(position.Job.Sequence, position.Shard, position.Job.Slot);
-            if (store.TryWriteListed(filter, id, request.What.Parts, new MessagePackWriter(into)))
+            if (store.TryWriteListed(filter, id, request.Parts, new MessagePackWriter(into)))
                 matching++;
         }
 

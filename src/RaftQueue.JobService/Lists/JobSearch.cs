@@ -30,11 +30,11 @@ internal sealed class JobSearch(Node node) : IDisposable
     public void Dispose() => _cache.Dispose();
 
     /// <summary>
-    /// Returns the jobs after the cursor that match an encoded <see cref="JobFilter"/>, from the cache or a new scan. Returns
+    /// Returns the jobs after the cursor that match the filter, from the cache or a new scan. Returns
     /// null if this node can no longer serve reads.
     /// </summary>
     public async Task<FoundJobs?> FindAsync(
-        byte[] filter,
+        SearchCriteria filter,
         IReadOnlyList<ShardId> shards,
         JobListCursor cursor,
         CancellationToken cancellationToken
@@ -50,18 +50,18 @@ internal sealed class JobSearch(Node node) : IDisposable
     /// <summary>
     /// Caches the search matches that follow <c>cursor</c>, so that the next page of the job listing needs no new scan.
     /// </summary>
-    public void Cache(byte[] filter, JobListCursor cursor, FoundJobs rest) =>
+    public void Cache(SearchCriteria filter, JobListCursor cursor, FoundJobs rest) =>
         _cache.Set(
             KeyOf(filter, cursor),
             rest,
             new MemoryCacheEntryOptions { Size = rest.Positions.Length, AbsoluteExpirationRelativeToNow = CacheLifetime }
         );
 
-    private static (string Filter, JobListCursor Behind) KeyOf(byte[] filter, JobListCursor cursor) =>
-        (Convert.ToBase64String(filter), cursor with { Job = cursor.Job with { Job = cursor.Job.Job with { Slot = 0 } } });
+    private static (string Filter, JobListCursor Behind) KeyOf(SearchCriteria filter, JobListCursor cursor) =>
+        (filter.CacheKey, cursor with { Job = cursor.Job with { Job = cursor.Job.Job with { Slot = 0 } } });
 
     private async Task<FoundJobs?> ScanAsync(
-        byte[] filter,
+        SearchCriteria filter,
         IReadOnlyList<ShardId> shards,
         JobListCursor cursor,
         CancellationToken cancellationToken
@@ -114,13 +114,12 @@ internal sealed class JobSearch(Node node) : IDisposable
         }
     }
 
-    internal sealed record ScanStep(byte[] Filter, ListedJob After, ListedJob Before, long From)
+    internal sealed record ScanStep(SearchCriteria Filter, ListedJob After, ListedJob Before, long From)
     {
         public bool Run(JobStore store, PooledBuffer into)
         {
             into.Write(stackalloc byte[sizeof(long)]);
-            Invariant.That(JobFilter.TryRead(Filter, out JobFilter filter), "a locally encoded filter can be read");
-            long next = store.FindJobs(filter, After, Before, From, into);
+            long next = store.FindJobs(Filter.Decode(), After, Before, From, into);
             BinaryPrimitives.WriteInt64LittleEndian(into.Patch(0, sizeof(long)), next);
             return true;
         }

@@ -11,11 +11,14 @@ public sealed class BulkChange : EncodedRequest
     public BulkChange(PooledBuffer buffer, IdempotencyKey? key, BulkAction action, scoped in JobFilter filter, byte[]? to = null)
         : base(buffer)
     {
-        Queue = filter.Queue.ToArray();
+        (Queue, To) = (filter.Queue.ToArray(), to ?? []);
         buffer.Clear();
         BulkCommand.Write(new MessagePackWriter(buffer), IdempotencyKey.EnvelopeOf(key), action, filter, to);
     }
 
     /// <summary>The queue that the filter selects, or empty for all queues.</summary>
     internal byte[] Queue { get; }
+
+    /// <summary>The destination of a move, or empty.</summary>
+    internal byte[] To { get; }
 }

@@ -16,6 +16,7 @@ public ref struct EnqueueBuilder
     private readonly int _header;
     private List<(int Job, JobId Id)>? _dependencies;
     private int _count;
+    private bool _hasDeadJobs;
 
     /// <summary>Starts a request in an empty buffer.</summary>
     /// <param name="queue">A valid queue name.</param>
@@ -44,12 +45,13 @@ public ref struct EnqueueBuilder
         }
 
         _count++;
+        _hasDeadJobs |= job.IsDead;
     }
 
     public readonly NewJobs Finish()
     {
         if (!_isSingle)
             MessagePackPatching.SetCount(_buffer, _header, _count);
-        return new NewJobs(_buffer, _queue, _isSingle, _dependencies);
+        return new NewJobs(_buffer, _queue, _isSingle, _dependencies) { HasDeadJobs = _hasDeadJobs };
     }
 }

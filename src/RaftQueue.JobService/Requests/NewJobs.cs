@@ -16,6 +16,8 @@ public sealed class NewJobs : EncodedRequest
 
     internal bool IsSingle { get; }
 
+    internal bool HasDeadJobs { get; init; }
+
     /// <summary>
     /// Returns the dependencies in other shards, each with the index of the dependent job. Null if there are no dependencies.
     /// </summary>

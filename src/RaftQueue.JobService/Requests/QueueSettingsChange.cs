@@ -1,5 +1,6 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.JobService;
 
@@ -12,10 +13,30 @@ public sealed class QueueSettingsChange : EncodedRequest
     public QueueSettingsChange(PooledBuffer buffer, byte[] queue, bool replaceAll, ReadOnlySpan<byte> settings)
         : base(buffer)
     {
-        Queue = queue;
+        (Queue, DeadLetterQueue) = (queue, DeadLetterQueueOf(settings));
         buffer.Clear();
         PutQueueCommand.Write(new MessagePackWriter(buffer), default, queue, replaceAll, settings);
     }
 
     internal byte[] Queue { get; }
+
+    /// <summary>The dead letter queue that this change sets, or null if it sets none.</summary>
+    internal byte[]? DeadLetterQueue { get; }
+
+    private static byte[]? DeadLetterQueueOf(ReadOnlySpan<byte> settings)
+    {
+        var reader = new MessagePackReader(settings);
+        Invariant.That(reader.TryReadMapHeader(out int count), "locally encoded settings are a map");
+        byte[]? target = null;
+        for (; count > 0; count--)
+        {
+            Invariant.That(reader.TryReadString(out ReadOnlySpan<byte> name), "the name of a setting is a string");
+            if (name.SequenceEqual("deadLetterQueue"u8) && reader.TryReadString(out ReadOnlySpan<byte> queue))
+                target = queue.ToArray();
+            else
+                Invariant.That(reader.TrySkip(), "a setting has a value");
+        }
+
+        return target;
+    }
 }

@@ -1,10 +1,11 @@
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The first field of every client command: <c>[ key?, body?, previous? ]</c>, or nil if all are absent. The idempotency key
-/// consists of two 16-byte hashes, one of the caller, path and key, and one of the request body.
+/// The first field of every client command: <c>[ key?, body?, previous?, caller? ]</c>, or nil if all are absent. The idempotency
+/// key consists of two 16-byte hashes, one of the caller, path and key, and one of the request body.
 /// </summary>
 public ref struct CommandEnvelope
 {
@@ -20,12 +21,39 @@ public ref struct CommandEnvelope
     /// </summary>
     public ulong? PreviousMessage;
 
+    /// <summary>
+    /// The encoded <see cref="CommandCaller"/>, or empty if the command is unrestricted. Cluster version 1 ignores this field.
+    /// </summary>
+    public ReadOnlySpan<byte> Caller;
+
     public readonly bool HasKey => !ScopedKey.IsEmpty;
 
     /// <summary>Starts a command body, and writes this envelope as the first of its required fields.</summary>
     internal readonly RecordWriter WriteStart(in MessagePackWriter writer, int requiredFields)
     {
         RecordWriter command = writer.WriteRecordHeader(requiredFields);
+        Write(writer);
+        return command;
+    }
+
+    /// <summary>Returns a copy of a well-formed command body that runs on behalf of an encoded <see cref="CommandCaller"/>.</summary>
+    public static byte[] WithCaller(ReadOnlySpan<byte> body, ReadOnlySpan<byte> caller)
+    {
+        var reader = new MessagePackReader(body);
+        bool hasHeader = reader.TryReadRecordHeader(1, out _);
+        int start = reader.Position;
+        Invariant.That(hasHeader & TryRead(ref reader, out CommandEnvelope envelope), "a locally encoded command can be read");
+        using var head = new PooledBuffer(256);
+        head.Write(body[..start]);
+        (envelope with { Caller = caller }).Write(new MessagePackWriter(head));
+        byte[] copy = GC.AllocateUninitializedArray<byte>(head.Length + reader.Remaining);
+        head.WrittenSpan.CopyTo(copy);
+        body[reader.Position..].CopyTo(copy.AsSpan(head.Length));
+        return copy;
+    }
+
+    private readonly void Write(in MessagePackWriter writer)
+    {
         RecordWriter record = writer.WriteRecordHeaderOrNil();
         if (record.BeginOptional(HasKey))
             writer.WriteBinary(ScopedKey);
@@ -33,7 +61,8 @@ public ref struct CommandEnvelope
             writer.WriteBinary(BodyHash);
         if (record.BeginOptional(HasKey && PreviousMessage is not null))
             writer.WriteUInt64(PreviousMessage.GetValueOrDefault());
-        return command;
+        if (record.BeginOptional(!Caller.IsEmpty))
+            writer.WriteRaw(Caller);
     }
 
     /// <summary>
@@ -73,6 +102,7 @@ public ref struct CommandEnvelope
             && (reader.TryReadAbsent(ref rest) || TryReadHash(ref reader, out envelope.ScopedKey))
             && (reader.TryReadAbsent(ref rest) || TryReadHash(ref reader, out envelope.BodyHash))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64OrNil(out envelope.PreviousMessage))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out envelope.Caller))
             && envelope.BodyHash.Length == envelope.ScopedKey.Length
             && (envelope.HasKey || envelope.PreviousMessage is null)
             && reader.TryEndRecord(rest);

@@ -72,6 +72,8 @@ internal sealed class BulkOperations(
             return ResultCode.InvalidCommand;
         if (_operations.FindRunning(command.Operation) is not { } operation || !operation.Record.Action.IsMove())
             return ResultCode.WrongState;
+        if (_state.Caller.IsForbidden(operation.ReadFilter().Queue))
+            return ResultCode.Forbidden;
         operation.Record.Type = CommandType.StopMove;
         return ResultCode.Ok;
     }
@@ -109,9 +111,11 @@ internal sealed class BulkOperations(
     {
         using var arguments = new PooledBuffer();
         var writer = new MessagePackWriter(arguments);
-        writer.WriteRecordHeader(RunningOperation.RequiredArguments);
+        RecordWriter fields = writer.WriteRecordHeader(RunningOperation.RequiredArguments);
         writer.WriteStringOrNil(target);
         filter.Write(writer);
+        if (fields.BeginOptional(action == BulkAction.MoveBack && _state.Caller.IsRestricted))
+            writer.WriteString(_state.Caller.Queues);
         var record = new OperationRecord
         {
             Type = type,
@@ -246,7 +250,7 @@ internal sealed class BulkOperations(
             operation.Record.Action == BulkAction.MoveBack && _jobs.Rare(job) is { DiedIn.IsEmpty: false } letter
                 ? letter.Origin.Queue.ToArray()
                 : operation.Target;
-        if (target.Length == 0 || !moved.TryMove(queue, slot, ref job, target))
+        if (target.Length == 0 || !operation.MayMoveTo(target) || !moved.TryMove(queue, slot, ref job, target))
             return false;
         // When jobs are moved to another shard, the last step is a message to that shard. Record the latest sequence number,
         // which that message took, because the operation is only reported as done once the message is delivered.

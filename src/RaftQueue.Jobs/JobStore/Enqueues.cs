@@ -50,6 +50,8 @@ internal sealed class Enqueues(
             return full;
         if (command.HasDependencies && IsAnyMissing(command))
             return ResultCode.JobNotFound;
+        if (command.HasDependencies && IsAnyForbidden(command))
+            return ResultCode.Forbidden;
 
         queue ??= _queues.Create(command.Queue);
         _queues.MarkDirty(queue);
@@ -100,7 +102,8 @@ internal sealed class Enqueues(
         replaced = null;
         if (!isNew && spec.OnConflict == ConflictChoice.Replace)
             replaced = !spec.IsDead && TryReplace(queue, holder, spec, schedule, scheduledForMs);
-        LastSlot = isNew ? Create(queue, spec, key, schedule, scheduledForMs) : holder;
+        ulong owner = schedule is null ? _state.Caller.Owner : 0;
+        LastSlot = isNew ? Create(queue, spec, key, schedule, scheduledForMs, owner) : holder;
         _entry.MixOutcome((ulong)LastSlot);
     }
 
@@ -221,6 +224,19 @@ internal sealed class Enqueues(
         return true;
     }
 
+    private bool IsAnyForbidden(scoped in EnqueueCommand command)
+    {
+        MessagePackReader jobs = command.Jobs;
+        for (int i = 0; i < command.Count && _state.Caller.IsRestricted; i++)
+        {
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
+            if (_state.Caller.IsAnyForbidden(spec.DependsOn))
+                return true;
+        }
+
+        return false;
+    }
+
     private void FindReferenced(scoped in EnqueueCommand command)
     {
         MessagePackReader jobs = command.Jobs;
@@ -284,10 +300,17 @@ internal sealed class Enqueues(
     public long CreateCopy(QueueState queue, scoped JobSpec spec)
     {
         (spec.UniqueUntil, spec.UniqueWindowMs) = (UniqueUntil.Window, 0);
-        return Create(queue, spec, spec.UniqueKey, schedule: null, scheduledForMs: 0);
+        return Create(queue, spec, spec.UniqueKey, schedule: null, scheduledForMs: 0, owner: 0);
     }
 
-    private long Create(QueueState queue, scoped in JobSpec spec, ReadOnlySpan<byte> key, byte[]? schedule, long scheduledForMs)
+    private long Create(
+        QueueState queue,
+        scoped in JobSpec spec,
+        ReadOnlySpan<byte> key,
+        byte[]? schedule,
+        long scheduledForMs,
+        ulong owner
+    )
     {
         long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
         int district = _state.DistrictOf(runAt);
@@ -305,21 +328,12 @@ internal sealed class Enqueues(
         };
         var id = new JobId(job.Sequence, _state.Shard, slot);
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
-        var rare = new RareFields
+        RareFields rare = RareFields.Of(spec, key) with
         {
-            ExpireAfterMs = spec.ExpireAfterMs,
-            KeepMs = spec.KeepMs,
-            KeepDeadMs = spec.KeepDeadMs,
-            Retry = spec.Retry,
-            Content = spec.Content,
-            ContentType = spec.ContentType,
-            UniqueKey = key,
-            TimeoutMs = spec.TimeoutMs,
             Schedule = schedule,
             ScheduledForMs = scheduledForMs,
             FiredAtSequence = job.Sequence,
-            Group = spec.Group,
-            Limits = spec.Limits,
+            Owner = owner,
         };
         job.IsLimited = !spec.Limits.IsEmpty;
         JobState? end = spec.IsDead ? JobState.Dead : null;

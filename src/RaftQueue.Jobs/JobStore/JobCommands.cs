@@ -18,6 +18,8 @@ internal sealed class JobCommands(
     {
         if (!CancelOrRetryCommand.TryRead(body, out CancelOrRetryCommand command))
             return ResultCode.InvalidCommand;
+        if (_state.Caller.IsForbiddenJob(command.Slot, command.Sequence))
+            return ResultCode.Forbidden;
         if (!current.TryTouch(command.Slot, command.Sequence, out JobRecord job, out QueueState queue))
             return ResultCode.JobNotFound;
         if (command.IfVersion is { } version && version != _state.VersionOf(job))
@@ -104,6 +106,8 @@ internal sealed class JobCommands(
     {
         if (!ChangeCommand.TryRead(body, out ChangeCommand command))
             return ResultCode.InvalidCommand;
+        if (_state.Caller.IsForbiddenJob(command.Slot, command.Sequence))
+            return ResultCode.Forbidden;
         if (!current.TryTouch(command.Slot, command.Sequence, out JobRecord job, out QueueState queue))
             return ResultCode.JobNotFound;
         if (command.IfVersion is { } version && version != _state.VersionOf(job))

@@ -80,13 +80,19 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
 
     /// <summary>
     /// Writes the fence of a job's last lease, followed by the job's content or nil. Returns false, and writes nothing, unless
-    /// the job exists, <paramref name="worker"/> was granted that lease, and the lease is active or, if
-    /// <paramref name="isExpired"/> is true, has expired without its token becoming invalid.
+    /// the job exists in one of the <paramref name="allowedQueues"/>, <paramref name="worker"/> was granted that lease, and the
+    /// lease is active or, if <paramref name="isExpired"/> is true, has expired without its token becoming invalid.
     /// </summary>
-    public bool TryWriteLease(in JobId id, ReadOnlySpan<byte> worker, bool isExpired, in MessagePackWriter writer)
+    public bool TryWriteLease(
+        in JobId id,
+        ReadOnlySpan<byte> worker,
+        ReadOnlySpan<byte> allowedQueues,
+        bool isExpired,
+        in MessagePackWriter writer
+    )
     {
         _pages.BeginStep();
-        if (!_state.TryFind(id, out JobRecord job))
+        if (!_state.TryFind(id, out JobRecord job) || !QueuePatterns.Match(allowedQueues, _queues.At(job.Queue).Name))
             return false;
         bool isInState = isExpired
             ? job is { LastEnd: LeaseEnd.Expiry, State: JobState.Scheduled or JobState.Ready or JobState.Dead }
@@ -138,9 +144,11 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         return job;
     }
 
-    /// <summary>Checks every criterion except the queue, which never changes for a job.</summary>
+    /// <summary>Checks every criterion except <see cref="JobFilter.Queue"/>, which never changes for a job.</summary>
     private bool Matches(scoped in JobFilter filter, in JobRecord job) =>
-        filter.Matches(job) && (!filter.NeedsContent || _jobs.MatchesDetails(filter, job));
+        filter.Matches(job)
+        && (filter.AllowedQueues.IsEmpty || QueuePatterns.Match(filter.AllowedQueues, _queues.At(job.Queue).Name))
+        && (!filter.NeedsContent || _jobs.MatchesDetails(filter, job));
 
     /// <summary>
     /// Estimates whether the search has few enough candidate jobs for <see cref="ScanIndexes"/>, which avoids a scan of all job

@@ -86,6 +86,7 @@ public sealed partial class JobStore
     {
         Root.HashSeed = StableHash.Hash64(entryBytes) | 1;
         _state.Keys.Seed(Root.HashSeed);
+        _state.Tokens.Publish();
     }
 
     private void EndEntry(in EntryHeader header, ReadOnlySpan<byte> entryBytes)
@@ -186,16 +187,14 @@ public sealed partial class JobStore
             CommandType.Checkpoint => RequestCheckpoint(),
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.Delivered => _outbox.ApplyDelivered(body),
-            _ => ExecuteRequest(type, body),
+            _ => ExecuteAsCaller(type, body),
         };
 
     /// <summary>
     /// Executes a client command unless its idempotency key determines the result. A successful result is stored under the key.
     /// </summary>
-    private ResultCode ExecuteRequest(CommandType type, ReadOnlySpan<byte> body)
+    private ResultCode ExecuteRequest(CommandType type, ReadOnlySpan<byte> body, scoped in CommandEnvelope envelope)
     {
-        if (!CommandEnvelope.TryRead(body, out CommandEnvelope envelope))
-            return ResultCode.InvalidCommand;
         bool isConfirmed = type.IsShardMessage() && !_state.Receipts.TryAdmit(envelope);
         if (type.IsShardMessage() && TryReplayMessage(envelope))
             return ResultCode.Ok;
@@ -234,6 +233,11 @@ public sealed partial class JobStore
             CommandType.PutSchedule => _recurring.Put(body),
             CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule =>
                 _recurring.Apply(type, body),
+            CommandType.CreateToken => _state.Tokens.Create(body),
+            CommandType.DeleteToken => _state.Tokens.Delete(body),
+            CommandType.TokenUsed => _state.Tokens.MarkUsed(body),
+            CommandType.ValidTokens => _state.Revocations.Apply(body),
+            CommandType.Audit => _state.Audit.Append(body),
             _ => ResultCode.InvalidCommand,
         };
         if (code == ResultCode.Ok && envelope.HasKey)

@@ -160,6 +160,9 @@ public sealed partial class JobStore : IDisposable
         store._queues.Open();
         store._state.Schedules.Open();
         store._state.Limits.Open();
+        store._state.Tokens.Open();
+        store._state.Revocations.Open();
+        store._state.Audit.Open();
         store._timers.CountMessages();
         return store;
     }
@@ -364,8 +367,13 @@ public sealed partial class JobStore : IDisposable
         _finder.TryWriteListed(filter, id, parts, writer);
 
     /// <inheritdoc cref="JobFinder.TryWriteLease"/>
-    public bool TryWriteLease(in JobId id, ReadOnlySpan<byte> worker, bool isExpired, in MessagePackWriter writer) =>
-        _finder.TryWriteLease(id, worker, isExpired, writer);
+    public bool TryWriteLease(
+        in JobId id,
+        ReadOnlySpan<byte> worker,
+        ReadOnlySpan<byte> allowedQueues,
+        bool isExpired,
+        in MessagePackWriter writer
+    ) => _finder.TryWriteLease(id, worker, allowedQueues, isExpired, writer);
 
     /// <summary>Whether there are messages for other shards, which the leader must deliver.</summary>
     public bool HasMessages => _outbox.HasMessages;

@@ -48,14 +48,18 @@ internal sealed class LeaseVerbs(
         if (!LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command))
             return ResultCode.InvalidCommand;
         MessagePackReader items = command.Items;
+        bool isForbidden = false;
         for (int i = 0; i < command.Count; i++)
         {
-            if (!TItem.TryRead(ref items, out _))
+            if (!TItem.TryRead(ref items, out TItem item))
                 return ResultCode.InvalidCommand;
+            isForbidden |= _state.Caller.IsForbiddenJob(item.Lease.Slot, item.Lease.Sequence);
         }
 
         if (!items.TryEndRecord(command.Rest))
             return ResultCode.InvalidCommand;
+        if (isForbidden)
+            return ResultCode.Forbidden;
         var writer = new MessagePackWriter(_entry.Reply);
         if (_entry.NeedsResult)
             writer.WriteRowsStart(command.Count);

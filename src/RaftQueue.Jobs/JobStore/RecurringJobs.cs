@@ -67,6 +67,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
             return ResultCode.InvalidCommand;
         long slot = _schedules.Find(command.Name);
         bool created = slot == 0;
+        if (!created && IsForbidden(slot))
+            return ResultCode.Forbidden;
         if (created && _schedules.Count >= JobLimits.MaxSchedules)
             return ResultCode.SchedulesFull;
         if (created)
@@ -96,6 +98,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
             return ResultCode.InvalidCommand;
         if (_schedules.Find(command.Name) is not (not 0 and var slot))
             return ResultCode.ScheduleNotFound;
+        if (IsForbidden(slot))
+            return ResultCode.Forbidden;
         ScheduleRecord schedule = _schedules.Load(slot);
         switch (type)
         {
@@ -181,6 +185,14 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         _schedules.Save(slot, ref schedule);
         return code;
     }
+
+    /// <summary>Returns whether the schedule belongs to a queue that the caller may not use.</summary>
+    private bool IsForbidden(long slot) =>
+        _state.Caller.IsRestricted
+        && (
+            !EnqueueCommand.TryRead(SpecOf(_schedules.Load(slot)).Enqueue, out EnqueueCommand enqueue)
+            || _state.Caller.IsForbidden(enqueue.Queue)
+        );
 
     private ScheduleTiming TimingOf(long slot)
     {

@@ -68,6 +68,8 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             writer.WriteRaw(rare.Limits);
         if (record.BeginOptional(!heldBackBy.IsEmpty))
             writer.WriteString(heldBackBy);
+        if (record.BeginOptional(rare.Owner != 0))
+            writer.WriteUInt64(rare.Owner);
     }
 
     /// <summary>

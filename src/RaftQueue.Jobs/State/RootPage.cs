@@ -28,6 +28,9 @@ internal struct RootPage
     public const int LimitsHeader = 1472;
     public const int LimitUsesHeader = 1536;
     public const int ReceiptsHeader = 2048;
+    public const int TokensHeader = 2304;
+    public const int RevocationsHeader = 2368;
+    public const int AuditHeader = 2432;
 
     private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
     private const int SettingsField = 128;

@@ -47,6 +47,10 @@ internal sealed class ShardState
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
         Limits = new LimitSettings(pages, RootPage.LimitsHeader, blobs);
         LimitUses = new LimitUses(this, RootPage.LimitUsesHeader, blobs);
+        Tokens = new AccessTokens(this, RootPage.TokensHeader, blobs);
+        Revocations = new Revocations(pages, RootPage.RevocationsHeader, blobs);
+        Audit = new AuditLog(this, RootPage.AuditHeader, blobs);
+        Caller = new CurrentCaller(this);
         Shard = new ShardId(root.Shard);
         Events = new RecentEvents(new LogIndex(root.AppliedIndex));
     }
@@ -82,6 +86,14 @@ internal sealed class ShardState
     public LimitSettings Limits { get; }
 
     public LimitUses LimitUses { get; }
+
+    public AccessTokens Tokens { get; }
+
+    public Revocations Revocations { get; }
+
+    public AuditLog Audit { get; }
+
+    public CurrentCaller Caller { get; }
 
     public RecentJobs Recent { get; } = new();
 

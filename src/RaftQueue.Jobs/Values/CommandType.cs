@@ -86,4 +86,11 @@ public enum CommandType : ushort
 
     /// <summary>Pauses or resumes the exchange of messages with other shards while a backup selects its checkpoints.</summary>
     PauseDelivery = 70,
+    CreateToken = 80,
+    DeleteToken = 81,
+
+    /// <summary>Informs a shard other than the first of revoked access tokens.</summary>
+    ValidTokens = 82,
+    TokenUsed = 83,
+    Audit = 84,
 }

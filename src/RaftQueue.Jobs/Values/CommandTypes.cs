@@ -1,3 +1,5 @@
+using RaftQueue.Primitives;
+
 namespace RaftQueue.Jobs;
 
 public static class CommandTypes
@@ -10,12 +12,13 @@ public static class CommandTypes
         (ushort)type switch
         {
             (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 => clusterVersion >= 1,
+            >= 80 and <= 84 => clusterVersion >= ClusterVersions.AccessTokens,
             _ => false,
         };
 
     /// <summary>
     /// Returns whether the command finishes work, frees capacity, or results from work that finished in another shard. Such
-    /// commands are admitted even while new work is rejected.
+    /// commands are admitted even while new work is rejected, as are revocations and audit entries.
     /// </summary>
     public static bool IsFinishing(this CommandType type) =>
         type
@@ -33,6 +36,9 @@ public static class CommandTypes
                 or CommandType.DeleteQueue
                 or CommandType.Checkpoint
                 or CommandType.PauseDelivery
+                or CommandType.DeleteToken
+                or CommandType.ValidTokens
+                or CommandType.Audit
         || type.IsShardMessage();
 
     /// <summary>

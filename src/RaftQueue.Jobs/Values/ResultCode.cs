@@ -53,4 +53,14 @@ public enum ResultCode : byte
     /// A backup has paused the exchange of messages with other shards. The sending node retries, so clients never see this code.
     /// </summary>
     DeliveryPaused = 30,
+
+    /// <summary>The caller's access token has been revoked.</summary>
+    Unauthorized = 40,
+
+    /// <summary>The command concerns a queue that the caller's access token may not use.</summary>
+    Forbidden = 41,
+    TokenNotFound = 42,
+
+    /// <summary>The maximum number of secrets has been reached.</summary>
+    TokensFull = 43,
 }

@@ -102,6 +102,9 @@ public ref struct JobView
     /// </summary>
     public ReadOnlySpan<byte> HeldBackBy;
 
+    /// <summary>Identifies the access token that enqueued the job (see <see cref="CommandCaller.Owner"/>), or 0.</summary>
+    public ulong Owner;
+
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
         JobView read = default;
@@ -115,6 +118,7 @@ public ref struct JobView
             && (reader.TryReadAbsent(ref rest) || TryReadRows(ref reader, out read.DependentCount, out read.Dependents))
             && (reader.TryReadAbsent(ref rest) || LimitNames.TryRead(ref reader, out read.Limits))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.HeldBackBy))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64(out read.Owner))
             && reader.TryEndRecord(rest);
         view = read;
         return isValid;

@@ -471,7 +471,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
 
     /// <summary>
     /// Proposes the lease command if one of its queues has a job that no earlier command is about to lease, or if its idempotency
-    /// key is known, in which case applying it returns the original result.
+    /// key is known, in which case applying it returns the original result. The command of a revoked access token is proposed
+    /// too, so that it is rejected instead of receiving an empty response.
     /// </summary>
     /// <param name="waiter">A request with no command in flight.</param>
     /// <param name="isLast">
@@ -482,13 +483,15 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         bool isRetry =
             waiter.KeyNode is { } own && (HasStoredResult(waiter) || (isLast && own.List!.Any(other => other.InFlight)));
+        bool isRevoked =
+            CommandEnvelope.TryRead(waiter.Body.Span, out CommandEnvelope envelope) && apply.Store.IsRevoked(envelope);
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
         {
             WaitingQueue queue = QueueOf(listNode);
             bool hasJob = isLast
                 ? CanLease(waiter, queue, taken: 0)
                 : Available(queue) > 0 || (waiter.PullAheadMs > 0 && CanLease(waiter, queue, queue.InFlightJobs));
-            if (!isRetry && !hasJob)
+            if (!isRetry && !isRevoked && !hasJob)
                 continue;
             waiter.InFlight = true;
             queue.InFlightJobs += waiter.MaxJobs;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Net.Http.Headers;
+using RaftQueue.JobService;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -29,12 +29,12 @@ internal static class DashboardEndpoints
             string file = name[Prefix.Length..];
             string address = file == "index.html" ? "/" : $"/assets/{file}";
             var content = new Lazy<(byte[] Bytes, EntityTagHeaderValue Tag)>(() => Read(name));
-            routes
-                .MapGetAndHead(
-                    address,
-                    server.Handle(WorkLane.Status, context => SendAsync(context.Http, TypeOf(file), content.Value))
+            routes.MapGetAndHead(
+                address,
+                server.Handle(AccessPolicy.Public, WorkLane.Status, context =>
+                    SendAsync(context.Http, TypeOf(file), content.Value)
                 )
-                .AllowAnonymous();
+            );
         }
     }
 

@@ -25,8 +25,8 @@ internal static class DeadReasonsEndpoint
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapGetAndHead("/v1/queues/{queue}/dead/reasons", server.Handle(WorkLane.NewWork, GetAsync));
-        routes.MapGetAndHead("/v1/dead/reasons", server.Handle(WorkLane.NewWork, GetAsync));
+        routes.MapGetAndHead("/v1/queues/{queue}/dead/reasons", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
+        routes.MapGetAndHead("/v1/dead/reasons", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)

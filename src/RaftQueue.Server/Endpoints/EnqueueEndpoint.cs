@@ -55,7 +55,7 @@ internal static class EnqueueEndpoint
             bool created = false;
             MessagePackReader body = result.OpenJobs();
             bool isRead = result.IsSingle
-                ? JobReplies.TryWriteSingle(reply, result.Outcome.Shard, ref body, out id, out created)
+                ? JobReplies.TryWriteSingle(reply, context.Caller, result.Outcome.Shard, ref body, out id, out created)
                 : JobReplies.TryWriteBatch(reply, result.Outcome.Shard, ref body, out created);
             Invariant.That(isRead, "the result of an enqueue can be read");
             reply.Finish();

@@ -21,7 +21,7 @@ internal static class EventEndpoint
     private const long CommentMicroseconds = 15_000_000;
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapGetAndHead("/v1/events", server.Handle(WorkLane.NewWork, FollowAsync));
+        routes.MapGetAndHead("/v1/events", server.Handle(AccessPolicy.ReadActivity, WorkLane.NewWork, FollowAsync));
 
     private static async Task<Problem?> FollowAsync(RequestContext context)
     {
@@ -47,7 +47,7 @@ internal static class EventEndpoint
         return null;
     }
 
-    /// <summary>Streams events until the client disconnects or the node stops.</summary>
+    /// <summary>Streams events until the client disconnects, its token becomes invalid or the node stops.</summary>
     private static async Task SendAsync(RequestContext context, EventFeed feed)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(
@@ -62,6 +62,8 @@ internal static class EventEndpoint
         {
             events.Clear();
             bool hasMore = await feed.ReadAsync(events);
+            if (!context.Services.Access.IsValid(context.Caller))
+                return;
             foreach ((JobEvent? jobEvent, string position) in events)
             {
                 if (jobEvent is { } known)

@@ -23,15 +23,25 @@ internal static class JobEndpoints
         "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
         + "or one of its dependencies was deleted or expired before it succeeded (see dependencies).";
 
+    // The service decides whether the role suffices for the particular job.
+    private static readonly AccessPolicy ReadJob = new(Roles.Read | Roles.Enqueue);
+    private static readonly AccessPolicy ReadDependencies = new(Roles.Read | Roles.Enqueue | Roles.Work);
+
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapPost("/v1/queues/{queue}/jobs", server.Handle(WorkLane.NewWork, EnqueueEndpoint.EnqueueAsync));
-        routes.MapGetAndHead("/v1/jobs", server.Handle(WorkLane.NewWork, JobListing.ListAsync));
-        routes.MapGetAndHead("/v1/jobs/{id}", server.Handle(WorkLane.NewWork, GetAsync));
-        routes.MapGetAndHead("/v1/jobs/{id}/dependencies", server.Handle(WorkLane.NewWork, ListDependenciesAsync));
-        routes.MapPatch("/v1/jobs/{id}", server.Handle(WorkLane.NewWork, ChangeAsync));
-        routes.MapDelete("/v1/jobs/{id}", server.Handle(WorkLane.Finishing, CancelAsync));
-        routes.MapPost("/v1/jobs/{id}/retry", server.Handle(WorkLane.NewWork, RetryAsync));
+        routes.MapPost(
+            "/v1/queues/{queue}/jobs",
+            server.Handle(AccessPolicy.Enqueue, WorkLane.NewWork, EnqueueEndpoint.EnqueueAsync)
+        );
+        routes.MapGetAndHead("/v1/jobs", server.Handle(AccessPolicy.Read, WorkLane.NewWork, JobListing.ListAsync));
+        routes.MapGetAndHead("/v1/jobs/{id}", server.Handle(ReadJob, WorkLane.NewWork, GetAsync));
+        routes.MapGetAndHead(
+            "/v1/jobs/{id}/dependencies",
+            server.Handle(ReadDependencies, WorkLane.NewWork, ListDependenciesAsync)
+        );
+        routes.MapPatch("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, ChangeAsync));
+        routes.MapDelete("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, CancelAsync));
+        routes.MapPost("/v1/jobs/{id}/retry", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, RetryAsync));
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)
@@ -62,10 +72,10 @@ internal static class JobEndpoints
             return undecided;
         if (!read.Found)
             return Outcomes.Refused(ResultCode.JobNotFound);
-        return await context.WriteAsync(StatusCodes.Status200OK, read, static (reply, found) =>
+        return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, read), static (reply, found) =>
         {
-            var body = new MessagePackReader(found.Result.Span);
-            return JobReplies.TryWriteJob(reply, found.Shard, ref body);
+            var body = new MessagePackReader(found.read.Result.Span);
+            return JobReplies.TryWriteJob(reply, found.Caller, found.read.Shard, ref body);
         });
     }
 
@@ -82,13 +92,19 @@ internal static class JobEndpoints
             return error;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        ReadOutcome read = await context.Services.Dependencies.ReadAsync(context.Caller, id, first, limit, consistency);
+        (ReadOutcome read, bool showsResults) = await context.Services.Dependencies.ReadAsync(
+            context.Caller,
+            id,
+            first,
+            limit,
+            consistency
+        );
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
             return Outcomes.Refused(ResultCode.JobNotFound);
-        return await context.WriteAsync(StatusCodes.Status200OK, (read, first), static (reply, page) =>
-            JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first)
+        return await context.WriteAsync(StatusCodes.Status200OK, (read, first, showsResults), static (reply, page) =>
+            JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first, page.showsResults)
         );
     }
 
@@ -157,10 +173,10 @@ internal static class JobEndpoints
     }
 
     private static Task<Problem?> WriteJobAsync(RequestContext context, JobOutcome result) =>
-        context.WriteAsync(StatusCodes.Status200OK, result, static (reply, done) =>
+        context.WriteAsync(StatusCodes.Status200OK, result, (reply, done) =>
         {
             MessagePackReader job = done.OpenJob();
-            return JobReplies.TryWriteJob(reply, done.Outcome.Shard, ref job);
+            return JobReplies.TryWriteJob(reply, context.Caller, done.Outcome.Shard, ref job);
         });
 
     private static bool TryReadId(RequestContext context, out JobId id)

@@ -33,7 +33,7 @@ internal static class JobListing
         JobPage? page = await lists.ReadAsync(context.Caller, jobQuery, after, limit, context.Http.RequestAborted);
         if (page is null)
             return Outcomes.WithoutState;
-        return await context.WriteAsync(StatusCodes.Status200OK, (page, fields), TryWrite);
+        return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, page, fields), TryWrite);
     }
 
     public static void ReadCriteria(QueryParameters query, JobFilterReader criteria, IEnumerable<string> names)
@@ -61,9 +61,9 @@ internal static class JobListing
         return fields;
     }
 
-    private static bool TryWrite(ReplyWriter reply, (JobPage Page, JobFields? Fields) list)
+    private static bool TryWrite(ReplyWriter reply, (Caller Caller, JobPage Page, JobFields? Fields) list)
     {
-        (JobPage page, JobFields? fields) = list;
+        (Caller caller, JobPage page, JobFields? fields) = list;
         reply.BeginObject();
         reply.BeginArray("jobs"u8);
         foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts)
@@ -71,7 +71,7 @@ internal static class JobListing
             for (int start = 0; start < jobs.Length; )
             {
                 var body = new MessagePackReader(jobs.Span[start..]);
-                if (!JobReplies.TryWriteJob(reply, shard, ref body, fields))
+                if (!JobReplies.TryWriteJob(reply, caller, shard, ref body, fields))
                     return false;
                 start += body.Position;
             }

@@ -14,7 +14,7 @@ namespace RaftQueue.Server.Endpoints;
 internal static class LeaseEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapPost("/v1/leases", server.Handle(WorkLane.NewWork, LeaseAsync));
+        routes.MapPost("/v1/leases", server.Handle(AccessPolicy.Work, WorkLane.NewWork, LeaseAsync));
 
     private static async Task<Problem?> LeaseAsync(RequestContext context)
     {

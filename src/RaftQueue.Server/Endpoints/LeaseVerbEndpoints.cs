@@ -16,7 +16,7 @@ internal static class LeaseVerbEndpoints
         foreach (LeaseVerb verb in LeaseVerbRequest.Verbs)
         {
             string path = $"/v1/leases/{verb.ToString().ToLowerInvariant()}";
-            routes.MapPost(path, server.Handle(WorkLane.Finishing, context => HandleAsync(context, verb)));
+            routes.MapPost(path, server.Handle(AccessPolicy.Work, WorkLane.Finishing, context => HandleAsync(context, verb)));
         }
     }
 

@@ -27,16 +27,17 @@ internal static class LimitEndpoints
         "limits",
         static (context, consistency, after, limit) =>
             context.Services.Limits.ListAsync(context.Caller, consistency, after, limit),
-        static (ReplyWriter reply, ShardId _, scoped ref MessagePackReader row, long _) => LimitReplies.TryWrite(reply, ref row),
+        static (ReplyWriter reply, Caller _, ShardId _, scoped ref MessagePackReader row, long _) =>
+            LimitReplies.TryWrite(reply, ref row),
         LimitService.Combine
     );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapGetAndHead("/v1/limits", server.Handle(WorkLane.NewWork, Listing.ListAsync));
-        routes.MapGetAndHead("/v1/limits/{name}", server.Handle(WorkLane.NewWork, GetAsync));
-        routes.MapPut("/v1/limits/{name}", server.Handle(WorkLane.NewWork, PutAsync));
-        routes.MapDelete("/v1/limits/{name}", server.Handle(WorkLane.Finishing, DeleteAsync));
+        routes.MapGetAndHead("/v1/limits", server.Handle(AccessPolicy.Read, WorkLane.NewWork, Listing.ListAsync));
+        routes.MapGetAndHead("/v1/limits/{name}", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
+        routes.MapPut("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, PutAsync));
+        routes.MapDelete("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, DeleteAsync));
     }
 
     private static Problem NotFound => Outcomes.Refused(ResultCode.LimitNotFound)!;

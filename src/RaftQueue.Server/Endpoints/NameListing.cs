@@ -13,7 +13,7 @@ using RaftQueue.Server.Http;
 namespace RaftQueue.Server.Endpoints;
 
 /// <summary>Writes one encoded queue, schedule or limit to a response. Returns false if it cannot be decoded.</summary>
-internal delegate bool TryWriteRow(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader row, long nowMs);
+internal delegate bool TryWriteRow(ReplyWriter reply, Caller caller, ShardId shard, scoped ref MessagePackReader row, long nowMs);
 
 /// <summary>
 /// Writes responses for named resources (queues, schedules and limits), either as a listing ordered by name or as a single row. A
@@ -48,7 +48,7 @@ internal sealed class NameListing(
             foreach (NamedRows.Row row in page)
             {
                 var body = new MessagePackReader(row.Encoded.Span);
-                if (!tryWriteRow(reply, row.Shard, ref body, nowMs))
+                if (!tryWriteRow(reply, context.Caller, row.Shard, ref body, nowMs))
                     return false;
             }
 
@@ -65,7 +65,7 @@ internal sealed class NameListing(
         context.WriteAsync(StatusCodes.Status200OK, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
         {
             var row = new MessagePackReader(read.Result.Span);
-            return tryWriteRow(reply, read.Shard, ref row, nowMs);
+            return tryWriteRow(reply, context.Caller, read.Shard, ref row, nowMs);
         });
 
     /// <summary>Responds with the resource that a command created or changed.</summary>
@@ -73,10 +73,10 @@ internal sealed class NameListing(
         context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, nowMs) =>
         {
             MessagePackReader row = result.OpenView();
-            return tryWriteRow(reply, result.Outcome.Shard, ref row, nowMs);
+            return tryWriteRow(reply, context.Caller, result.Outcome.Shard, ref row, nowMs);
         });
 
-    private static byte[] ReadCursor(QueryParameters query)
+    public static byte[] ReadCursor(QueryParameters query)
     {
         if (query.Text("cursor") is not { } text)
             return [];

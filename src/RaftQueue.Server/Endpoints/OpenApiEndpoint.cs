@@ -1,6 +1,6 @@
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.JobService;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
@@ -13,11 +13,9 @@ internal static class OpenApiEndpoint
     private static readonly Lazy<byte[]> Document = new(() => EndpointExtensions.ReadResource(ResourceName));
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes
-            .MapGetAndHead("/openapi/v1.json", server.Handle(WorkLane.Status, static async context =>
-                {
-                    await ReplySender.SendAsync(context.Http.Response, StatusCodes.Status200OK, MediaTypes.Json, Document.Value);
-                    return null;
-                }))
-            .AllowAnonymous();
+        routes.MapGetAndHead("/openapi/v1.json", server.Handle(AccessPolicy.Public, WorkLane.Status, static async context =>
+            {
+                await ReplySender.SendAsync(context.Http.Response, StatusCodes.Status200OK, MediaTypes.Json, Document.Value);
+                return null;
+            }));
 }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
@@ -16,18 +17,24 @@ namespace RaftQueue.Server.Endpoints;
 /// </summary>
 internal static class OperationEndpoints
 {
+    private static readonly AccessPolicy ReadProgress = new(Roles.Read | Roles.Operate);
+
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         routes.MapPost(
             "/v1/queues/{queue}/purge",
-            server.Handle(WorkLane.Finishing, context => BeginAsync(context, server.Services.Operations.PurgeAsync))
+            server.Handle(AccessPolicy.Operate, WorkLane.Finishing, context =>
+                BeginAsync(context, server.Services.Operations.PurgeAsync)
+            )
         );
         routes.MapPost(
             "/v1/queues/{queue}/redrive",
-            server.Handle(WorkLane.NewWork, context => BeginAsync(context, server.Services.Operations.RedriveAsync))
+            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context =>
+                BeginAsync(context, server.Services.Operations.RedriveAsync)
+            )
         );
-        routes.MapPost("/v1/jobs/bulk", server.Handle(WorkLane.Finishing, BeginBulkAsync));
-        routes.MapGetAndHead("/v1/operations/{id}", server.Handle(WorkLane.NewWork, GetAsync));
+        routes.MapPost("/v1/jobs/bulk", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, BeginBulkAsync));
+        routes.MapGetAndHead("/v1/operations/{id}", server.Handle(ReadProgress, WorkLane.NewWork, GetAsync));
     }
 
     private static async Task<Problem?> BeginAsync(

@@ -22,24 +22,34 @@ internal static class QueueEndpoints
         "queues",
         static (context, consistency, after, limit) =>
             context.Services.Queues.ListAsync(context.Caller, consistency, after, limit),
-        static (ReplyWriter reply, ShardId _, scoped ref MessagePackReader row, long nowMs) =>
+        static (ReplyWriter reply, Caller _, ShardId _, scoped ref MessagePackReader row, long nowMs) =>
             QueueReplies.TryWriteQueue(reply, ref row, nowMs)
     );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapGetAndHead("/v1/queues", server.Handle(WorkLane.NewWork, Listing.ListAsync));
-        routes.MapGetAndHead("/v1/queues/{queue}", server.Handle(WorkLane.NewWork, GetAsync));
-        routes.MapPut("/v1/queues/{queue}", server.Handle(WorkLane.NewWork, context => SetAsync(context, replaceAll: true)));
-        routes.MapPatch("/v1/queues/{queue}", server.Handle(WorkLane.NewWork, context => SetAsync(context, replaceAll: false)));
-        routes.MapDelete("/v1/queues/{queue}", server.Handle(WorkLane.Finishing, DeleteAsync));
+        routes.MapGetAndHead("/v1/queues", server.Handle(AccessPolicy.Read, WorkLane.NewWork, Listing.ListAsync));
+        routes.MapGetAndHead("/v1/queues/{queue}", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
+        routes.MapPut(
+            "/v1/queues/{queue}",
+            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context => SetAsync(context, replaceAll: true))
+        );
+        routes.MapPatch(
+            "/v1/queues/{queue}",
+            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context => SetAsync(context, replaceAll: false))
+        );
+        routes.MapDelete("/v1/queues/{queue}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, DeleteAsync));
         routes.MapPost(
             "/v1/queues/{queue}/pause",
-            server.Handle(WorkLane.NewWork, context => ControlAsync(context, server.Services.Queues.PauseAsync))
+            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context =>
+                ControlAsync(context, server.Services.Queues.PauseAsync)
+            )
         );
         routes.MapPost(
             "/v1/queues/{queue}/resume",
-            server.Handle(WorkLane.NewWork, context => ControlAsync(context, server.Services.Queues.ResumeAsync))
+            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context =>
+                ControlAsync(context, server.Services.Queues.ResumeAsync)
+            )
         );
     }
 

@@ -20,27 +20,31 @@ internal static class ScheduleEndpoints
         "schedules",
         static (context, consistency, after, limit) =>
             context.Services.Schedules.ListAsync(context.Caller, consistency, after, limit),
-        static (ReplyWriter reply, ShardId shard, scoped ref MessagePackReader row, long _) =>
-            ScheduleReplies.TryWrite(reply, shard, ref row)
+        static (ReplyWriter reply, Caller caller, ShardId shard, scoped ref MessagePackReader row, long _) =>
+            ScheduleReplies.TryWrite(reply, caller, shard, ref row)
     );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapGetAndHead("/v1/schedules", server.Handle(WorkLane.NewWork, Listing.ListAsync));
-        routes.MapGetAndHead("/v1/schedules/{name}", server.Handle(WorkLane.NewWork, GetAsync));
-        routes.MapPut("/v1/schedules/{name}", server.Handle(WorkLane.NewWork, PutAsync));
-        routes.MapDelete("/v1/schedules/{name}", server.Handle(WorkLane.Finishing, DeleteAsync));
+        routes.MapGetAndHead("/v1/schedules", server.Handle(AccessPolicy.Read, WorkLane.NewWork, Listing.ListAsync));
+        routes.MapGetAndHead("/v1/schedules/{name}", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
+        routes.MapPut("/v1/schedules/{name}", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, PutAsync));
+        routes.MapDelete("/v1/schedules/{name}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, DeleteAsync));
         routes.MapPost(
             "/v1/schedules/{name}/pause",
-            server.Handle(WorkLane.Finishing, context => ControlAsync(context, server.Services.Schedules.PauseAsync, WriteAsync))
+            server.Handle(AccessPolicy.Operate, WorkLane.Finishing, context =>
+                ControlAsync(context, server.Services.Schedules.PauseAsync, WriteAsync)
+            )
         );
         routes.MapPost(
             "/v1/schedules/{name}/resume",
-            server.Handle(WorkLane.NewWork, context => ControlAsync(context, server.Services.Schedules.ResumeAsync, WriteAsync))
+            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context =>
+                ControlAsync(context, server.Services.Schedules.ResumeAsync, WriteAsync)
+            )
         );
         routes.MapPost(
             "/v1/schedules/{name}/run",
-            server.Handle(WorkLane.NewWork, context =>
+            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context =>
                 ControlAsync(context, server.Services.Schedules.RunAsync, EnqueueEndpoint.WriteAsync)
             )
         );

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
@@ -24,9 +25,13 @@ internal static class SqsEndpoint
 
     private static readonly ClientProtocol Protocol = new(
         "SQS",
-        static (request, accepted) => accepted.Token.Matches(AccessKeyId(request.Headers.Authorization.ToString())),
+        static request => AccessKeyId(request.Headers.Authorization.ToString()),
+        AcceptsSessions: false,
         static (http, problem) => WriteAsync(http, SqsFrontEnd.Refuse(TargetOf(http), http.TraceIdentifier, ErrorOf(problem)))
     );
+
+    /// <summary>The front end applies the policy of the action, which is only known once the body has been read.</summary>
+    private static readonly AccessPolicy Policy = new(Roles.Any, RevocationCheck.Command);
 
     public static void Map(WebApplication app, ServerContext server)
     {
@@ -41,7 +46,7 @@ internal static class SqsEndpoint
             MaxLeaseMs = limits.MaxLeaseMs,
         };
         var frontEnd = new SqsFrontEnd(new RetryingRequests(server.Services, server.Clock, server.Stopping), sqsLimits);
-        RequestDelegate handler = server.Handle(Protocol, LaneOfAsync, context => HandleAsync(context, frontEnd));
+        RequestDelegate handler = server.Handle(Protocol, Policy, LaneOfAsync, context => HandleAsync(context, frontEnd));
         app.MapPost("/", handler);
         // Use middleware instead of a route. A route with this pattern would also match HTTP API paths, which could then no
         // longer report their allowed methods.
@@ -108,7 +113,7 @@ internal static class SqsEndpoint
             Queue = QueueOf(http.Path),
             BaseAddress = $"{http.Scheme}://{http.Host}",
             InvocationId = (string?)http.Headers["amz-sdk-invocation-id"] ?? http.Headers["aws-sdk-invocation-id"],
-            Worker = context.Http.Connection.RemoteIpAddress?.ToString() ?? "",
+            Worker = RequestAudit.AddressOf(context.Http.Connection.RemoteIpAddress),
             RequestId = context.Http.TraceIdentifier,
         };
         context.ReleaseScratch();
@@ -133,12 +138,8 @@ internal static class SqsEndpoint
     private static SqsError ErrorOf(Problem problem) =>
         problem.Code.Status switch
         {
-            StatusCodes.Status401Unauthorized => new SqsError(
-                403,
-                "InvalidClientTokenId",
-                "The access key id must be this cluster's token, which is the AdminToken setting of its nodes."
-            ),
-            StatusCodes.Status403Forbidden => new SqsError(403, "AccessDenied", problem.Detail),
+            StatusCodes.Status401Unauthorized => SqsError.InvalidToken,
+            StatusCodes.Status403Forbidden => SqsError.AccessDenied(problem.Detail),
             StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable => SqsError.Unavailable(
                 problem.Detail
             ),

@@ -18,7 +18,7 @@ namespace RaftQueue.Server.Endpoints;
 internal static class ThroughputEndpoint
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapGetAndHead("/v1/throughput", server.Handle(WorkLane.Status, GetAsync));
+        routes.MapGetAndHead("/v1/throughput", server.Handle(AccessPolicy.ReadActivity, WorkLane.Status, GetAsync));
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.JobService;
 using RaftQueue.Primitives;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
@@ -17,7 +18,7 @@ internal static class WaitingEndpoint
     private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(1);
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapGetAndHead("/v1/leases/waiting", server.Handle(WorkLane.Status, GetAsync));
+        routes.MapGetAndHead("/v1/leases/waiting", server.Handle(AccessPolicy.ReadActivity, WorkLane.Status, GetAsync));
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {

@@ -32,7 +32,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public OpenConnections Connections => connections;
 
-    /// <summary>Gets the tokens with which clients authenticate. Empty if no token is required.</summary>
+    /// <summary>Gets the AdminToken and its predecessor. Empty if clients need no token.</summary>
     public AcceptedToken[] Tokens { get; } = AcceptedToken.From(options, clock);
 
     public AuthenticationLog AuthenticationLog { get; } = new(logger, clock);
@@ -46,6 +46,8 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public ObjectPool<ReplyWriter> Replies { get; } = ObjectPool.Create<ReplyWriter>();
 
     public NodeServices Services { get; } = new(node);
+
+    public TokenSessions TokenSessions => new(Services.Access, clock);
 
     public int InFlight => Volatile.Read(ref _inFlight);
 

@@ -102,7 +102,8 @@ internal static class WebHosting
         MetricsEndpoint.Map(app, server);
         ThroughputEndpoint.Map(app, server);
         EventEndpoint.Map(app, server);
-        NotImplementedEndpoints.Map(app, server);
+        TokenEndpoints.Map(app, server);
+        AuditEndpoint.Map(app, server);
         OpenApiEndpoint.Map(app, server);
         SessionEndpoints.Map(app, server);
         DashboardEndpoints.Map(app, server);
@@ -112,7 +113,9 @@ internal static class WebHosting
     {
         var options = new ForwardedHeadersOptions
         {
-            ForwardedHeaders = ForwardedHeaders.XForwardedHost | ForwardedHeaders.XForwardedProto,
+            ForwardedHeaders =
+                ForwardedHeaders.XForwardedFor | ForwardedHeaders.XForwardedHost | ForwardedHeaders.XForwardedProto,
+            ForwardLimit = null, // follow a chain of proxies up to the first address that is not trusted
         };
         options.KnownProxies.Clear(); // ASP.NET Core trusts loopback proxies by default; trust only the configured ones
         options.KnownIPNetworks.Clear();

@@ -5,22 +5,29 @@ namespace RaftQueue.Server.Http;
 
 /// <summary>Defines how one kind of client authenticates and receives errors.</summary>
 /// <param name="Name">The protocol's name in the log.</param>
-/// <param name="HasToken">Returns whether a request carries the given token or one of its browser sessions.</param>
+/// <param name="TokenOf">Returns the token that a request carries, or an empty span.</param>
+/// <param name="AcceptsSessions">Whether a session cookie can take the place of the token.</param>
 /// <param name="RefuseAsync">Sends an error response in the format that this kind of client expects.</param>
 internal sealed record ClientProtocol(
     string Name,
-    Func<HttpRequest, AcceptedToken, bool> HasToken,
+    Func<HttpRequest, ReadOnlySpan<char>> TokenOf,
+    bool AcceptsSessions,
     Func<HttpContext, Problem, Task> RefuseAsync
 )
 {
+    private const string Scheme = "Bearer ";
+
     /// <summary>
     /// RaftQueue's native HTTP API, which authenticates with a bearer token or session cookie and reports errors as RFC 9457
     /// problems.
     /// </summary>
     public static readonly ClientProtocol Api = new(
         "HTTP",
-        static (request, accepted) =>
-            accepted.Token.MatchesHeader(request.Headers.Authorization) || accepted.Sessions.IsValid(request),
+        static request =>
+            request.Headers.Authorization is [{ } text] && text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+                ? text.AsSpan(Scheme.Length).Trim(' ')
+                : default,
+        AcceptsSessions: true,
         static (http, problem) =>
         {
             if (problem.Code == ProblemCode.Unauthorized)

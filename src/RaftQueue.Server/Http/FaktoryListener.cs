@@ -57,6 +57,8 @@ internal sealed class FaktoryListener : IDisposable
 
         public CancellationToken Closed => connection.ConnectionClosed;
 
+        string IFaktoryConnection.Address => RequestAudit.AddressOf(Address);
+
         private IPAddress? Address => (connection.RemoteEndPoint as IPEndPoint)?.Address;
 
         public void ReportFailedLogin(bool isPasswordMissing) =>

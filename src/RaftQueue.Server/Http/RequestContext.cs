@@ -29,8 +29,11 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
 
     public NodeServices Services => server.Services;
 
-    /// <summary>Gets the client that sent the request. The admin token identifies no client, so all are anonymous.</summary>
-    public Caller Caller { get; } = Caller.Anonymous;
+    /// <summary>Gets or sets the client that sent the request. It is anonymous only if the route or node needs no token.</summary>
+    public Caller Caller { get; set; } = Caller.Anonymous;
+
+    /// <summary>Gets or sets the request's audit entry, which is null if the request is not audited.</summary>
+    public RequestAudit? Audit { get; set; }
 
     /// <summary>Gets the pooled buffers of this request. They are valid until <see cref="ReleaseScratch"/> is called.</summary>
     public RequestScratch Scratch => _scratch ??= server.Scratch.Get();
@@ -111,7 +114,14 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     /// <summary>Parses the received body. Returns null if it is valid.</summary>
-    public Problem? Parse(BodyRequest request) => BodyParsing.Run(request, Scratch, BodyFormat);
+    public Problem? Parse(BodyRequest request)
+    {
+        Problem? problem = BodyParsing.Run(request, Scratch, BodyFormat);
+        // An invalid body could contain anything, including a secret.
+        if (Audit is not null && problem is null && request.IsShownInAudit)
+            Audit.Detail = JsonReply.Compact(Scratch.Body.WrittenMemory);
+        return problem;
+    }
 
     /// <summary>Returns a problem if the URL has query parameters, and null otherwise.</summary>
     public Problem? RefuseQuery() => http.Request.QueryString.HasValue ? new QueryParameters(http.Request).End() : null;

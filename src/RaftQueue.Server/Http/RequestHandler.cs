@@ -1,8 +1,9 @@
-using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.Jobs;
+using RaftQueue.JobService;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
@@ -16,17 +17,6 @@ namespace RaftQueue.Server.Http;
 /// </summary>
 internal static class RequestHandler
 {
-    private static readonly Problem NoToken = new(
-        ProblemCode.Unauthorized,
-        "Authentication is required. Send the header 'Authorization: Bearer TOKEN', "
-            + "where TOKEN is the AdminToken setting of the cluster's nodes."
-    );
-
-    private static readonly Problem WrongToken = new(
-        ProblemCode.Unauthorized,
-        "The token in 'Authorization: Bearer TOKEN' does not match this node's AdminToken setting."
-    );
-
     private static readonly Problem CrossOrigin = new(
         ProblemCode.Forbidden,
         "Cross-origin requests are not allowed: the Origin header names a different site."
@@ -44,13 +34,14 @@ internal static class RequestHandler
 
     /// <summary>
     /// Creates an endpoint whose handler either responds and returns null, or returns the problem to respond with. If an
-    /// <see cref="AdminToken"/> is configured, requests must present it unless the route was mapped with <c>AllowAnonymous()</c>.
+    /// <see cref="AdminToken"/> is configured, the handler runs only for callers that <paramref name="policy"/> admits.
     /// </summary>
     public static RequestDelegate Handle(
         this ServerContext server,
+        AccessPolicy policy,
         WorkLane lane,
         Func<RequestContext, Task<Problem?>> handler
-    ) => server.Handle(ClientProtocol.Api, _ => ValueTask.FromResult(lane), handler);
+    ) => server.Handle(ClientProtocol.Api, policy, _ => ValueTask.FromResult(lane), handler);
 
     /// <summary>
     /// Creates an endpoint for clients of the given protocol. <paramref name="laneOf"/> classifies each request as a status
@@ -60,6 +51,7 @@ internal static class RequestHandler
     public static RequestDelegate Handle(
         this ServerContext server,
         ClientProtocol protocol,
+        AccessPolicy policy,
         Func<RequestContext, ValueTask<WorkLane>> laneOf,
         Func<RequestContext, Task<Problem?>> handler
     ) =>
@@ -70,26 +62,28 @@ internal static class RequestHandler
             server.Enter();
             try
             {
-                Problem? problem = Refuse(http, server, protocol);
+                Problem? problem = await RefuseAsync(context, protocol, policy);
                 if (problem is null)
                 {
                     // When connections run short, the server closes idle ones. Only authenticated requests mark a connection as
                     // in use, because unauthenticated clients could otherwise occupy every connection.
-                    if (!AllowsAnonymous(http))
+                    if (policy.Roles != Roles.None)
                         connection = http.Features.Get<OpenConnection>();
                     connection?.Begin();
                     problem = await AdmitAsync(context, await laneOf(context), connection, handler);
                 }
 
                 if (problem is not null)
-                    await protocol.RefuseAsync(http, problem);
+                    await SendAsync(context, protocol, problem);
             }
             catch (Exception exception)
             {
-                await HandleExceptionAsync(http, server, protocol, exception);
+                await HandleExceptionAsync(context, protocol, exception);
             }
             finally
             {
+                if (context.Audit is { } audit)
+                    await audit.RecordAsync();
                 connection?.End(server.Clock.MonotonicMicroseconds);
                 server.Leave();
             }
@@ -99,7 +93,7 @@ internal static class RequestHandler
     public static void UseForUnmatchedRoutes(IApplicationBuilder app, ServerContext server) =>
         app.Use(next =>
         {
-            RequestDelegate unknown = server.Handle(WorkLane.Status, async context =>
+            RequestDelegate unknown = server.Handle(AccessPolicy.AnyToken, WorkLane.Status, async context =>
             {
                 await next(context.Http);
                 return Unknown(context.Http);
@@ -115,27 +109,42 @@ internal static class RequestHandler
             )
             : new Problem(ProblemCode.NotFound, $"No resource exists at {http.Request.Path}.");
 
-    /// <summary>Checks the host name, token and origin. Returns null if the request is allowed.</summary>
-    private static Problem? Refuse(HttpContext http, ServerContext server, ClientProtocol protocol)
+    /// <summary>Checks the host name, token, origin and role. Returns null if the request is allowed.</summary>
+    private static async ValueTask<Problem?> RefuseAsync(RequestContext context, ClientProtocol protocol, AccessPolicy policy)
     {
+        (HttpRequest request, ServerContext server) = (context.Http.Request, context.Server);
         if (server.Tokens.Length == 0)
         {
-            if (
-                !server.HostNames.Allows(http.Request)
-                && !http.Request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal)
-            )
+            if (!server.HostNames.Allows(request) && !request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal))
                 return new Problem(
                     ProblemCode.Forbidden,
-                    $"The host name '{http.Request.Host.Host}' is not allowed. To allow it, "
-                        + $"add it to this node's AllowedHosts setting."
+                    $"The host name '{request.Host.Host}' is not allowed. To allow it, add it to this node's AllowedHosts setting."
                 );
-        }
-        else if (!Authentication.Admit(http, server, protocol, AllowsAnonymous(http)))
-        {
-            return http.Request.Headers.Authorization.Count == 0 ? NoToken : WrongToken;
+            return IsCrossOrigin(request) ? CrossOrigin : null;
         }
 
-        return IsCrossOrigin(http.Request) ? CrossOrigin : null;
+        if (IsStaleRead(request, policy))
+            policy = policy with { Check = RevocationCheck.Local };
+        if (await Authentication.IdentifyAsync(context, protocol, policy) is { } unidentified)
+            return unidentified;
+        if (IsCrossOrigin(request))
+            return CrossOrigin;
+        if (policy.IsAudited)
+            context.Audit = new RequestAudit(context, policy);
+        return await server.Services.Access.TryAdmitAsync(context.Caller, policy) ? null : Authentication.Unconfirmed;
+    }
+
+    /// <summary>A stale read must not need a leader. A route that has no stale reads rejects the parameter later.</summary>
+    private static bool IsStaleRead(HttpRequest request, AccessPolicy policy) =>
+        request.QueryString.HasValue
+        && !policy.IsAudited
+        && (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method))
+        && request.Query["consistency"] == "stale";
+
+    private static Task SendAsync(RequestContext context, ClientProtocol protocol, Problem problem)
+    {
+        context.Audit?.ErrorCode = problem.Code.Text;
+        return protocol.RefuseAsync(context.Http, problem);
     }
 
     private static async Task<Problem?> AdmitAsync(
@@ -158,9 +167,6 @@ internal static class RequestHandler
         return permit is null ? BodyLimitReached : await handler(context);
     }
 
-    private static bool AllowsAnonymous(HttpContext http) =>
-        http.GetEndpoint()?.Metadata.GetMetadata<IAllowAnonymous>() is not null;
-
     /// <summary>Returns whether the request comes from a web page that a different host served.</summary>
     private static bool IsCrossOrigin(HttpRequest request)
     {
@@ -177,13 +183,12 @@ internal static class RequestHandler
         return port != origin.Port || !string.Equals(origin.Host, request.Host.Host, StringComparison.OrdinalIgnoreCase);
     }
 
-    private static async Task HandleExceptionAsync(
-        HttpContext http,
-        ServerContext server,
-        ClientProtocol protocol,
-        Exception exception
-    )
+    private static async Task HandleExceptionAsync(RequestContext context, ClientProtocol protocol, Exception exception)
     {
+        (HttpContext http, ServerContext server) = (context.Http, context.Server);
+        context
+            .Audit
+            ?.ErrorCode ??= (exception is AccessDeniedException ? ProblemCode.Forbidden : ProblemCode.OutcomeUnknown).Text;
         if (http.RequestAborted.IsCancellationRequested || exception is ConnectionResetException or ConnectionAbortedException)
         {
             // The client disconnected, so no response can be delivered. Abort the request, because the server may not have
@@ -195,7 +200,11 @@ internal static class RequestHandler
         }
 
         Problem problem;
-        if (exception is BadHttpRequestException bad)
+        if (exception is AccessDeniedException denied)
+        {
+            problem = new Problem(denied.IsRevoked ? ProblemCode.Unauthorized : ProblemCode.Forbidden, denied.Message);
+        }
+        else if (exception is BadHttpRequestException bad)
         {
             problem = BadRequest(bad);
             http.Response.Headers.Connection = "close";
@@ -213,7 +222,7 @@ internal static class RequestHandler
         if (http.Response.HasStarted)
             http.Abort();
         else
-            await protocol.RefuseAsync(http, problem);
+            await SendAsync(context, protocol, problem);
     }
 
     /// <summary>Converts an error that the HTTP server detected while reading the body.</summary>

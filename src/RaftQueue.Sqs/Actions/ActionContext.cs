@@ -16,6 +16,8 @@ internal sealed record ActionContext(
     CancellationToken CallerGone
 )
 {
+    private static readonly string[] TargetFields = ["QueueUrl", "QueueName", "SourceArn", "DestinationArn", "TaskHandle"];
+
     public Caller Caller => Request.Caller;
 
     /// <summary>Returns the name of the target queue. Some clients specify it only in the request URL.</summary>
@@ -23,4 +25,18 @@ internal sealed record ActionContext(
         Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)
         : Request.Queue is { } queue ? QueueAddress.Checked(queue)
         : throw new SqsException(SqsError.Missing("QueueUrl"));
+
+    /// <summary>Lists the queues or the task that the request names, for the audit log.</summary>
+    public string DescribeTarget()
+    {
+        try
+        {
+            string[] named = [.. TargetFields.Select(Fields.Text).OfType<string>()];
+            return named.Length > 0 ? string.Join(' ', named) : Request.Queue ?? "";
+        }
+        catch (SqsException exception)
+        {
+            return exception.Error.Message;
+        }
+    }
 }

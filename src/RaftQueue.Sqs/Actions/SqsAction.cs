@@ -1,3 +1,5 @@
+using RaftQueue.Jobs;
+using RaftQueue.JobService;
 using RaftQueue.Sqs.Protocol;
 
 namespace RaftQueue.Sqs.Actions;
@@ -8,33 +10,43 @@ namespace RaftQueue.Sqs.Actions;
 /// <param name="IsFinishing">
 /// Whether the action finishes work or frees capacity, and is therefore admitted even when new work is rejected.
 /// </param>
-internal sealed record SqsAction(string Name, Func<ActionContext, Task<Action<ReplyWriter>>> RunAsync, bool IsFinishing = false)
+internal sealed record SqsAction(
+    string Name,
+    AccessPolicy Policy,
+    Func<ActionContext, Task<Action<ReplyWriter>>> RunAsync,
+    bool IsFinishing = false
+)
 {
+    /// <summary>Producers and consumers look up their queues before they use them.</summary>
+    private static readonly AccessPolicy Discover = new(Roles.Any);
+
+    private static readonly AccessPolicy Inspect = new(Roles.Read | Roles.Operate);
+
     private static readonly Dictionary<string, SqsAction> All = new SqsAction[]
     {
-        new("SendMessage", Sending.SendAsync),
-        new("ReceiveMessage", Receiving.ReceiveAsync),
-        new("DeleteMessage", Finishing.DeleteAsync, IsFinishing: true),
-        new("ChangeMessageVisibility", Finishing.ChangeVisibilityAsync, IsFinishing: true),
-        new("CreateQueue", QueueActions.CreateAsync),
-        new("GetQueueUrl", QueueActions.GetAddressAsync),
-        new("GetQueueAttributes", QueueActions.GetAttributesAsync),
-        new("ListQueues", QueueListing.ListAsync),
-        new("SendMessageBatch", Sending.SendBatchAsync),
-        new("DeleteMessageBatch", Finishing.DeleteBatchAsync, IsFinishing: true),
-        new("ChangeMessageVisibilityBatch", Finishing.ChangeVisibilityBatchAsync, IsFinishing: true),
-        new("SetQueueAttributes", QueueActions.SetAttributesAsync),
-        new("DeleteQueue", QueueActions.DeleteAsync, IsFinishing: true),
-        new("PurgeQueue", QueueActions.PurgeAsync, IsFinishing: true),
-        new("ListDeadLetterSourceQueues", QueueListing.ListSourcesAsync),
-        new("StartMessageMoveTask", MoveTasks.StartAsync),
-        new("ListMessageMoveTasks", MoveTasks.ListAsync),
-        new("CancelMessageMoveTask", MoveTasks.CancelAsync),
-        new("AddPermission", QueueActions.RejectPermissionAsync),
-        new("RemovePermission", QueueActions.RejectPermissionAsync),
-        new("TagQueue", QueueTags.AddAsync),
-        new("UntagQueue", QueueTags.RemoveAsync),
-        new("ListQueueTags", QueueTags.ListAsync),
+        new("SendMessage", AccessPolicy.Enqueue, Sending.SendAsync),
+        new("ReceiveMessage", AccessPolicy.Work, Receiving.ReceiveAsync),
+        new("DeleteMessage", AccessPolicy.Work, Finishing.DeleteAsync, IsFinishing: true),
+        new("ChangeMessageVisibility", AccessPolicy.Work, Finishing.ChangeVisibilityAsync, IsFinishing: true),
+        new("CreateQueue", AccessPolicy.Operate, QueueActions.CreateAsync),
+        new("GetQueueUrl", Discover, QueueActions.GetAddressAsync),
+        new("GetQueueAttributes", Discover, QueueActions.GetAttributesAsync),
+        new("ListQueues", Discover, QueueListing.ListAsync),
+        new("SendMessageBatch", AccessPolicy.Enqueue, Sending.SendBatchAsync),
+        new("DeleteMessageBatch", AccessPolicy.Work, Finishing.DeleteBatchAsync, IsFinishing: true),
+        new("ChangeMessageVisibilityBatch", AccessPolicy.Work, Finishing.ChangeVisibilityBatchAsync, IsFinishing: true),
+        new("SetQueueAttributes", AccessPolicy.Operate, QueueActions.SetAttributesAsync),
+        new("DeleteQueue", AccessPolicy.Operate, QueueActions.DeleteAsync, IsFinishing: true),
+        new("PurgeQueue", AccessPolicy.Operate, QueueActions.PurgeAsync, IsFinishing: true),
+        new("ListDeadLetterSourceQueues", Inspect, QueueListing.ListSourcesAsync),
+        new("StartMessageMoveTask", AccessPolicy.Operate, MoveTasks.StartAsync),
+        new("ListMessageMoveTasks", Inspect, MoveTasks.ListAsync),
+        new("CancelMessageMoveTask", AccessPolicy.Operate, MoveTasks.CancelAsync),
+        new("AddPermission", AccessPolicy.Operate, QueueActions.RejectPermissionAsync),
+        new("RemovePermission", AccessPolicy.Operate, QueueActions.RejectPermissionAsync),
+        new("TagQueue", AccessPolicy.Operate, QueueTags.AddAsync),
+        new("UntagQueue", AccessPolicy.Operate, QueueTags.RemoveAsync),
+        new("ListQueueTags", Inspect, QueueTags.ListAsync),
     }.ToDictionary(static action => action.Name, StringComparer.Ordinal);
 
     public static SqsAction? Named(string name) => All.GetValueOrDefault(name);

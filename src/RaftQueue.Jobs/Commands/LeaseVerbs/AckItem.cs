@@ -15,6 +15,8 @@ public ref struct AckItem : ILeaseVerbItem<AckItem>
     /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
+    readonly LeaseReference ILeaseVerbItem<AckItem>.Lease => Lease;
+
     public readonly void Write(in MessagePackWriter writer)
     {
         writer.WriteRecordHeader(RequiredFields);

@@ -13,6 +13,8 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
     /// <summary>The progress as JSON text, or empty if there is none.</summary>
     public ReadOnlySpan<byte> Progress;
 
+    readonly LeaseReference ILeaseVerbItem<ExtendItem>.Lease => Lease;
+
     public readonly void Write(in MessagePackWriter writer)
     {
         writer.WriteRecordHeader(RequiredFields);

@@ -8,5 +8,7 @@ namespace RaftQueue.Jobs.Commands;
 public interface ILeaseVerbItem<TSelf>
     where TSelf : ILeaseVerbItem<TSelf>, allows ref struct
 {
+    LeaseReference Lease { get; }
+
     static abstract bool TryRead(scoped ref MessagePackReader reader, out TSelf item);
 }

@@ -21,6 +21,8 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
     /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
+    readonly LeaseReference ILeaseVerbItem<NackItem>.Lease => Lease;
+
     public readonly void Write(in MessagePackWriter writer)
     {
         writer.WriteRecordHeader(RequiredFields);

@@ -12,6 +12,8 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
     /// <summary>The delay. If it is null or 0, the job returns to the front of the queue.</summary>
     public long? DelayMs;
 
+    readonly LeaseReference ILeaseVerbItem<ReleaseItem>.Lease => Lease;
+
     public readonly void Write(in MessagePackWriter writer)
     {
         writer.WriteRecordHeader(RequiredFields);

@@ -27,6 +27,8 @@ public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
     /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
+    readonly LeaseReference ILeaseVerbItem<RescheduleItem>.Lease => Lease;
+
     public readonly void Write(in MessagePackWriter writer)
     {
         writer.WriteRecordHeader(RequiredFields);

@@ -150,6 +150,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     {
         if (!HoldDependenciesCommand.TryRead(body, out HoldDependenciesCommand command))
             return ResultCode.InvalidCommand;
+        if (_state.Caller.IsAnyForbidden(command.Jobs))
+            return ResultCode.Forbidden;
         var missing = new List<int>();
         var each = new DependencyList(command.Jobs);
         for (int i = 0; each.MoveNext(); i++)

@@ -55,6 +55,25 @@ internal ref struct RareFields
     /// <summary>The job's named limits, in the encoding of <see cref="Commands.LimitNames"/>.</summary>
     public ReadOnlySpan<byte> Limits;
 
+    /// <summary>Identifies the access token that enqueued the job (see <see cref="Commands.CommandCaller.Owner"/>), or 0.</summary>
+    public ulong Owner;
+
+    /// <summary>Returns the fields that a producer specifies. <paramref name="uniqueKey"/> may be derived from the payload.</summary>
+    public static RareFields Of(scoped in JobSpec spec, ReadOnlySpan<byte> uniqueKey) =>
+        new()
+        {
+            ExpireAfterMs = spec.ExpireAfterMs,
+            KeepMs = spec.KeepMs,
+            KeepDeadMs = spec.KeepDeadMs,
+            Retry = spec.Retry,
+            Content = spec.Content,
+            ContentType = spec.ContentType,
+            UniqueKey = uniqueKey,
+            TimeoutMs = spec.TimeoutMs,
+            Group = spec.Group,
+            Limits = spec.Limits,
+        };
+
     public readonly void Write(in MessagePackWriter writer)
     {
         writer.WriteInt64OrNil(ExpireAfterMs);
@@ -88,6 +107,8 @@ internal ref struct RareFields
             writer.WriteBinary(DependsOn);
         if (record.BeginOptional(!Limits.IsEmpty))
             writer.WriteRaw(Limits);
+        if (record.BeginOptional(Owner != 0))
+            writer.WriteUInt64(Owner);
     }
 
     public static RareFields Read(ReadOnlySpan<byte> bytes)
@@ -119,7 +140,8 @@ internal ref struct RareFields
             && (TryReadAbsent(ref reader) || JobReference.TryRead(ref reader, out fields.MovedTo))
             && (TryReadAbsent(ref reader) || reader.TryReadString(out fields.Group))
             && (TryReadAbsent(ref reader) || reader.TryReadBinary(out fields.DependsOn))
-            && (TryReadAbsent(ref reader) || reader.TryReadRaw(out fields.Limits));
+            && (TryReadAbsent(ref reader) || reader.TryReadRaw(out fields.Limits))
+            && (TryReadAbsent(ref reader) || reader.TryReadUInt64(out fields.Owner));
         Invariant.That(isValid, "a job's rare fields can be decoded");
         return fields;
     }

@@ -41,8 +41,8 @@ internal struct OperationRecord
     public UInt48 RetainUntil;
 
     /// <summary>
-    /// The record <c>[ target|nil, filter ]</c>, with the target queue of a move and a <see cref="JobFilter"/>. Freed when the
-    /// operation ends.
+    /// The record <c>[ target|nil, filter, allowedTargets? ]</c>, with the target queue of a move, a <see cref="JobFilter"/>
+    /// and the caller's <see cref="QueuePatterns"/>. Freed when the operation ends.
     /// </summary>
     public BlobRef Arguments;
 

@@ -13,6 +13,7 @@ internal sealed class RunningOperation
     public const int RequiredArguments = 2;
 
     private readonly byte[] _filter;
+    private readonly byte[]? _allowedTargets;
 
     public OperationRecord Record;
 
@@ -23,9 +24,15 @@ internal sealed class RunningOperation
     {
         var reader = new MessagePackReader(arguments);
         bool isRead =
-            reader.TryReadRecordHeader(RequiredArguments, out _)
+            reader.TryReadRecordHeader(RequiredArguments, out int rest)
             & reader.TryReadStringOrNil(out ReadOnlySpan<byte> target)
             & reader.TryReadRaw(out ReadOnlySpan<byte> filter);
+        if (!reader.TryReadAbsent(ref rest))
+        {
+            isRead &= reader.TryReadString(out ReadOnlySpan<byte> allowedTargets);
+            _allowedTargets = allowedTargets.ToArray();
+        }
+
         Invariant.That(isRead, "the arguments of an accepted operation can be decoded");
         _filter = filter.ToArray();
         Slot = slot;
@@ -49,6 +56,12 @@ internal sealed class RunningOperation
         Invariant.That(JobFilter.TryRead(_filter, out JobFilter filter), "the filter of an accepted operation can be decoded");
         return filter;
     }
+
+    /// <summary>
+    /// Returns whether the caller that started the operation may use a queue. Moving dead letters back needs this check for each
+    /// job, because the queues from which they came are not known in advance.
+    /// </summary>
+    public bool MayMoveTo(ReadOnlySpan<byte> queue) => _allowedTargets is null || QueuePatterns.Match(_allowedTargets, queue);
 
     public void Count(bool isChanged)
     {

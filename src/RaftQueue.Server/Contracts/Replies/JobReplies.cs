@@ -1,5 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Sqs.Messages;
@@ -14,13 +15,20 @@ public static class JobReplies
 {
     /// <summary>
     /// Writes a complete job, including payload, tags and headers, or only the requested <paramref name="fields"/> for a listing.
+    /// The parts that <paramref name="caller"/> may not see are omitted.
     /// </summary>
-    public static bool TryWriteJob(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body, JobFields? fields = null)
+    public static bool TryWriteJob(
+        ReplyWriter reply,
+        Caller caller,
+        ShardId shard,
+        scoped ref MessagePackReader body,
+        JobFields? fields = null
+    )
     {
         if (!JobView.TryRead(ref body, out JobView job))
             return false;
         reply.BeginObject();
-        bool isComplete = TryWriteMembers(reply, shard, ref job, fields);
+        bool isComplete = TryWriteMembers(reply, caller, shard, ref job, fields);
         if (Wants(fields, JsonNames.Lease))
             WriteLease(reply, job);
         reply.EndObject();
@@ -30,6 +38,7 @@ public static class JobReplies
     /// <summary>Writes the response to a single enqueue and returns the job's id in <paramref name="id"/>.</summary>
     public static bool TryWriteSingle(
         ReplyWriter reply,
+        Caller caller,
         ShardId shard,
         scoped ref MessagePackReader body,
         out JobId id,
@@ -43,7 +52,7 @@ public static class JobReplies
         id = new JobId(view.Job.Sequence, shard, view.Job.Slot);
         created = view.Created;
         reply.BeginObject();
-        bool isComplete = TryWriteMembers(reply, shard, ref view.Job, fields: null, withContent: false);
+        bool isComplete = TryWriteMembers(reply, caller, shard, ref view.Job, fields: null, withContent: false);
         WriteLease(reply, view.Job);
         WriteDuplicate(reply, view.Duplicate, view.Replaced);
         reply.EndObject();
@@ -87,7 +96,7 @@ public static class JobReplies
             if (!GrantView.TryRead(ref body, out GrantView grant))
                 return false;
             reply.BeginObject();
-            if (!TryWriteMembers(reply, shard, ref grant.Job, fields: null))
+            if (!TryWriteMembers(reply, caller: null, shard, ref grant.Job, fields: null))
                 return false;
             WriteGrant(reply, shard, grant);
             reply.EndObject();
@@ -149,9 +158,11 @@ public static class JobReplies
 
     /// <summary>
     /// Writes all members of a job except <c>lease</c>, restricted to <paramref name="fields"/> if that is given.
+    /// <paramref name="caller"/> is null for the holder of a new lease, who sees everything.
     /// </summary>
     private static bool TryWriteMembers(
         ReplyWriter reply,
+        Caller? caller,
         ShardId shard,
         scoped ref JobView job,
         JobFields? fields,
@@ -160,18 +171,11 @@ public static class JobReplies
     {
         WriteId(reply, new JobId(job.Sequence, shard, job.Slot));
         Text(reply, JsonNames.Queue, job.Queue, fields);
-        byte[]? attributes = StoredMessageAttributes.Extract(ref job);
-        if (
-            !TryWriteContent(
-                reply,
-                job.Content,
-                fields,
-                withContent,
-                attributes is null ? default : StoredMessageAttributes.HeaderUtf8
-            )
-        )
+        bool isHidden = caller?.ReadsPayloadOf(job) == false;
+        if (isHidden)
+            Hide(reply, ref job);
+        if (!TryWriteContent(reply, ref job, fields, withContent, isHidden))
             return false;
-        Json(reply, JsonNames.Attributes, attributes, fields);
         if (TryName(reply, JsonNames.State, fields))
             reply.Value(JsonNames.Of(job.State));
         if (job.Reason != JobReason.None && TryName(reply, JsonNames.Reason, fields))
@@ -197,7 +201,7 @@ public static class JobReplies
             Reference(reply, JsonNames.MovedTo, job.MovedTo);
         Text(reply, JsonNames.Group, job.Group, fields);
         Text(reply, JsonNames.UniqueKey, job.UniqueKey, fields);
-        if (withContent)
+        if (withContent && !isHidden)
             WritePayload(reply, job, fields);
         Json(reply, JsonNames.Result, job.Result, fields);
         Json(reply, JsonNames.Progress, job.Progress, fields);
@@ -212,29 +216,44 @@ public static class JobReplies
             && !TryWriteStrings(reply, JsonNames.Limits, job.Limits, isMap: false)
         )
             return false;
-        if (job.DependencyCount > 0 && !TryWriteDependencies(reply, job.Dependencies, job.DependencyCount))
+        if (
+            job.DependencyCount > 0
+            && !TryWriteDependencies(reply, job.Dependencies, job.DependencyCount, caller?.ReadsPayloads != false)
+        )
             return false;
         return TryWriteDependents(reply, shard, job);
     }
 
+    /// <summary>Removes the result, and a unique key that may have been copied from the payload by <c>uniqueBy</c>.</summary>
+    private static void Hide(ReplyWriter reply, scoped ref JobView job)
+    {
+        reply.Member("payloadHidden"u8, true);
+        job.Result = default;
+        if (job.UniqueKey is [(byte)'[', .., (byte)']'])
+            job.UniqueKey = default;
+    }
+
     /// <summary>
-    /// Writes a job's content fields, such as its type, tags and headers. Strings are written only if they are set. Lists and
-    /// maps are written if <paramref name="withLists"/> is true, even if they are empty. <paramref name="hiddenHeader"/> names a
-    /// header to omit because the response shows it as a separate field.
+    /// Writes a job's content fields, such as its type, tags and headers, and its SQS attributes. Strings are written only if they
+    /// are set. Lists and maps are written if <paramref name="withLists"/> is true, even if they are empty. Headers and attributes
+    /// are omitted if <paramref name="isHidden"/> is true.
     /// </summary>
     private static bool TryWriteContent(
         ReplyWriter reply,
-        ReadOnlySpan<byte> content,
+        scoped ref JobView job,
         JobFields? fields,
         bool withLists,
-        ReadOnlySpan<byte> hiddenHeader
+        bool isHidden
     )
     {
+        byte[]? attributes = isHidden ? null : StoredMessageAttributes.Extract(ref job);
+        ReadOnlySpan<byte> hiddenHeader = attributes is null ? default : StoredMessageAttributes.HeaderUtf8;
+        ReadOnlySpan<byte> content = job.Content;
         foreach (ContentField field in ContentField.All)
         {
             JsonName name = JsonNames.Of(field);
             bool isText = field.Kind == ContentKind.Text;
-            if (!Wants(fields, name) || (!isText && !withLists))
+            if (!Wants(fields, name) || (!isText && !withLists) || (isHidden && field == ContentField.Headers))
                 continue;
             if (isText)
                 Text(reply, name, JobContent.FindText(content, field), fields);
@@ -244,6 +263,7 @@ public static class JobReplies
                 return false;
         }
 
+        Json(reply, JsonNames.Attributes, attributes, fields);
         return true;
     }
 
@@ -332,7 +352,7 @@ public static class JobReplies
     /// Writes one page of a job's dependencies, as encoded by <see cref="JobStore.TryWriteDependencies"/>, with a cursor if more
     /// follow. <paramref name="first"/> is the position of the page's first dependency in the full list.
     /// </summary>
-    public static bool TryWriteDependencyPage(ReplyWriter reply, ReadOnlySpan<byte> page, int first)
+    public static bool TryWriteDependencyPage(ReplyWriter reply, ReadOnlySpan<byte> page, int first, bool withResults)
     {
         var reader = new MessagePackReader(page);
         if (
@@ -344,7 +364,7 @@ public static class JobReplies
         )
             return false;
         reply.BeginObject();
-        if (!TryWriteDependencies(reply, reader, count))
+        if (!TryWriteDependencies(reply, reader, count, withResults))
             return false;
         if (first + count < total)
             reply.Member("next"u8, (first + count).ToString(System.Globalization.CultureInfo.InvariantCulture));
@@ -352,7 +372,7 @@ public static class JobReplies
         return true;
     }
 
-    private static bool TryWriteDependencies(ReplyWriter reply, MessagePackReader rows, int count)
+    private static bool TryWriteDependencies(ReplyWriter reply, MessagePackReader rows, int count, bool withResults)
     {
         reply.Name(JsonNames.Dependencies);
         reply.BeginArray();
@@ -374,8 +394,8 @@ public static class JobReplies
                 reply.Value(true);
             }
 
-            Json(reply, JsonNames.Result, row.Result, fields: null);
-            if (row.IsResultOmitted)
+            Json(reply, JsonNames.Result, withResults ? row.Result : default, fields: null);
+            if (withResults && row.IsResultOmitted)
             {
                 reply.Name(JsonNames.ResultOmitted);
                 reply.Value(true);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -16,6 +17,16 @@ internal static class JsonReply
     {
         reply.RemoveNullMembers(except: "leader");
         return Encoding.UTF8.GetBytes(reply.ToJsonString(Options));
+    }
+
+    /// <summary>Returns valid JSON without white space, so that padding cannot push a member out of a shortened copy.</summary>
+    public static string Compact(ReadOnlyMemory<byte> json)
+    {
+        using JsonDocument document = JsonDocument.Parse(json);
+        var output = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(output, new JsonWriterOptions { Encoder = Options.Encoder }))
+            document.WriteTo(writer);
+        return Encoding.UTF8.GetString(output.WrittenSpan);
     }
 
     /// <summary>Formats Unix milliseconds as an RFC 3339 time in UTC.</summary>

@@ -124,6 +124,15 @@ internal static class Outcomes
                 $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently and keeps a limited "
                     + $"number of finished ones. Retry later."
             ),
+            ResultCode.Unauthorized => new Problem(ProblemCode.Unauthorized, "The token has expired or was revoked."),
+            ResultCode.Forbidden => new Problem(
+                ProblemCode.Forbidden,
+                "The request includes a job or schedule outside the token's queues, so its part for that shard was rejected."
+            ),
+            ResultCode.TokensFull => new Problem(
+                ProblemCode.WrongState,
+                $"The maximum of {JobLimits.MaxSecrets:N0} secrets has been reached. Delete unused tokens first."
+            ),
             _ => Unknown,
         };
 

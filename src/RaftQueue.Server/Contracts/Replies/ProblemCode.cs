@@ -22,6 +22,7 @@ public sealed record ProblemCode(string Text, int Status, string Title)
         "The Idempotency-Key was used with a different request"
     );
     public static readonly ProblemCode WrongState = new("wrong_state", 409, "Not allowed in the current state");
+    public static readonly ProblemCode UpgradeRequired = new("upgrade_required", 409, "The cluster version is too old");
     public static readonly ProblemCode VersionMismatch = new("version_mismatch", 412, "The job's version does not match");
     public static readonly ProblemCode PayloadTooLarge = new("payload_too_large", 413, "Payload too large");
     public static readonly ProblemCode UnsupportedMediaType = new("unsupported_media_type", 415, "Unsupported media type");

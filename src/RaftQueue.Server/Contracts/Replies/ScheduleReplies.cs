@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Text;
+using System.Text.Json;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
@@ -14,8 +16,9 @@ namespace RaftQueue.Server.Contracts;
 internal static class ScheduleReplies
 {
     private const int NextRuns = 5;
+    private const int MaxJobDepth = 128;
 
-    public static bool TryWrite(ReplyWriter reply, ShardId shard, scoped ref MessagePackReader body)
+    public static bool TryWrite(ReplyWriter reply, Caller caller, ShardId shard, scoped ref MessagePackReader body)
     {
         if (!ScheduleView.TryRead(ref body, out ScheduleView schedule))
             return false;
@@ -35,7 +38,9 @@ internal static class ScheduleReplies
 
         reply.Member("queue"u8, queue);
         reply.Name("job"u8);
-        reply.JsonText(schedule.Spec.Job);
+        reply.JsonText(caller.ReadsPayloads ? schedule.Spec.Job : WithoutPayload(schedule.Spec.Job));
+        if (!caller.ReadsPayloads)
+            reply.Member("payloadHidden"u8, true);
         reply.Member(
             "missed"u8,
             schedule.Spec.Missed switch
@@ -57,6 +62,25 @@ internal static class ScheduleReplies
             WriteError(reply, at, schedule.Error);
         reply.EndObject();
         return true;
+    }
+
+    private static ReadOnlySpan<byte> WithoutPayload(ReadOnlySpan<byte> job)
+    {
+        using JsonDocument document = JsonDocument.Parse(job.ToArray(), new JsonDocumentOptions { MaxDepth = MaxJobDepth });
+        var output = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(output))
+        {
+            writer.WriteStartObject();
+            foreach (JsonProperty member in document.RootElement.EnumerateObject())
+            {
+                if (member.Name is not ("payload" or "payloadBase64" or "headers"))
+                    member.WriteTo(writer);
+            }
+
+            writer.WriteEndObject();
+        }
+
+        return output.WrittenSpan;
     }
 
     /// <summary>Returns the next run times: those stored in the state, followed by ones that this node computes.</summary>

@@ -3,6 +3,9 @@ namespace RaftQueue.Server.Contracts;
 /// <summary>The base class for the parsed body of one kind of request. Each instance belongs to a single request.</summary>
 public abstract class BodyRequest
 {
+    /// <summary>Whether the audit log may include this kind of body, which requires that it cannot contain a payload.</summary>
+    public virtual bool IsShownInAudit => false;
+
     /// <summary>
     /// Reads the reader's current value and records errors in <see cref="RequestScratch.Errors"/>. Called once, by
     /// <see cref="BodyParsing.Run"/>.

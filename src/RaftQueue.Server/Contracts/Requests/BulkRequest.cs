@@ -30,6 +30,8 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     /// <summary>The parsed operation. It is complete only if the body is valid.</summary>
     public BulkChange? Change { get; private set; }
 
+    public override bool IsShownInAudit => true;
+
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {

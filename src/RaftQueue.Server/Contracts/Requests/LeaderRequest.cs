@@ -12,6 +12,8 @@ public sealed class LeaderRequest(RequestScratch scratch, int shards) : BodyRequ
 
     public NodeId To { get; private set; }
 
+    public override bool IsShownInAudit => true;
+
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members))

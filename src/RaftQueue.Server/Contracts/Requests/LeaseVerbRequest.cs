@@ -10,9 +10,13 @@ namespace RaftQueue.Server.Contracts;
 /// <param name="verb">The operation on the leases.</param>
 /// <param name="shards">The number of shards in the cluster.</param>
 /// <param name="key">The request's idempotency key.</param>
-public sealed class LeaseVerbRequest(RequestLimits limits, RequestScratch scratch, LeaseVerb verb, int shards, IdempotencyKey? key)
-    : BodyRequest,
-        IDisposable
+public sealed class LeaseVerbRequest(
+    RequestLimits limits,
+    RequestScratch scratch,
+    LeaseVerb verb,
+    int shards,
+    IdempotencyKey? key
+) : BodyRequest, IDisposable
 {
     private static readonly Dictionary<LeaseVerb, Fields> Names = LeaseVerbItemParser.Verbs.ToDictionary(
         verb => verb,

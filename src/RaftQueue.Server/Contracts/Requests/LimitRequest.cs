@@ -12,6 +12,8 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
 
     public Limit Limit { get; private set; } = new(null, null, IsClusterWide: false);
 
+    public override bool IsShownInAudit => true;
+
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, errors, null, out ObjectMembers members))

@@ -16,6 +16,8 @@ public sealed class MemberRequest(RequestScratch scratch) : BodyRequest
 
     public string Http { get; private set; } = "";
 
+    public override bool IsShownInAudit => true;
+
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members))

@@ -57,6 +57,8 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     /// <summary>The parsed settings. They are complete only if the body is valid.</summary>
     public QueueSettingsChange? Change { get; private set; }
 
+    public override bool IsShownInAudit => true;
+
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
     {

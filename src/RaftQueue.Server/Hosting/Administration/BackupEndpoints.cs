@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.JobService;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
@@ -32,8 +33,8 @@ internal static class BackupEndpoints
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapPost("/v1/cluster/checkpoint", server.Handle(WorkLane.Finishing, CheckpointAsync));
-        routes.MapGetAndHead("/v1/cluster/backup", server.Handle(WorkLane.Status, BackUpAsync));
+        routes.MapPost("/v1/cluster/checkpoint", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, CheckpointAsync));
+        routes.MapGetAndHead("/v1/cluster/backup", server.Handle(AccessPolicy.Admin, WorkLane.Status, BackUpAsync));
     }
 
     private static async Task<Problem?> CheckpointAsync(RequestContext context)

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.JobService;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
@@ -19,10 +20,10 @@ internal static class ClusterChangeEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapPost("/v1/cluster/leader", server.Handle(WorkLane.Finishing, LeadAsync));
-        routes.MapPost("/v1/cluster/members", server.Handle(WorkLane.Finishing, AddAsync));
-        routes.MapDelete("/v1/cluster/members/{id}", server.Handle(WorkLane.Finishing, RemoveAsync));
-        routes.MapPost("/v1/cluster/upgrade", server.Handle(WorkLane.Finishing, UpgradeAsync));
+        routes.MapPost("/v1/cluster/leader", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, LeadAsync));
+        routes.MapPost("/v1/cluster/members", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, AddAsync));
+        routes.MapDelete("/v1/cluster/members/{id}", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, RemoveAsync));
+        routes.MapPost("/v1/cluster/upgrade", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, UpgradeAsync));
     }
 
     private static async Task<Problem?> LeadAsync(RequestContext context)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.JobService;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
@@ -18,7 +19,7 @@ namespace RaftQueue.Server.Administration;
 internal static class ClusterEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapGetAndHead("/v1/cluster", server.Handle(WorkLane.Status, GetAsync));
+        routes.MapGetAndHead("/v1/cluster", server.Handle(AccessPolicy.ReadLocal, WorkLane.Status, GetAsync));
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using RaftQueue.JobService;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Endpoints;
@@ -15,27 +15,23 @@ internal static class HealthEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes
-            .MapGetAndHead(
-                "/healthz/live",
-                server.Handle(WorkLane.Status, static context =>
-                    context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "live" })
-                )
+        routes.MapGetAndHead(
+            "/healthz/live",
+            server.Handle(AccessPolicy.Public, WorkLane.Status, static context =>
+                context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "live" })
             )
-            .AllowAnonymous();
-        routes
-            .MapGetAndHead(
-                "/healthz/ready",
-                server.Handle(WorkLane.Status, static context =>
-                    context.Server.Node.IsReady && !context.Server.Stopping.IsCancellationRequested
-                        ? context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "ready" })
-                        : Task.FromResult<Problem?>(
-                            context.Server.IsRemoved
-                                ? Outcomes.NotApplied(NotAppliedReason.Removed)
-                                : new Problem(ProblemCode.NoLeader, "This node is not ready to serve all requests.")
-                        )
-                )
+        );
+        routes.MapGetAndHead(
+            "/healthz/ready",
+            server.Handle(AccessPolicy.Public, WorkLane.Status, static context =>
+                context.Server.Node.IsReady && !context.Server.Stopping.IsCancellationRequested
+                    ? context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "ready" })
+                    : Task.FromResult<Problem?>(
+                        context.Server.IsRemoved
+                            ? Outcomes.NotApplied(NotAppliedReason.Removed)
+                            : new Problem(ProblemCode.NoLeader, "This node is not ready to serve all requests.")
+                    )
             )
-            .AllowAnonymous();
+        );
     }
 }

@@ -1,7 +1,9 @@
 using System.Diagnostics.Metrics;
+using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using RaftQueue.JobService;
 using RaftQueue.Server.Endpoints;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -19,11 +21,34 @@ internal static class MetricsEndpoint
         var queues = new QueueMetrics(server, scope);
         app.Lifetime.ApplicationStopped.Register(queues.Dispose);
         RequestDelegate scrape = ((IApplicationBuilder)app).New().UseOpenTelemetryPrometheusScrapingEndpoint(_ => true).Build();
-        app.MapGetAndHead("/metrics", server.Handle(WorkLane.Status, async context =>
+        app.MapGetAndHead("/metrics", server.Handle(AccessPolicy.ReadLocal, WorkLane.Status, async context =>
             {
                 context.Http.Response.Headers.CacheControl = "no-store";
-                await scrape(context.Http);
+                await (context.Caller.IsRestricted ? ScrapeRestrictedAsync(context, scrape) : scrape(context.Http));
                 return null;
             }));
     }
+
+    /// <summary>Responds with all series except those of queues that the caller may not use.</summary>
+    private static async Task ScrapeRestrictedAsync(RequestContext context, RequestDelegate scrape)
+    {
+        // A request without headers gets the uncompressed text format, which has one series per line.
+        using var text = new MemoryStream();
+        var inner = new DefaultHttpContext { RequestServices = context.Http.RequestServices };
+        inner.Response.Body = text;
+        await scrape(inner);
+        IEnumerable<string> lines = Encoding
+            .UTF8.GetString(text.ToArray())
+            .Split('\n')
+            .Where(line => IsVisible(context.Caller, line));
+        await ReplySender.SendAsync(
+            context.Http.Response,
+            inner.Response.StatusCode,
+            inner.Response.ContentType ?? "text/plain",
+            Encoding.UTF8.GetBytes(string.Join('\n', lines))
+        );
+    }
+
+    private static bool IsVisible(Caller caller, string line) =>
+        line.Split("queue=\"") is not [_, string rest, ..] || caller.MayUse(Encoding.UTF8.GetBytes(rest.Split('"')[0]));
 }

@@ -89,7 +89,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
             201,
             (ReplyWriter reply, scoped ref MessagePackReader body) =>
                 request.IsSingle
-                    ? JobReplies.TryWriteSingle(reply, default, ref body, out _, out _)
+                    ? JobReplies.TryWriteSingle(reply, Caller.Anonymous, default, ref body, out _, out _)
                     : JobReplies.TryWriteBatch(reply, default, ref body, out _)
         );
     }
@@ -206,7 +206,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         await WriteAsync(http, 200, reply =>
         {
             var body = new MessagePackReader(job.WrittenSpan);
-            return JobReplies.TryWriteJob(reply, default, ref body);
+            return JobReplies.TryWriteJob(reply, Caller.Anonymous, default, ref body);
         });
     }
 

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
-using Microsoft.Extensions.Primitives;
 
 namespace RaftQueue.Server.Http;
 
@@ -12,8 +11,6 @@ public sealed class AdminToken
     public const string Rule =
         "16 to 512 of the characters A-Z a-z 0-9 . _ ~ + / = -, such as the output of 'openssl rand -hex 32'";
 
-    private const string Scheme = "Bearer ";
-
     private readonly byte[] _hash = new byte[SHA256.HashSizeInBytes];
 
     public AdminToken(string text) => Hash(text, _hash);
@@ -21,21 +18,6 @@ public sealed class AdminToken
     public static bool IsValid(string text) =>
         text.Length is >= 16 and <= 512
         && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || "._~+/=-".Contains(letter));
-
-    /// <summary>
-    /// Returns whether the Authorization header carries this token. The time taken is the same for all wrong tokens of a given
-    /// length.
-    /// </summary>
-    public bool MatchesHeader(StringValues authorization)
-    {
-        if (
-            authorization.Count != 1
-            || authorization[0] is not { } text
-            || !text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-        )
-            return false;
-        return Matches(text.AsSpan(Scheme.Length).Trim(' '));
-    }
 
     /// <summary>
     /// Returns whether the text is this token. The time taken is the same for all wrong tokens of a given length.

@@ -26,7 +26,7 @@ internal sealed class BrowserSession(AdminToken token, IClock clock)
 
     public void Begin(HttpContext http)
     {
-        string expiry = (clock.WallUnixMs + (long)MaxLifetime.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
+        string expiry = NewExpiry(clock);
         http.Response.Cookies.Append(_cookie, $"{expiry}.{Sign(expiry)}", OptionsFor(http));
     }
 
@@ -43,7 +43,11 @@ internal sealed class BrowserSession(AdminToken token, IClock clock)
             && long.Parse(expiry, CultureInfo.InvariantCulture) > clock.WallUnixMs;
     }
 
-    private static CookieOptions OptionsFor(HttpContext http) =>
+    /// <summary>Returns the end of a session that starts now, in Unix ms.</summary>
+    public static string NewExpiry(IClock clock) =>
+        (clock.WallUnixMs + (long)MaxLifetime.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
+
+    public static CookieOptions OptionsFor(HttpContext http) =>
         new()
         {
             HttpOnly = true,

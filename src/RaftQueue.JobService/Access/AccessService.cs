@@ -1,0 +1,103 @@
+using System.Text;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+
+namespace RaftQueue.JobService;
+
+/// <summary>
+/// Identifies callers by their access tokens and admits their requests. Lookups use this node's state, so a caller that finds no
+/// token should <see cref="TryCatchUpAsync"/> and try again before it rejects the client. Thread-safe.
+/// </summary>
+public sealed class AccessService(Node node)
+{
+    /// <summary>How often a node at most reports that a token is in use.</summary>
+    private const long ReportIntervalMs = 60_000;
+
+    private volatile TokenDirectory? _directory;
+
+    /// <inheritdoc cref="AccessTokenSet.Salt"/>
+    public string Salt => node.AccessTokens.Salt;
+
+    private TokenDirectory Directory
+    {
+        get
+        {
+            (AccessTokenSet tokens, TokenDirectory? directory) = (node.AccessTokens, _directory);
+            return ReferenceEquals(directory?.Source, tokens) ? directory : _directory = new TokenDirectory(tokens, directory);
+        }
+    }
+
+    /// <summary>Returns the caller that has this secret, or null if the secret is unknown or has expired.</summary>
+    public Caller? FindBySecret(ReadOnlySpan<char> secret)
+    {
+        if (!TokenSecret.IsWellFormed(secret))
+            return null;
+        Span<byte> bytes = stackalloc byte[TokenSecret.Length];
+        Encoding.ASCII.GetBytes(secret, bytes);
+        return Unexpired(Directory.Find(bytes, static token => token.BearerHash));
+    }
+
+    /// <summary>Like <see cref="FindBySecret"/>, for a <see cref="TokenSecret.SessionProof"/>.</summary>
+    public Caller? FindBySession(ReadOnlySpan<byte> proof) => Unexpired(Directory.Find(proof, static token => token.SessionHash));
+
+    /// <summary>Like <see cref="FindBySecret"/>, for a <see cref="TokenSecret.FaktoryProof"/>.</summary>
+    public Caller? FindByFaktory(ReadOnlySpan<byte> proof) => Unexpired(Directory.Find(proof, static token => token.FaktoryHash));
+
+    /// <summary>Returns whether the caller's token has neither expired nor been revoked, as far as this node knows.</summary>
+    public bool IsValid(Caller caller) => caller.Token is not { } token || Unexpired(Directory.Find(token.Id)) is not null;
+
+    /// <summary>Waits until this node knows of every token change that has completed. Returns false if there is no leader.</summary>
+    public async ValueTask<bool> TryCatchUpAsync() =>
+        (await node.ReadAsync(default, ReadConsistency.Linearizable, 0, static (_, _, _) => true).ConfigureAwait(false)).Decided;
+
+    /// <summary>
+    /// Checks a request against its policy, and records the use of its token. Returns false if the policy requires a leader to
+    /// confirm the token and there is none.
+    /// </summary>
+    /// <exception cref="AccessDeniedException">The token is no longer valid or lacks the role.</exception>
+    public async ValueTask<bool> TryAdmitAsync(Caller caller, AccessPolicy policy)
+    {
+        if (caller.Token is null)
+            return true;
+        bool asksLeader =
+            policy.Check == RevocationCheck.Leader || (policy.Check == RevocationCheck.LeaderIfAvailable && node.IsReady);
+        if (asksLeader && !await TryCatchUpAsync().ConfigureAwait(false) && policy.Check == RevocationCheck.Leader)
+            return false;
+        if (!IsValid(caller))
+            throw AccessDeniedException.Revoked();
+        RecordUse(caller, caller.Token.Id);
+        if (policy.Roles != Roles.None)
+            caller.Require(policy.Roles);
+        return true;
+    }
+
+    /// <summary>Returns when this node last saw a secret, in Unix ms, or 0.</summary>
+    internal long LastUsedAtMs(ulong id) => Directory.Find(id)?.LastUsedAtMs ?? 0;
+
+    private Caller? Unexpired(Caller? caller) =>
+        caller?.Token!.ExpiresAtMs is { } expiresAtMs && expiresAtMs <= node.Clock.WallUnixMs ? null : caller;
+
+    /// <summary>Concurrent requests may report a use twice, which is harmless.</summary>
+    private void RecordUse(Caller caller, ulong id)
+    {
+        long nowMs = node.Clock.WallUnixMs;
+        caller.LastUsedAtMs = nowMs;
+        if (Math.Abs(nowMs - caller.ReportedAtMs) < ReportIntervalMs)
+            return;
+        caller.ReportedAtMs = nowMs;
+        _ = ReportUseAsync(caller, id);
+    }
+
+    private async Task ReportUseAsync(Caller caller, ulong id)
+    {
+        using var body = new PooledBuffer(256);
+        TokenUsedCommand.Write(new MessagePackWriter(body), id);
+        CommandOutcome outcome = await node.SubmitAsync(default(ShardId), CommandType.TokenUsed, body).ConfigureAwait(false);
+        // After a failure, let a request try again soon, but not every request while the disk is full.
+        if (outcome.Kind != OutcomeKind.Applied)
+            caller.ReportedAtMs = node.Clock.WallUnixMs - ReportIntervalMs + 1_000;
+    }
+}

@@ -1,0 +1,41 @@
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Commands;
+
+/// <summary>
+/// The access token on whose behalf a command runs: <c>[ tokenId, queues, owner? ]</c>. The command carries the token's queue
+/// patterns, so that every shard can authorize it although only the first shard stores tokens.
+/// </summary>
+public ref struct CommandCaller
+{
+    private const int RequiredFields = 2;
+
+    /// <summary>See <see cref="AccessToken.Id"/>.</summary>
+    public ulong TokenId;
+
+    /// <summary>The encoded <see cref="QueuePatterns"/>.</summary>
+    public ReadOnlySpan<byte> Queues;
+
+    /// <summary>The number to store with the jobs that the command enqueues, so that the caller can read them, or 0.</summary>
+    public ulong Owner;
+
+    public readonly void Write(in MessagePackWriter writer)
+    {
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
+        writer.WriteUInt64(TokenId);
+        writer.WriteString(Queues);
+        if (record.BeginOptional(Owner != 0))
+            writer.WriteUInt64(Owner);
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> encoded, out CommandCaller caller)
+    {
+        caller = default;
+        var reader = new MessagePackReader(encoded);
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
+            && reader.TryReadUInt64(out caller.TokenId)
+            && reader.TryReadString(out caller.Queues)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64(out caller.Owner))
+            && reader.TryEndRecord(rest);
+    }
+}

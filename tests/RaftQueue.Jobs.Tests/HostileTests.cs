@@ -17,7 +17,13 @@ public sealed class HostileTests
         using var shard = new Shard();
         JobId id = shard.Enqueue("q", new PlainJob { Key = "k", Tags = ["t"] })[0];
         List<LeaseToken> tokens = shard.Lease("q", 1, 1_000_000);
-        (CommandType Type, byte[] Body)[] good = [.. ValidJobCommands(id, tokens), .. ValidQueueAndScheduleCommands()];
+        var caller = new PlainCaller(shard.CreateToken("caller"), "q*,r", Owner: 5);
+        (CommandType Type, byte[] Body)[] good =
+        [
+            .. ValidJobCommands(id, tokens),
+            .. ValidQueueAndScheduleCommands(),
+            .. ValidAccessCommands(caller, tokens),
+        ];
         foreach ((CommandType type, byte[] body) in good)
         {
             for (int length = 0; length < body.Length; length++)
@@ -37,7 +43,83 @@ public sealed class HostileTests
                 Entries.Build(shard.Store.AppliedIndex.Next.Value, shard.Now, [new Command(type, Incarnation.None, 0, changed)])
             );
         }
+
+        shard.Replica.Reopen(); // whatever was accepted can be read again
     }
+
+    [Fact]
+    public void AccessCommandsWithValuesOutOfRangeAreInvalid()
+    {
+        using var shard = new Shard();
+        AccessToken token = AccessBodies.Token("name");
+        AuditEntry entry = AccessBodies.Entry("name");
+        ulong id = shard.CreateToken("name");
+        string[] patterns = ["", "a,", "a*b", "**", "a b", string.Join(',', Enumerable.Repeat("a", QueuePatterns.MaxCount + 1))];
+        AccessToken[] tokens =
+        [
+            token with
+            {
+                Name = "",
+            },
+            token with
+            {
+                Roles = Roles.None,
+            },
+            token with
+            {
+                Roles = Roles.Any + 1,
+            },
+            token with
+            {
+                SessionHash = new byte[AccessToken.HashBytes - 1],
+            },
+            token with
+            {
+                ExpiresAtMs = long.MaxValue,
+            },
+            .. patterns.Select(queues => token with { Queues = System.Text.Encoding.ASCII.GetBytes(queues) }),
+        ];
+        AuditEntry[] entries =
+        [
+            entry with
+            {
+                Role = Roles.Read,
+            },
+            entry with
+            {
+                Action = "two\nlines",
+            },
+            entry with
+            {
+                Detail = new string('x', AuditEntry.MaxTextLength + 1),
+            },
+        ];
+        (CommandType Type, byte[] Body)[] invalid =
+        [
+            .. tokens.Select(each => (CommandType.CreateToken, AccessBodies.Create(each))),
+            .. entries.Select(each => (CommandType.Audit, AccessBodies.Audit(each))),
+            .. patterns.Select(queues => (CommandType.Pause, new PlainCaller(id, queues).AddTo(Bodies.Operation("q")))),
+            (CommandType.Pause, Commands.CommandEnvelope.WithCaller(Bodies.Operation("q"), [0x01])),
+            (CommandType.DeleteToken, AccessBodies.Delete("name", (SecretChoice)3)),
+            (CommandType.ValidTokens, AccessBodies.Valid(9, 2, 2)),
+            (
+                CommandType.ValidTokens,
+                AccessBodies.Valid(9_000, [.. Enumerable.Range(1, JobLimits.MaxSecrets + 1).Select(i => (ulong)i)])
+            ),
+        ];
+        Assert.All(invalid, command => Assert.Equal(ResultCode.InvalidCommand, shard.RunAs(null, command.Type, command.Body)));
+    }
+
+    private static (CommandType Type, byte[] Body)[] ValidAccessCommands(PlainCaller caller, List<LeaseToken> tokens) =>
+        [
+            (CommandType.CreateToken, AccessBodies.Create(AccessBodies.Token("name", expiresAtMs: 1_000_500))),
+            (CommandType.DeleteToken, AccessBodies.Delete("name", SecretChoice.Older)),
+            (CommandType.ValidTokens, AccessBodies.Valid(9, 1, 4)),
+            (CommandType.TokenUsed, AccessBodies.Used(caller.TokenId)),
+            (CommandType.Audit, AccessBodies.Audit(AccessBodies.Entry("name"))),
+            (CommandType.Ack, caller.AddTo(Bodies.Ack(tokens, followUps: [new("r", new PlainJob())]))),
+            (CommandType.Bulk, caller.AddTo(Bodies.Bulk(BulkAction.MoveBack, new ModelFilter { Queue = "r" }, (7, 1), "q"))),
+        ];
 
     private static (CommandType Type, byte[] Body)[] ValidJobCommands(JobId id, List<LeaseToken> tokens) =>
         [

@@ -230,7 +230,7 @@ public sealed class ShardGroundTruth
         }
     }
 
-    private static bool IsInternalCommand(CommandType type) =>
+    internal static bool IsInternalCommand(CommandType type) =>
         type
             is CommandType.Settings
                 or CommandType.Tick
@@ -437,6 +437,13 @@ public sealed class ShardGroundTruth
     private void CompareJobs(JobStore store)
     {
         CompareQueues(store);
+        string stored = string.Join(
+            '\n',
+            [.. AccessText.TokensOf(store), .. AccessText.AuditOf(store).Select(each => $"{each}")]
+        );
+        string expected = string.Join('\n', [.. _model.SecretTexts, .. _model.AuditEntries.Select(each => $"{each}")]);
+        if (stored != expected)
+            ReportDifference($"the store of shard {Shard} has tokens and audit entries", stored, expected);
         long kept = _model.Jobs.LongCount(job => !job.IsRemoved || job.HoldsKey);
         if (kept != store.JobCount)
             _truth.ReportDifference($"the store of shard {Shard} has {store.JobCount} jobs, but the model has {kept}");

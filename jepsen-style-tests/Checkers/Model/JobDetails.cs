@@ -41,6 +41,7 @@ public sealed record JobDetails
     public string? Origin { get; init; }
     public string? MovedTo { get; init; }
     public string? Group { get; init; }
+    public ulong Owner { get; init; }
 
     public string Limits { get; init; } = "";
 

@@ -33,6 +33,8 @@ public sealed partial class JobModel
             return known;
         if (Operation(number) is not { DoneAt: null, Action: BulkAction.Move or BulkAction.MoveBack } move)
             return Head(ResultCode.WrongState);
+        if (IsForbidden(move.Filter.Queue ?? ""))
+            return Forbidden();
         move.IsStopped = true;
         return Accept(key, "");
     }

@@ -20,6 +20,8 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known))
             return known;
+        if (IsForbidden(sequence))
+            return Forbidden();
         ModelJob? job = Touch(sequence);
         if (job is null)
             return Head(ResultCode.JobNotFound);

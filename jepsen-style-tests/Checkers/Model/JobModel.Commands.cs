@@ -13,6 +13,8 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string response))
             return response;
+        if (specs.Any(HasForbiddenDependency))
+            return Forbidden();
         (ResultCode code, string rows) = EnqueueAll(name, single, specs);
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }
@@ -37,7 +39,7 @@ public sealed partial class JobModel
         var rows = new List<string>();
         foreach (PlainJob spec in specs)
         {
-            (ModelJob job, bool created, bool? replaced) = EnqueueOne(queue, spec);
+            (ModelJob job, bool created, bool? replaced) = EnqueueOne(queue, spec, _firing is null ? _caller?.Owner ?? 0 : 0);
             string row = ResultText.Enqueued(job.Sequence, job.State, created, replaced);
             Last.Enqueued.Add((job, created, replaced));
             rows.Add(single ? $"{row} {job.SnapshotForResponse(withPayload: false)}" : row);
@@ -50,13 +52,13 @@ public sealed partial class JobModel
         return (ResultCode.Ok, Rows(rows));
     }
 
-    private (ModelJob Job, bool Created, bool? Replaced) EnqueueOne(ModelQueue queue, PlainJob spec)
+    private (ModelJob Job, bool Created, bool? Replaced) EnqueueOne(ModelQueue queue, PlainJob spec, ulong owner)
     {
         string? unique = KeyOf(queue, spec);
         ModelJob? holder = unique is null ? null : Holder(queue, unique);
         bool? replaced =
-            holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec) : null;
-        return (holder ?? Create(queue, spec, unique), holder is null, replaced);
+            holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec, owner) : null;
+        return (holder ?? Create(queue, spec, unique, owner), holder is null, replaced);
     }
 
     public string Lease(string[] names, int max, long? leaseMs, string worker, long pullAhead, (Int128 Key, Int128 Body)? key)
@@ -180,6 +182,8 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
+        if (IsForbidden(sequence))
+            return Forbidden();
         ModelJob? job = Touch(sequence);
         if (job is null)
             return Head(ResultCode.JobNotFound);
@@ -260,7 +264,7 @@ public sealed partial class JobModel
     private string GrantText(ModelJob job) =>
         $"{job.Fence} {job.LeaseEnd} {job.LeaseEnd - Now} {job.Snapshot(withPayload: true)}";
 
-    private ModelJob Create(ModelQueue queue, PlainJob spec, string? unique)
+    private ModelJob Create(ModelQueue queue, PlainJob spec, string? unique, ulong owner)
     {
         ModelSettings settings = queue.Settings;
         bool empty = spec is { Key: not null, Until: UniqueUntil.Window, WindowMs: 0 };
@@ -292,6 +296,7 @@ public sealed partial class JobModel
             LimitUsage = Limits,
             WindowEnd = spec is { Key: not null, Until: UniqueUntil.Window } ? Now + spec.WindowMs : null,
             CreatedAt = Now,
+            Owner = owner,
             FiredBy = _firing,
             ScheduledFor = _firing is null ? null : _firedFor,
         };
@@ -326,9 +331,9 @@ public sealed partial class JobModel
     /// the copy does not hold the key, so it never makes another job a duplicate.
     /// </summary>
     private ModelJob CreateCopy(ModelQueue queue, PlainJob copy) =>
-        Create(queue, copy with { Until = UniqueUntil.Window, WindowMs = 0 }, copy.Key);
+        Create(queue, copy with { Until = UniqueUntil.Window, WindowMs = 0 }, copy.Key, owner: 0);
 
-    private bool Replace(ModelJob holder, PlainJob spec)
+    private bool Replace(ModelJob holder, PlainJob spec, ulong owner)
     {
         if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
             return false;
@@ -351,6 +356,7 @@ public sealed partial class JobModel
         holder.Priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
         holder.Given = holder.Given with { Priority = spec.Priority };
         holder.FiredBy = _firing;
+        holder.Owner = owner;
         holder.Version++;
         holder.ReplacedAt.Add(Index);
         holder.Retrying = false;

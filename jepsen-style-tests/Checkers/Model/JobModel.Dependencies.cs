@@ -26,6 +26,8 @@ public sealed partial class JobModel
     {
         ArgumentNullException.ThrowIfNull(sequences);
         Last = new ModelEffect();
+        if (sequences.Any(IsForbidden))
+            return Forbidden();
         var missing = new List<string>();
         for (int i = 0; i < sequences.Count; i++)
         {

@@ -22,13 +22,13 @@ public sealed partial class JobModel
     public List<(Int128 Key, long At)> Received { get; } = [];
 
     /// <summary>Enqueues the follow-up jobs that another shard has sent to this one.</summary>
-    public string FollowUps(IReadOnlyList<ModelFollowUp> followUps, (Int128 Key, Int128 Body)? key)
+    public string FollowUps(IReadOnlyList<ModelFollowUp> followUps, ulong owner, (Int128 Key, Int128 Body)? key)
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
         foreach (ModelFollowUp followUp in followUps)
-            EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job);
+            EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job, owner);
         TrimAfterFinish(); // a new job may have died immediately
         if (key is { } given)
             Received.Add((given.Key, Now));
@@ -87,7 +87,9 @@ public sealed partial class JobModel
             return "";
         var numbers = new List<string>();
         foreach ((string name, PlainJob job) in followUps)
-            numbers.Add(IsOwn(name) ? $"{EnqueueOne(Queue(name) ?? AddQueue(name), job).Job.Sequence}" : "-");
+            numbers.Add(
+                IsOwn(name) ? $"{EnqueueOne(Queue(name) ?? AddQueue(name), job, _caller?.Owner ?? 0).Job.Sequence}" : "-"
+            );
         foreach (
             ushort shard in followUps.Where(one => !IsOwn(one.Queue)).Select(one => ShardOf(one.Queue).Value).Distinct().Order()
         )

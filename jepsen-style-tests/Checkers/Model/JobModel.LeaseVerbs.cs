@@ -73,6 +73,8 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
+        if (items.Any(IsForbidden))
+            return Forbidden();
         var rows = new List<string>();
         foreach (ModelItem item in items)
         {
@@ -111,6 +113,8 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
+        if (items.Any(IsForbidden))
+            return Forbidden();
         var rows = new List<string>();
         foreach (ModelItem item in items)
         {

@@ -35,6 +35,8 @@ public sealed partial class JobModel
         string? to = movesBack ? job.Origin!.Split(" in ")[1] : operation.To;
         if (to is null || operation.IsStopped)
             return false;
+        if (operation.Action == BulkAction.MoveBack && operation.Caller?.MayUse(to) == false)
+            return false;
         bool isTied = job.Dependencies.Count > 0 || job.HasDependents;
         if (to == job.Queue.Name || job.IsInTransit || isTied)
             return false;

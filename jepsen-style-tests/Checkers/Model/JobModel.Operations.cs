@@ -75,6 +75,7 @@ public sealed partial class JobModel
             Queue = queue,
             Filter = filter,
             To = to,
+            Caller = _caller,
             Through = _sequence,
             AcceptedAt = Index,
             FenceBefore = _fence,
@@ -96,6 +97,8 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known))
             return known;
+        if (IsForbidden(sequence))
+            return Forbidden();
         ModelJob? job = Touch(sequence);
         if (job is null)
             return Head(ResultCode.JobNotFound);

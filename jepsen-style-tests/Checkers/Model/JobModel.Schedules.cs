@@ -28,6 +28,8 @@ public sealed partial class JobModel
     {
         Last = new ModelEffect();
         bool created = !_schedules.TryGetValue(name, out ModelSchedule? schedule);
+        if (!created && IsForbidden(schedule!.Spec.Queue))
+            return Forbidden();
         if (created)
             _schedules.Add(name, schedule = new ModelSchedule { Name = name });
         bool sameTimes =
@@ -52,6 +54,8 @@ public sealed partial class JobModel
             return known;
         if (!_schedules.TryGetValue(name, out ModelSchedule? schedule))
             return Head(ResultCode.ScheduleNotFound);
+        if (IsForbidden(schedule.Spec.Queue))
+            return Forbidden();
         schedule.Paused = paused;
         return Accept(key, Rows([schedule.ToString()]));
     }
@@ -59,8 +63,11 @@ public sealed partial class JobModel
     public string DeleteSchedule(string name)
     {
         Last = new ModelEffect();
-        if (!_schedules.Remove(name, out ModelSchedule? schedule))
+        if (!_schedules.TryGetValue(name, out ModelSchedule? schedule))
             return Head(ResultCode.ScheduleNotFound);
+        if (IsForbidden(schedule.Spec.Queue))
+            return Forbidden();
+        _schedules.Remove(name);
         schedule.Times.Clear();
         UpdateTimer(schedule);
         return Accept(null, "");
@@ -74,6 +81,8 @@ public sealed partial class JobModel
             return known;
         if (!_schedules.TryGetValue(name, out ModelSchedule? schedule))
             return Head(ResultCode.ScheduleNotFound);
+        if (IsForbidden(schedule.Spec.Queue))
+            return Forbidden();
         (ResultCode code, string rows) = EnqueueFor(schedule, Now);
         return code == ResultCode.Ok ? Accept(key, rows) : Head(code) + rows;
     }

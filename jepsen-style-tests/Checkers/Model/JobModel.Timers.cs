@@ -38,6 +38,7 @@ public sealed partial class JobModel
     /// </summary>
     public void EndCommand(CommandType type, ReadOnlySpan<byte> body)
     {
+        _caller = null;
         int wanted = 1 + (body.Length / 32);
         if (type == CommandType.Tick)
         {

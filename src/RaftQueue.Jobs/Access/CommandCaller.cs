@@ -35,6 +35,7 @@ public ref struct CommandCaller
         return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadUInt64(out caller.TokenId)
             && reader.TryReadString(out caller.Queues)
+            && QueuePatterns.IsValid(caller.Queues)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64(out caller.Owner))
             && reader.TryEndRecord(rest);
     }

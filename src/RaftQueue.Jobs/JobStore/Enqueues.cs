@@ -39,6 +39,8 @@ internal sealed class Enqueues(
     {
         if (!EnqueueCommand.TryRead(body, out EnqueueCommand command))
             return ResultCode.InvalidCommand;
+        if (command.HasDependencies && IsAnyForbidden(command))
+            return ResultCode.Forbidden;
         QueueState? queue = _queues.Find(command.Queue);
         if (queue is null && _queues.Count >= _state.Settings.MaxQueues)
             return ResultCode.TooManyQueues;
@@ -50,8 +52,6 @@ internal sealed class Enqueues(
             return full;
         if (command.HasDependencies && IsAnyMissing(command))
             return ResultCode.JobNotFound;
-        if (command.HasDependencies && IsAnyForbidden(command))
-            return ResultCode.Forbidden;
 
         queue ??= _queues.Create(command.Queue);
         _queues.MarkDirty(queue);
@@ -60,11 +60,12 @@ internal sealed class Enqueues(
             writer.WriteRowsStart(command.Count);
         if (command.HasDependencies)
             FindReferenced(command);
+        ulong owner = schedule is null ? _state.Caller.Owner : 0;
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            Enqueue(queue, ref spec, schedule, scheduledForMs, out bool isNew, out bool? replaced);
+            Enqueue(queue, ref spec, schedule, scheduledForMs, owner, out bool isNew, out bool? replaced);
             if (_entry.NeedsResult)
                 WriteResult(writer, command.Single, isNew, replaced);
             if (command.HasDependencies)
@@ -80,9 +81,9 @@ internal sealed class Enqueues(
     /// Enqueues a job without checking whether the queue or shard is full. Returns the new job's slot or, if its unique key is
     /// already taken, the slot of the existing job with that key.
     /// </summary>
-    public long Add(QueueState queue, scoped ref JobSpec spec)
+    public long Add(QueueState queue, scoped ref JobSpec spec, ulong owner)
     {
-        Enqueue(queue, ref spec, schedule: null, scheduledForMs: 0, out _, out _);
+        Enqueue(queue, ref spec, schedule: null, scheduledForMs: 0, owner, out _, out _);
         return LastSlot;
     }
 
@@ -91,6 +92,7 @@ internal sealed class Enqueues(
         scoped ref JobSpec spec,
         byte[]? schedule,
         long scheduledForMs,
+        ulong owner,
         out bool isNew,
         out bool? replaced
     )
@@ -101,8 +103,7 @@ internal sealed class Enqueues(
         isNew = holder == 0;
         replaced = null;
         if (!isNew && spec.OnConflict == ConflictChoice.Replace)
-            replaced = !spec.IsDead && TryReplace(queue, holder, spec, schedule, scheduledForMs);
-        ulong owner = schedule is null ? _state.Caller.Owner : 0;
+            replaced = !spec.IsDead && TryReplace(queue, holder, spec, schedule, scheduledForMs, owner);
         LastSlot = isNew ? Create(queue, spec, key, schedule, scheduledForMs, owner) : holder;
         _entry.MixOutcome((ulong)LastSlot);
     }
@@ -418,7 +419,14 @@ internal sealed class Enqueues(
     /// not run before them. Returns false if the existing job is leased, has finished, or cannot accept those dependencies.
     /// The job keeps its position in its group if it is due now and gains no unmet dependency.
     /// </summary>
-    private bool TryReplace(QueueState queue, long slot, scoped in JobSpec spec, byte[]? schedule, long scheduledForMs)
+    private bool TryReplace(
+        QueueState queue,
+        long slot,
+        scoped in JobSpec spec,
+        byte[]? schedule,
+        long scheduledForMs,
+        ulong owner
+    )
     {
         JobRecord job = _jobs.Load(slot);
         if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
@@ -454,6 +462,7 @@ internal sealed class Enqueues(
         rare.Schedule = schedule;
         rare.ScheduledForMs = scheduledForMs;
         rare.FiredAtSequence = _state.Root.LastSequence;
+        rare.Owner = owner; // the former owner must not read the new payload
         if (dependsOn is not null)
             rare.DependsOn = dependsOn;
         _jobs.SetRare(ref job, rare, district);

@@ -86,7 +86,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         {
             bool isLocal = _state.IsOwn(each.Current.Queue);
             areAllLocal &= isLocal;
-            long slot = isLocal ? EnqueueOne(ref each.Current) : 0;
+            long slot = isLocal ? EnqueueOne(ref each.Current, _state.Caller.Owner) : 0;
             if (!_entry.NeedsResult)
                 continue;
             if (isLocal)
@@ -106,16 +106,17 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     {
         if (!FollowUpsCommand.TryRead(body, out FollowUpsCommand command))
             return ResultCode.InvalidCommand;
+        ulong owner = _state.Root.ClusterVersion >= ClusterVersions.AccessTokens ? command.Owner : 0;
         for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
-            EnqueueOne(ref each.Current);
+            EnqueueOne(ref each.Current, owner);
         return ResultCode.Ok;
     }
 
-    private long EnqueueOne(scoped ref FollowUp followUp)
+    private long EnqueueOne(scoped ref FollowUp followUp, ulong owner)
     {
         QueueState queue = _queues.Find(followUp.Queue) ?? _queues.Create(followUp.Queue);
         _queues.MarkDirty(queue);
-        return enqueues.Add(queue, ref followUp.Job);
+        return enqueues.Add(queue, ref followUp.Job, owner);
     }
 
     /// <summary>
@@ -135,7 +136,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         {
             using var body = new PooledBuffer();
             var writer = new MessagePackWriter(body);
-            writer.WriteRecordHeader(FollowUpsCommand.RequiredContentFields);
+            RecordWriter content = writer.WriteRecordHeader(FollowUpsCommand.RequiredContentFields);
             int listOffset = body.Length;
             writer.WriteArrayHeader(ushort.MaxValue);
             int count = 0;
@@ -152,6 +153,8 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             }
 
             MessagePackPatching.SetCount(body, listOffset, count);
+            if (content.BeginOptional(_state.Caller.Owner != 0))
+                writer.WriteUInt64(_state.Caller.Owner);
             _state.Send(new ShardId(shard), CommandType.FollowUps, body.WrittenSpan);
         }
     }

@@ -28,7 +28,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
 
     /// <summary>Returns the samples of a command type, or none if the type is missing from this table.</summary>
     public static CommandSample[] Of(CommandType type, FormatScenario state) =>
-        [.. OnJobs(type, state), .. OnResources(type, state), .. BetweenShards(type, state)];
+        [.. OnJobs(type, state), .. OnResources(type, state), .. OnAccess(type, state), .. BetweenShards(type, state)];
 
     private static CommandSample[] OnJobs(CommandType type, FormatScenario state)
     {
@@ -104,6 +104,21 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
         };
     }
 
+    private static CommandSample[] OnAccess(CommandType type, FormatScenario state) =>
+        type switch
+        {
+            CommandType.Enqueue =>
+            [
+                new(state.Caller.AddTo(Bodies.Enqueue(Work, single: true, [new()])), "/3") { IsSingle = true },
+            ],
+            CommandType.CreateToken => [new(AccessBodies.Create(AccessBodies.Token("caller", expiresAtMs: 5)))],
+            CommandType.DeleteToken => [new(AccessBodies.Delete("caller"))],
+            CommandType.ValidTokens => [new(AccessBodies.Valid(9, 1, 4), "/2")],
+            CommandType.TokenUsed => [new(AccessBodies.Used(state.Caller.TokenId))],
+            CommandType.Audit => [new(AccessBodies.Audit(AccessBodies.Entry("caller")))],
+            _ => [],
+        };
+
     private static CommandSample[] BetweenShards(CommandType type, FormatScenario state)
     {
         Assert.True(AwaitCommand.TryRead(state.Awaiting.Body, out AwaitCommand awaiting));
@@ -116,7 +131,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
         {
             CommandType.DeadLetter => [new(Bodies.DeadLetter(Other, Rich, s_key), "/1/4")],
             CommandType.MovedJob => [new(Message(Pack(Other, origin, job, yes)))],
-            CommandType.FollowUps => [new(Message(Pack(ModelFollowUp.Encode(s_followUps))), "/1/0")],
+            CommandType.FollowUps => [new(Message(Pack(ModelFollowUp.Encode(s_followUps), 7)), "/1/0")],
             CommandType.LimitPermits => [new(Message(Pack("open", 1, null, 2, 0, 0, 0)))],
             CommandType.Await => [new(Bodies.Await(new ShardId(1), awaited, s_key), "/1/1")],
             CommandType.DependencyChanged =>

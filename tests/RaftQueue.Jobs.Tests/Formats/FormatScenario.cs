@@ -31,6 +31,7 @@ internal sealed class FormatScenario : IDisposable
     public FormatScenario()
     {
         Shard.Run(CommandType.Settings, Bodies.Settings(Settings));
+        Caller = new PlainCaller(Shard.CreateToken("caller"), "work*,other*", Owner: 7);
         Shard.SetLimit("closed", concurrency: 0);
         Shard.Run(CommandType.PutSchedule, Bodies.PutSchedule("s", new PlainSchedule { EveryMs = 1000, Queue = Other }));
         Enqueue(Work, new(), new(), Rich with { Key = "taken" }, new());
@@ -47,6 +48,9 @@ internal sealed class FormatScenario : IDisposable
     }
 
     public Shard Shard { get; } = new();
+
+    /// <summary>The only secret of the token "caller".</summary>
+    public PlainCaller Caller { get; }
 
     public List<JobId> Jobs { get; } = [];
 
@@ -88,6 +92,8 @@ internal sealed class FormatScenario : IDisposable
         using var views = new PooledBuffer();
         Shard.Store.WriteQueues([], int.MaxValue, int.MaxValue, views);
         Shard.Store.WriteLimits([], int.MaxValue, int.MaxValue, views);
+        Shard.Store.WriteAccessTokens(new MessagePackWriter(views));
+        Shard.Store.WriteAuditEntries(ulong.MaxValue, int.MaxValue, views);
         return
         [
             Convert.ToHexString(views.WrittenSpan),

@@ -45,6 +45,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.UseManyQueues();
         workload.UseManyOrigins();
         workload.RunRareCases();
+        workload.UseAccessTokens();
         workload.RunAround(trafficSteps: 700, () =>
         {
             atMiddle();
@@ -52,10 +53,16 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
             cluster.Now += 1_000;
             cluster.Restore();
         });
+        workload.UseAccessTokens();
+        workload.FillAuditLog();
     }
 
-    public static void RunUpgrade(RecordedCluster cluster, byte version) =>
-        new ClusterWorkload(cluster).RunAround(trafficSteps: 200, () => cluster.StartTerm(version));
+    public static void RunUpgrade(RecordedCluster cluster, byte version)
+    {
+        var workload = new ClusterWorkload(cluster);
+        workload.RunAround(trafficSteps: 200, () => cluster.StartTerm(version));
+        workload.UseAccessTokens();
+    }
 
     private static IEnumerable<PlainJob> Jobs(int count, Func<int, PlainJob> job) => Enumerable.Range(0, count).Select(job);
 

@@ -64,6 +64,7 @@ internal static class CommandExamples
         [
             .. OfJobs()
                 .Concat(OfOtherResources())
+                .Concat(version >= ClusterVersions.AccessTokens ? OfAccess() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
         ];
@@ -89,6 +90,18 @@ internal static class CommandExamples
             (CommandType.StopMove, [Bodies.StopMove(1)]),
             (CommandType.HoldDependencies, [Bodies.HoldDependencies(Id)]),
             (CommandType.Delivered, [Bodies.Delivered(Id, null), Bodies.Delivered(Id, Id)]),
+        ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfAccess() =>
+        [
+            (CommandType.Purge, [new PlainCaller(1).AddTo(Bodies.Operation("q"))]),
+            (CommandType.Purge, [new PlainCaller(1, "q*,r", Owner: 2).AddTo(Bodies.Operation("q", Key))]),
+            (CommandType.CreateToken, [AccessBodies.Create(AccessBodies.Token("name"))]),
+            (CommandType.CreateToken, [AccessBodies.Create(AccessBodies.Token("name", 1) with { ReadsPayloads = true })]),
+            (CommandType.DeleteToken, [.. Enum.GetValues<SecretChoice>().Select(choice => AccessBodies.Delete("name", choice))]),
+            (CommandType.ValidTokens, [AccessBodies.Valid(1), AccessBodies.Valid(3, 1, 2)]),
+            (CommandType.TokenUsed, [AccessBodies.Used(1)]),
+            (CommandType.Audit, [AccessBodies.Audit(AccessBodies.Entry("name", Roles.Admin, "detail"))]),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfOtherResources() =>

@@ -40,6 +40,7 @@ public sealed partial class ModelRun
         foreach (OperationId id in _operations)
             Assert.Equal(_model.Operation(id.Number)?.ToString(), _local.Operation(id));
         Assert.Equal(_model.Schedules.Select(schedule => schedule.ToString()), _local.Schedules());
+        CompareAccess();
         CompareNextDue();
         AssertSamePages(_local, _follower);
     }
@@ -56,6 +57,7 @@ public sealed partial class ModelRun
     /// </summary>
     private void DrainAndCheckForLeaks()
     {
+        DeleteTokens();
         DeleteSchedules();
         while (_local.Store.HasDueWork)
             Tick();
@@ -99,7 +101,9 @@ public sealed partial class ModelRun
         // Allow for the receipts, which a shard keeps to deduplicate messages from other shards: two pages each for their trees,
         // records and results.
         long receipts = _model.HasReceipts ? 6 : 0;
-        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts, "pages were leaked");
+        // Audit entries are permanent, and need two pages each for their records and their blobs.
+        long audit = _model.AuditEntries.Any() ? 4 : 0;
+        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts + audit, "pages were leaked");
     }
 
     public static void AssertSamePages(Replica one, Replica other)

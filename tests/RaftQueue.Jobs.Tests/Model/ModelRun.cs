@@ -17,7 +17,7 @@ namespace RaftQueue.Jobs.Tests.Model;
 public sealed partial class ModelRun : IDisposable
 {
     /// <summary>The highest <see cref="RawStep.Verb"/> that selects an action of its own.</summary>
-    public const int MaxVerb = 28;
+    public const int MaxVerb = 29;
 
     private static readonly string[] QueueNames = ["a", "b", "c", "d"];
     private static readonly ReplicatedSettings Settings = new()
@@ -81,6 +81,7 @@ public sealed partial class ModelRun : IDisposable
         try
         {
             run._hasLimits = steps.Count > 0 && steps[0].Seed % 2 == 0;
+            run._hasCallers = steps.Count > 0 && steps[0].Seed % 3 == 0;
             if (steps.Count > 0 && steps[0].Seed % 8 == 0)
                 run.EnqueueBacklog();
             foreach (RawStep step in steps)
@@ -136,10 +137,13 @@ public sealed partial class ModelRun : IDisposable
             25 or 26 => Move,
             27 => ReceiveFromOtherShard,
             28 when _hasLimits => PutLimit,
+            29 when HasCallers => ManageAccess,
             _ => choices =>
                 Add(CommandType.Tick, Bodies.Tick(1 + choices.Below(400)), () => ResultText.Head(ResultCode.Ok, false, _index)),
         };
+        _caller = HasCallers ? AnyCaller(new Choices(~step.Seed)) : null;
         run(new Choices(step.Seed));
+        _caller = null;
     }
 
     /// <summary>Enqueues enough long-delayed jobs into one queue that operations on it span many entries.</summary>
@@ -461,8 +465,13 @@ public sealed partial class ModelRun : IDisposable
         _pending.Add((_pending[^1].Command, () => ResultText.Head(ResultCode.DuplicateRequest, false, _index), false));
     }
 
-    private void Add(CommandType type, byte[] body, Func<string> expected, bool single = false) =>
-        _pending.Add((new Command(type, Replica.Local, ++_number, body), expected, single));
+    private void Add(CommandType type, byte[] body, Func<string> expected, bool single = false)
+    {
+        bool isOfLeader = type is CommandType.Tick or CommandType.ScheduleTimes or CommandType.Delivered || type.IsShardMessage();
+        PlainCaller? caller = isOfLeader ? null : _caller;
+        var command = new Command(type, Replica.Local, ++_number, caller?.AddTo(body) ?? body);
+        _pending.Add((command, () => _model.Authenticate(caller) ?? expected(), single));
+    }
 
     private void Flush()
     {

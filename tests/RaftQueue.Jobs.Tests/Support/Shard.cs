@@ -33,6 +33,23 @@ public sealed class Shard(Replica replica) : IDisposable
         return ResultText.Of(type, single, Assert.Single(Replica.Results()), Ids, Tokens);
     }
 
+    /// <summary>Applies a command on behalf of a caller, or of none, and returns its result code.</summary>
+    public ResultCode RunAs(PlainCaller? caller, CommandType type, byte[] body, bool single = false)
+    {
+        Run(type, caller?.AddTo(body) ?? body, single);
+        return Assert.Single(Replica.Output.Codes);
+    }
+
+    /// <summary>Adds a secret to a token and returns its id.</summary>
+    public ulong CreateToken(string name, long? expiresAtMs = null)
+    {
+        Assert.Equal(
+            ResultCode.Ok,
+            RunAs(null, CommandType.CreateToken, AccessBodies.Create(AccessBodies.Token(name, expiresAtMs)))
+        );
+        return Store.AccessTokens.Tokens[^1].Id;
+    }
+
     public List<JobId> Enqueue(string queue, params PlainJob[] jobs)
     {
         Run(CommandType.Enqueue, Bodies.Enqueue(queue, single: false, jobs));

@@ -33,6 +33,9 @@ public sealed class ModelJob
 
     public string? Group { get; init; }
 
+    /// <summary>The <see cref="PlainCaller.Owner"/> that enqueued the job or replaced it last, or 0.</summary>
+    public ulong Owner { get; set; }
+
     /// <summary>
     /// Whether the job occupies one of its group's concurrency slots. It does so from when it is allowed to start until it
     /// finishes.
@@ -326,6 +329,7 @@ public sealed class ModelJob
             Origin = Origin,
             MovedTo = MovedTo,
             Group = Group,
+            Owner = Owner,
             Limits = string.Join(' ', Limits),
             HeldBackBy = HeldBackBy,
             Dependencies = withPayload ? string.Join("; ", Dependencies.Select(one => one.TextFor(this))) : "",

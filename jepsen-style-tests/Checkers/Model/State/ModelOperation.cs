@@ -20,6 +20,9 @@ public sealed class ModelOperation
     /// <summary>The target queue of a move.</summary>
     public string? To { get; init; }
 
+    /// <summary>The caller that started the operation, or null if there was none.</summary>
+    public PlainCaller? Caller { get; init; }
+
     /// <summary>Whether the operation is a move that was stopped.</summary>
     public bool IsStopped { get; set; }
 

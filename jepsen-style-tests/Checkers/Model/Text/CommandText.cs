@@ -17,6 +17,10 @@ internal static class CommandText
         if (model.IsDeliveryPaused && (type.IsShardMessage() || type == CommandType.Delivered))
             return ResultText.Head(ResultCode.DeliveryPaused, false, model.Index);
         if (
+            (model.Authenticate(AccessText.CallerOf(type, frame.Body)) ?? AccessText.Run(model, type, frame.Body)) is { } response
+        )
+            return response;
+        if (
             !type.IsShardMessage()
             || !CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope)
             || envelope.PreviousMessage is not { } previous
@@ -138,7 +142,7 @@ internal static class CommandText
                 return DeadLetter(model, body);
             case CommandType.FollowUps:
                 Require.Readable(FollowUpsCommand.TryRead(body, out FollowUpsCommand followUps));
-                return model.FollowUps(Plain(followUps.FollowUps), KeyOf(followUps.Envelope));
+                return model.FollowUps(Plain(followUps.FollowUps), followUps.Owner, KeyOf(followUps.Envelope));
             case CommandType.Await:
                 return Await(model, body);
             default:

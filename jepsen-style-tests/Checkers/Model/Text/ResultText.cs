@@ -56,12 +56,14 @@ public static class ResultText
             ids?.Add(letter.Id);
             rows.Add(ViewText.Reference(letter.Id.Sequence, ViewText.Text(letter.Queue))!);
         }
+        else if (type == CommandType.CreateToken)
+        {
+            rows.Add(Secret(ref body));
+        }
         else if (type == CommandType.PutLimit)
         {
             Require.Readable(body.TryReadRecordHeader(2, out rest));
-            Require.Readable(body.TryReadBool(out bool isNew));
-            Require.Readable(LimitView.TryRead(ref body, out LimitView limit));
-            rows.Add(Limit(isNew, ViewText.Text(limit.Name)!, limit.Limit, limit.Running));
+            rows.Add(Limit(ref body));
         }
         else if (type is CommandType.PutSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule)
         {
@@ -104,6 +106,20 @@ public static class ResultText
         return result.Code == ResultCode.Ok && OperationRow.TryRead(ref result.Body, out OperationRow row)
             ? new OperationId(row.Number, new Primitives.ShardId(0), row.Slot)
             : null;
+    }
+
+    private static string Secret(ref MessagePackReader body)
+    {
+        AccessToken? token = AccessToken.Read(ref body);
+        Require.Readable(token is not null);
+        return AccessText.Of(token!);
+    }
+
+    private static string Limit(ref MessagePackReader body)
+    {
+        Require.Readable(body.TryReadBool(out bool isNew));
+        Require.Readable(LimitView.TryRead(ref body, out LimitView limit));
+        return Limit(isNew, ViewText.Text(limit.Name)!, limit.Limit, limit.Running);
     }
 
     private static string Schedule(CommandType type, ref MessagePackReader body)

@@ -61,6 +61,7 @@ public static class ViewText
             Origin = Reference(view.Origin.Id.Sequence, Text(view.Origin.Queue)),
             MovedTo = Reference(view.MovedTo.Id.Sequence, Text(view.MovedTo.Queue)),
             Group = Text(view.Group),
+            Owner = view.Owner,
             Limits = string.Join(' ', Names(view.Limits)),
             HeldBackBy = Text(view.HeldBackBy),
             Dependencies = string.Join("; ", dependencies),

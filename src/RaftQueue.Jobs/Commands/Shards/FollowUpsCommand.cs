@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// Enqueues follow-up jobs in this shard on behalf of a job that finished in another shard:
-/// <c>[ envelope, [ [ followUp, … ] ] ]</c>. See <see cref="FollowUp"/>.
+/// <c>[ envelope, [ [ followUp, … ], owner? ] ]</c>. See <see cref="FollowUp"/>.
 /// </summary>
 public ref struct FollowUpsCommand
 {
@@ -14,12 +14,16 @@ public ref struct FollowUpsCommand
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> FollowUps;
 
+    /// <summary>The <see cref="CommandCaller.Owner"/> of the command that ended the job. Cluster version 1 ignores it.</summary>
+    public ulong Owner;
+
     public static bool TryRead(ReadOnlySpan<byte> body, out FollowUpsCommand command)
     {
         command = default;
         return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope)
             && reader.TryReadRecordHeader(RequiredContentFields, out int contentRest)
             && FollowUp.TryReadAll(ref reader, out command.FollowUps)
+            && (reader.TryReadAbsent(ref contentRest) || reader.TryReadUInt64(out command.Owner))
             && reader.TryEndRecord(contentRest)
             && reader.TryEndRecord(rest);
     }

@@ -1,0 +1,117 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>Access tokens, the audit log, and the permissions of a command's caller.</summary>
+public sealed partial class JobModel
+{
+    private readonly List<AccessToken> _secrets = [];
+    private readonly Dictionary<ulong, long> _lastUses = [];
+    private readonly List<ValidTokensCommand> _validLists = [];
+    private readonly List<AuditEntry> _audit = [];
+
+    // The caller of the current command, or null if it has none. Timers never have one.
+    private PlainCaller? _caller;
+
+    /// <summary>The secrets of all tokens, oldest first.</summary>
+    public IReadOnlyList<AccessToken> Secrets => _secrets;
+
+    public IEnumerable<string> SecretTexts => _secrets.Select(each => AccessText.Of(each, _lastUses.GetValueOrDefault(each.Id)));
+
+    /// <summary>The audit entries, newest first.</summary>
+    public IEnumerable<AuditEntry> AuditEntries => Enumerable.Reverse(_audit);
+
+    /// <summary>
+    /// Sets the caller of the next command, until <see cref="EndCommand"/>. Returns the response if the caller's token is
+    /// revoked, in which case the command must not run. Otherwise returns null.
+    /// </summary>
+    public string? Authenticate(PlainCaller? caller)
+    {
+        _caller = caller;
+        if (caller is null)
+            return null;
+        bool isRevoked =
+            Shard.Value == 0
+                ? !_secrets.Exists(secret => secret.Id == caller.TokenId)
+                : _validLists.Exists(list => caller.TokenId <= list.Through && !list.Ids.Contains(caller.TokenId));
+        if (!isRevoked)
+            return null;
+        Last = new ModelEffect();
+        Coverage.Add("commands of revoked tokens");
+        return Head(ResultCode.Unauthorized);
+    }
+
+    /// <summary>Adds a secret. A name has at most two, and its expired secrets make way for the new one.</summary>
+    public string CreateToken(AccessToken token)
+    {
+        Last = new ModelEffect();
+        bool IsReplaced(AccessToken secret) => secret.Name == token.Name && secret.ExpiresAtMs <= Now;
+        List<AccessToken> kept = _secrets.FindAll(secret => !IsReplaced(secret));
+        if (kept.Count(secret => secret.Name == token.Name) >= 2)
+            return Head(ResultCode.WrongState);
+        if (kept.Count >= JobLimits.MaxSecrets)
+            return Head(ResultCode.TokensFull);
+        _secrets.RemoveAll(IsReplaced);
+        _secrets.Add(token with { Id = ++_sequence, CreatedAtMs = Now });
+        return Accept(null, Rows([AccessText.Of(_secrets[^1])]));
+    }
+
+    public string DeleteToken(string name, SecretChoice choice)
+    {
+        Last = new ModelEffect();
+        List<AccessToken> named = _secrets.FindAll(secret => secret.Name == name);
+        if (named.Count == 0)
+            return Head(ResultCode.TokenNotFound);
+        if (choice != SecretChoice.All && named.Count == 1)
+            return Head(ResultCode.WrongState);
+        if (choice != SecretChoice.Newer)
+            _secrets.Remove(named[0]);
+        if (choice != SecretChoice.Older)
+            _secrets.Remove(named[^1]);
+        _sequence++;
+        return Accept(null, "");
+    }
+
+    public string TokenUsed(ulong id)
+    {
+        Last = new ModelEffect();
+        if (!_secrets.Exists(secret => secret.Id == id))
+            return Head(ResultCode.TokenNotFound);
+        _lastUses[id] = Now;
+        return Accept(null, "");
+    }
+
+    /// <summary>Learns of revocations in the first shard. A revocation is permanent, in whatever order the lists arrive.</summary>
+    public string ValidTokens(ValidTokensCommand list)
+    {
+        Last = new ModelEffect();
+        _validLists.Add(list);
+        return Accept(null, "");
+    }
+
+    /// <summary>Appends an entry. A full log first drops the oldest entry of the token and role with the most entries.</summary>
+    public string Audit(AuditEntry entry)
+    {
+        Last = new ModelEffect();
+        if (_audit.Count == JobLimits.MaxAuditEntries)
+            _audit.Remove(_audit.GroupBy(each => (each.Token, each.Role)).MaxBy(source => source.Count())!.First());
+        _audit.Add(entry with { Id = ++_sequence, AtMs = Now });
+        return Accept(null, "");
+    }
+
+    private bool IsForbidden(string queue) => _caller?.MayUse(queue) == false;
+
+    private bool IsForbidden(ulong sequence) => Find(sequence) is { } job && IsForbidden(job.Queue.Name);
+
+    private bool HasForbiddenDependency(PlainJob job) =>
+        job.DependsOn.Any(one => one.Slot != 0 && IsOwn(one) && IsForbidden(one.Sequence));
+
+    private bool IsForbidden(ModelItem item) => IsForbidden(item.Token.Job.Sequence);
+
+    private string Forbidden()
+    {
+        Coverage.Add("commands outside the queues of their token");
+        return Head(ResultCode.Forbidden);
+    }
+}

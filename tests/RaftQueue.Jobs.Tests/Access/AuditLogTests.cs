@@ -1,0 +1,74 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Tests.Model;
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs.Tests.Access;
+
+public sealed class AuditLogTests
+{
+    private const int Max = JobLimits.MaxAuditEntries;
+
+    [Fact]
+    public void EntriesAreListedNewestFirstInPages()
+    {
+        using var replica = new Replica();
+        Append(replica, Entries("a", 5));
+        List<AuditEntry> first = AccessText.AuditOf(replica.Store, limit: 2);
+        Append(replica, Entries("b", 1));
+        List<AuditEntry> rest = AccessText.AuditOf(replica.Store, beforeId: first[^1].Id);
+        Assert.Equal(["4", "3", "2", "1", "0"], first.Concat(rest).Select(entry => entry.Detail));
+        Assert.Equal(AccessBodies.Entry("a", detail: "0") with { Id = 1, AtMs = 1_000 }, rest[^1]);
+    }
+
+    [Fact]
+    public void AFloodEvictsOnlyTheEntriesOfItsOwnTokenAndRole()
+    {
+        using var replica = new Replica(checkReads: false);
+        Append(replica, [.. Entries("quiet", 2), .. Entries("loud", 1, Roles.Admin), .. Entries("loud", Max)]);
+        long pages = replica.Pages.AllocatedPages;
+        Append(replica, Entries("loud", 1_000));
+        List<AuditEntry> log = AccessText.AuditOf(replica.Store);
+        Assert.Equal(Max, log.Count);
+        Assert.Equal(["loud 1003", "loud 0", "quiet 1", "quiet 0"], log[^4..].Select(entry => $"{entry.Token} {entry.Detail}"));
+        Assert.InRange(replica.Pages.AllocatedPages, 0, pages + 2);
+    }
+
+    /// <summary>Slots are reused and the sources tie, so neither the order of slots nor that of a dictionary may decide.</summary>
+    [Fact]
+    public void AReopenedLogEvictsTheSameEntriesAsTheModel()
+    {
+        using var running = new Replica(checkReads: false);
+        using var reopened = new Replica(checkReads: false);
+        var model = new JobModel(new ReplicatedSettings());
+        model.Begin(1_000);
+        AuditEntry[][] rounds =
+        [
+            [.. Entries("a", 1), .. Entries("b", Max / 2), .. Entries("a", (Max / 2) - 1)],
+            [.. Entries("c", 3), .. Entries("b", 4), .. Entries("a", 4)],
+            [.. Entries("d", 5)],
+            [.. Entries("a", 3), .. Entries("c", 2)],
+        ];
+        foreach (AuditEntry[] round in rounds)
+        {
+            Append(running, round);
+            Append(reopened, round);
+            reopened.Reopen();
+            Array.ForEach(round, entry => model.Audit(entry));
+            ModelRun.AssertSamePages(running, reopened);
+            Assert.True(model.AuditEntries.SequenceEqual(AccessText.AuditOf(reopened.Store)), "the log differs from the model's");
+        }
+    }
+
+    private static IEnumerable<AuditEntry> Entries(string token, int count, Roles role = Roles.Operate) =>
+        Enumerable.Range(0, count).Select(i => AccessBodies.Entry(token, role, $"{i}"));
+
+    private static void Append(Replica replica, IEnumerable<AuditEntry> entries) =>
+        replica.Apply(
+            Support.Entries.Build(
+                replica.Store.AppliedIndex.Next.Value,
+                1_000,
+                [.. entries.Select(entry => new Command(CommandType.Audit, Incarnation.None, 0, AccessBodies.Audit(entry)))]
+            )
+        );
+}

@@ -323,4 +323,7 @@ public enum Mutant
 
     /// <summary>A shard raises its cluster version only on request, so an interrupted upgrade is never completed.</summary>
     ShardsDoNotFollowUpgrade,
+
+    /// <summary>A lease request with a revoked access token gets an empty response if its queues have no job.</summary>
+    RevokedTokenGetsEmptyLease,
 }

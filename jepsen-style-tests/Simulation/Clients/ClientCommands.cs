@@ -174,9 +174,9 @@ internal static class ClientCommands
 
     private static byte[] Utf8(string? text) => text is null ? [] : Encoding.UTF8.GetBytes(text);
 
-    private delegate void BodyWriter(in MessagePackWriter writer);
+    public delegate void BodyWriter(in MessagePackWriter writer);
 
-    private static byte[] Encode(BodyWriter write)
+    public static byte[] Encode(BodyWriter write)
     {
         using var buffer = new PooledBuffer();
         write(new MessagePackWriter(buffer));

@@ -131,6 +131,7 @@ internal sealed partial class ClientRequests
         history.Add(operation);
         var disconnect = new CancellationTokenSource();
         byte[] body = ClientCommands.Enqueue(operation, plain);
+        body = shared.PickCaller(operation)?.AddTo(body) ?? body;
         Task<CommandOutcome> pending = _node
             .Node!.EnqueueAsync(operation.Shard, Encoding.UTF8.GetBytes(queue), body, operation.WaitMs, disconnect.Token)
             .AsTask();

@@ -315,6 +315,8 @@ internal sealed partial class ClientRequests(
     {
         operation.Life = _node.Lives;
         history.Add(operation);
+        if (shared.PickCaller(operation) is { } caller)
+            segments = segments.ConvertAll(segment => new LeaseSegment(segment.Shard, caller.AddTo(segment.Body.ToArray())));
         if (operation.IdempotencyKey is not null)
             shared.Remember(new Prepared(operation, CommandType.Lease, segments[0].Body.ToArray()));
         Node node = _node.Node!;
@@ -339,6 +341,7 @@ internal sealed partial class ClientRequests(
         history.Add(operation);
         foreach (Operation row in operation.Rows)
             history.Add(row);
+        body = shared.PickCaller(operation)?.AddTo(body) ?? body;
         CommandType type = ClientResponses.TypeOf(operation.Kind);
         if (operation.IdempotencyKey is not null)
             shared.Remember(new Prepared(operation, type, body));

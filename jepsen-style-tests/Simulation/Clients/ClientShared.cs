@@ -1,4 +1,5 @@
 using RaftQueue.Checkers;
+using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 
@@ -8,7 +9,7 @@ namespace RaftQueue.Simulation;
 /// The knowledge that all clients of a run share: leases to use (including already used ones), jobs to query, and calls with
 /// idempotency keys to repeat.
 /// </summary>
-internal sealed class ClientShared
+internal sealed class ClientShared(TokenClient? tokens = null)
 {
     private readonly List<Grant> _grants = [];
     private readonly List<(JobId Job, long? Version)> _jobs = [];
@@ -23,6 +24,9 @@ internal sealed class ClientShared
     private readonly List<Grant> _burstGrants = [];
     private readonly List<JobId> _burstJobs = [];
     private long? _burstSince;
+
+    /// <inheritdoc cref="TokenClient.PickCaller"/>
+    public PlainCaller? PickCaller(Operation call) => tokens?.PickCaller(call);
 
     public void Learn(Operation operation, SplitMix64 random)
     {

@@ -112,6 +112,7 @@ internal static class MutantCatalog
         new(Mutant.MembershipsOverlap, "P10", 25, Often(Wipe, ChangeMembers, Die)),
         new(Mutant.StepOnOneClock, "P5", 25, Often(JumpWall, Isolate)),
         new(Mutant.UnboundedRequests, "P11", 25, Rejecting(4, Clients(40, 20, Often(Isolate, Die)))),
+        new(Mutant.RevokedTokenGetsEmptyLease, "P19", 20, WithTokens(Often(3, 2_000, Die))),
         .. MutantPages.Caught,
         .. Releases.HasPrevious ? OfUpgrades : [],
     ];

@@ -154,6 +154,18 @@ internal static class Shapes
             return run with { Plan = run.Plan with { Shards = 3 }, Workload = run.Workload with { Shards = 3 } };
         };
 
+    /// <summary>Adds access tokens, and so many queues that some lease requests find no job.</summary>
+    public static Func<ulong, RunCase> WithTokens(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with
+            {
+                Plan = run.Plan with { CorruptsState = false },
+                Workload = run.Workload with { UsesTokens = true, Queues = 5 },
+            };
+        };
+
     /// <summary>Starts every node on the previous release.</summary>
     public static Func<ulong, RunCase> OnPreviousRelease(Func<ulong, RunCase> shape) =>
         seed =>

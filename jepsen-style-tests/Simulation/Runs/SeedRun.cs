@@ -28,6 +28,7 @@ internal sealed partial class SeedRun : IDisposable
     private readonly List<SimulatedClient> _clients = [];
     private readonly SeedEnd _end;
     private readonly BackupClient? _backups;
+    private readonly TokenClient? _tokens;
     private readonly long _startedAt;
     private readonly RandomStreams _streams;
     private bool _clientsContinue;
@@ -83,7 +84,10 @@ internal sealed partial class SeedRun : IDisposable
         _faults.Upgrades.OnUnsupported = _watch.Upgrades.OnUnsupported;
         _faults.Budget.RepliesFromMemory = plan.RepliesFromMemory;
         _streams = streams;
-        var shared = new ClientShared();
+        // A revocation lists the tokens in one node's state, which could contain a flipped bit.
+        if (workload.UsesTokens && !plan.CorruptsState)
+            _tokens = new TokenClient(_cluster, streams.Open("token client"), Tally);
+        var shared = new ClientShared(_tokens);
         IReadOnlyList<ClientStep> steps = workload.Steps(plan.DurationMs + (plan.HealsMajorityFirst ? MajorityMs : 0), streams);
         for (int i = 0; i < workload.AllClients; i++)
         {
@@ -192,6 +196,7 @@ internal sealed partial class SeedRun : IDisposable
         if (truth is null)
             return;
         Findings.Try(() => _watch.Upgrades.Check(_faults.Upgrades.Requests, truth));
+        Findings.Try(() => _tokens?.Check(truth));
         if (ended)
             Findings.Try(() => _backups?.CheckRestores(Workload, truth, _watch.Upgrades, Plan.MixesReleases));
     }
@@ -245,6 +250,7 @@ internal sealed partial class SeedRun : IDisposable
             foreach (SimulatedClient client in _clients)
                 client.Act();
             _backups?.Act();
+            _tokens?.Act();
             long next = Math.Min(end, _faults.NextMicroseconds);
             foreach (SimulatedClient client in _clients)
                 next = Math.Min(next, client.NextMicroseconds);

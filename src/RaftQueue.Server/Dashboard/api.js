@@ -2,7 +2,6 @@
 import { useEffect, useRef, useState } from './lib/preact.js';
 
 const requestTimeoutMs = 10_000;
-let signIns = 0;
 
 /**
  * A failed request, with the node's error message. `code` is the API's stable error code, `errors` lists the validation errors by
@@ -15,6 +14,11 @@ export class ApiError extends Error {
     this.status = status;
     this.code = problem.code;
     this.errors = problem.errors ?? [];
+  }
+
+  /** Whether the request may have taken effect. Status 502 comes from a proxy that lost its connection to the node. */
+  get isOutcomeUnknown() {
+    return [0, 500, 502, 504].includes(this.status);
   }
 }
 
@@ -36,11 +40,16 @@ function setConnection(change) {
   for (const watcher of watchers) watcher();
 }
 
-/** Exchanges the token for a session cookie, which scripts cannot read. The dashboard does not store the token. */
+/** Fetches the permissions of a token without starting a session. */
+export const describeToken = (token) => send('GET', 'session', { token });
+
+/**
+ * Exchanges the token for a session cookie, which scripts cannot read. The dashboard does not store the token. The page is
+ * reloaded so that it holds no data that was loaded with another token.
+ */
 export async function signIn(token) {
   await send('POST', 'session', { token });
-  signIns++;
-  setConnection({ tokenRequired: false });
+  location.reload();
 }
 
 /** Deletes the session cookie, and reloads the page so that it no longer shows or holds any of the cluster's data. */
@@ -58,6 +67,20 @@ export async function signOut() {
  * job's payload exactly, pass the parser from json.js as `parse`.
  */
 export const get = (path, parse) => send('GET', path, { parse });
+
+/** Fetches all items of a list, such as `queues`, following the pagination cursors. */
+export async function getAll(list) {
+  const items = [];
+  for (let next = ''; next !== undefined;) {
+    const page = await get(`${list}?limit=1000${next && `&cursor=${encodeURIComponent(next)}`}`);
+    items.push(...page[list]);
+    next = page.next;
+  }
+  return items;
+}
+
+/** Sends a mutating request that must not be retried automatically. */
+export const changeOnce = (method, path, body) => send(method, path, { body });
 
 /**
  * Sends a mutating request. A POST carries an idempotency key, so that it can be retried safely after a connection failure. A
@@ -78,7 +101,6 @@ export async function change(method, path, body, version) {
 
 async function send(method, path, { body, key, version, token, parse = JSON.parse }) {
   const headers = { Accept: 'application/json' };
-  const before = signIns;
   if (token) headers.Authorization = `Bearer ${token}`;
   if (body !== undefined) headers['Content-Type'] = 'application/json';
   if (key) headers['Idempotency-Key'] = key;
@@ -97,7 +119,7 @@ async function send(method, path, { body, key, version, token, parse = JSON.pars
   setConnection({ unreachableSince: null });
   const value = text && response.headers.get('Content-Type')?.includes('json') ? (response.ok ? parse : JSON.parse)(text) : null;
   if (response.ok) return value;
-  if (response.status === 401 && before === signIns) setConnection({ tokenRequired: true });
+  if (response.status === 401) setConnection({ tokenRequired: true });
   if (method === 'GET' && value?.code === 'no_leader') value.detail = 'The cluster has no leader. Retrying automatically…';
   throw new ApiError(response.status, value ?? { title: `The node returned HTTP ${response.status}.` });
 }

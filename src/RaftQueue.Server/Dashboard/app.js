@@ -1,8 +1,11 @@
 // The application shell. Each view is a module in views/ and queries the node through api.js.
-import { html, render } from './lib/preact.js';
+import { html, render, useEffect, useReducer } from './lib/preact.js';
 import { useAddress, to } from './address.js';
-import { Connection, SignOut } from './connection.js';
+import { connection, useLive, watchConnection } from './api.js';
+import { Account, Connection, SignIn } from './connection.js';
+import { Empty, Failure, Heading } from './parts.js';
 import { keepSampling } from './samples.js';
+import { isRestricted, may, readSession, session } from './session.js';
 import { Overview } from './views/overview.js';
 import { Queues } from './views/queues.js';
 import { Jobs } from './views/jobs.js';
@@ -10,7 +13,10 @@ import { Job } from './views/job.js';
 import { Schedules } from './views/schedules.js';
 import { Workers } from './views/workers.js';
 import { Cluster } from './views/cluster.js';
+import { Tokens } from './views/tokens.js';
+import { Audit } from './views/audit.js';
 
+/** A view with `isAllowed` needs more than the read role. `requires` describes that permission. */
 const views = [
   { view: 'overview', title: 'Overview', Page: Overview },
   { view: 'queues', title: 'Queues', Page: Queues },
@@ -19,11 +25,19 @@ const views = [
   { view: 'schedules', title: 'Schedules', Page: Schedules },
   { view: 'workers', title: 'Workers', Page: Workers },
   { view: 'cluster', title: 'Cluster', Page: Cluster },
+  { view: 'tokens', title: 'Tokens', Page: Tokens, isAllowed: () => may('admin'), requires: 'the admin role' },
+  { view: 'audit', title: 'Audit', Page: Audit, isAllowed: () => may('read') && !isRestricted(),
+    requires: 'access to all queues' },
 ];
 
 function App() {
   const address = useAddress();
+  const [, redraw] = useReducer((n) => n + 1, 0);
+  useEffect(() => watchConnection(redraw), []);
+  const { error } = useLive('session', 5000, readSession);
+  if (connection.tokenRequired || (session && !may('read'))) return html`<${SignIn} />`;
   const open = views.find((one) => one.view === address.view) ?? views[0];
+  const allowed = views.filter((one) => one.isAllowed?.() ?? true);
   return html`
     <a class="skip" href="#main" onClick=${(event) => {
       event.preventDefault();
@@ -32,13 +46,17 @@ function App() {
     <div class="frame">
       <div class="side"><nav aria-label="Views">
         <a class="brand" href=${to('overview')}><img src="assets/icon.svg" alt="" />RaftQueue</a>
-        <ul>${views.map((one) => html`
+        <ul>${allowed.map((one) => html`
           <li key=${one.view}><a href=${to(one.view)} aria-current=${one === open ? 'page' : null}>${one.title}</a></li>`)}</ul>
-        <${SignOut} />
+        <${Account} />
       </nav></div>
       <main id="main" tabindex="-1">
         <${Connection} view=${open.view} />
-        <${open.Page} address=${address} />
+        ${session && allowed.includes(open) ? html`<${open.Page} address=${address} />` : html`
+          <${Heading} title=${open.title} />
+          ${!session && error
+            ? html`<${Failure} error=${error} />`
+            : html`<${Empty}>${session ? `This view requires a token with ${open.requires}.` : 'Loading…'}<//>`}`}
       </main>
     </div>`;
 }

@@ -1,21 +1,18 @@
-// The banners shown above every view while the node or the cluster has a problem. If the node fails, the dashboard redirects to
-// another node.
+// Signing in and out, and the banners shown above every view while the node or the cluster has a problem. If the node fails, the
+// dashboard redirects to another node.
 import { html, useEffect, useReducer, useState } from './lib/preact.js';
 import { to } from './address.js';
-import { ApiError, connection, get, signIn, signOut, useLive, watchConnection } from './api.js';
+import { ApiError, connection, describeToken, get, signIn, signOut, useLive } from './api.js';
 import { Action, Dialog, Failure } from './parts.js';
+import { hasRole, isRestricted, session } from './session.js';
 import { troubles } from './troubles.js';
 
 const failoverDelayMs = 3000;
 
 export function Connection({ view }) {
-  const [, redraw] = useReducer((n) => n + 1, 0);
-  const [dialogKey, reopenDialog] = useReducer((n) => n + 1, 0); // Escape closes any dialog, so the sign-in dialog must reopen
-  useEffect(() => watchConnection(redraw), []);
   const cluster = useLive('cluster', 5000).data;
   return html`
     ${connection.unreachableSince && html`<${UnreachableBanner} since=${connection.unreachableSince} cluster=${cluster} />`}
-    ${connection.tokenRequired && html`<${SignInDialog} key=${dialogKey} close=${reopenDialog} />`}
     ${!connection.unreachableSince && cluster && view !== 'cluster'
       && troubles(cluster).filter((trouble) => trouble.bad).map((trouble) => html`
       <p key=${trouble.title} class="notice bad" role="status">${trouble.title} <a href=${to('cluster')}>View details</a></p>`)}`;
@@ -69,32 +66,41 @@ function UnreachableBanner({ since, cluster }) {
       : 'The data shown may be out of date. If the node does not recover, open the dashboard on another node.'}</p>`;
 }
 
-/** The sign-out button. It is absent if the browser has no session, as on a cluster that requires no token. */
-export function SignOut() {
-  const session = useLive('session', 60_000).data;
-  return session?.signedIn && html`<div class="sign-out"><${Action} press=${signOut}>Sign out<//></div>`;
-}
+/** Shows the signed-in token and its permissions. It is absent on a cluster that requires no token. */
+export const Account = () => session?.token && html`
+  <div class="account" role="group" aria-label="Account">
+    <p>Signed in as <strong>${session.token}</strong>
+      <small>${session.roles.join(', ')} on ${isRestricted() ? session.queues.join(', ') : 'all queues'}${
+        session.payloads ? '' : '; payloads hidden'}</small></p>
+    ${session.signedIn && html`<${Action} press=${signOut}>Sign out<//>`}
+  </div>`;
 
-function SignInDialog({ close }) {
+const cannotRead = { message: 'This token does not have the read role, which the dashboard requires. Use another token.' };
+
+export function SignIn() {
+  const [dialogKey, reopenDialog] = useReducer((n) => n + 1, 0); // Escape closes any dialog, so this one must reopen
   const [value, setValue] = useState('');
-  const [error, setError] = useState(null);
+  const [error, setError] = useState(session && (hasRole(session, 'read')
+    ? { message: 'Your session has ended. You signed out, or the session or its token has expired or was revoked.' }
+    : cannotRead));
   const use = async (event) => {
     event.preventDefault();
     try {
-      await signIn(value.trim());
+      if (hasRole(await describeToken(value.trim()), 'read')) await signIn(value.trim());
+      else setError(cannotRead);
     } catch (failure) {
       if (!(failure instanceof ApiError)) throw failure;
-      setError(failure.status === 401 ? { message: 'Invalid token.' } : failure);
+      setError(failure.status === 401 ? { message: 'Invalid token. It may have expired or been revoked.' } : failure);
     }
   };
   return html`
-    <${Dialog} title="Authentication required" close=${close}>
+    <${Dialog} key=${dialogKey} title="Authentication required" close=${reopenDialog} ignoresBackdrop>
       <form onSubmit=${use} class="sheet">
-        ${error && html`<${Failure} error=${error} />`}
+        <${Failure} error=${error} />
         <label>Token<input type="password" autocomplete="current-password" required value=${value}
           onInput=${(event) => setValue(event.target.value)} /></label>
-        <small>Enter the nodes' <code>AdminToken</code> setting. You stay signed in for 12 hours, or until you sign out
-          or close the browser.</small>
+        <small>Enter a token with the <code>read</code> role, or the nodes' <code>AdminToken</code> setting. You stay signed
+          ${' '}in for 12 hours, or until you sign out or close the browser.</small>
         <div class="buttons"><button class="main">Sign in</button></div>
       </form>
     <//>`;

@@ -4,6 +4,7 @@ import { to } from './address.js';
 import { headline } from './format.js';
 import { retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time } from './parts.js';
+import { may } from './session.js';
 import { WhyWaiting } from './waiting.js';
 
 /** The job fields that the table requests from the cluster. */
@@ -44,7 +45,7 @@ function Row({ job, refresh }) {
     setRetried({ version: job.version, text: await retry(job.id) ? 'Retried' : 'Already retried' });
     await refresh();
   };
-  const canRetry = job.state === 'dead' || job.state === 'cancelled';
+  const canRetry = may('operate') && (job.state === 'dead' || job.state === 'cancelled');
   return html`
     <tr>
       <td data-label="Job">

@@ -39,6 +39,7 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
     const number = (field, unit = 1) => (fields[field].value === '' ? null : Math.round(fields[field].value * unit));
     const permits = number('permits');
     const timeoutMs = number('timeout', 1000);
+    const target = fields.deadLetterQueue.value.trim();
     const hasOtherDefaults = Object.keys(defaults ?? {}).some((field) => field !== 'timeoutMs');
     try {
       await change('PATCH', `queues/${name}`, {
@@ -46,7 +47,8 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
         rate: permits && { permits, perMs: number('seconds', 1000) ?? 1000 },
         maxJobs: number('maxJobs'),
         onFull: fields.onFull.value || null,
-        deadLetterQueue: fields.deadLetterQueue.value.trim() || null,
+        // An unchanged dead letter queue is omitted, because the token may not have access to it.
+        deadLetterQueue: target === deadLetterQueue ? undefined : target || null,
         defaults: timeoutMs || hasOtherDefaults ? { timeoutMs } : null,
       });
       await done();
@@ -55,7 +57,7 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
     }
   };
   const input = (field, value, min = 1) =>
-    html`<input name=${field} type="number" min=${min} step=${min} value=${value} placeholder="no limit" />`;
+    html`<input name=${field} type="number" min=${min} step=${min} defaultValue=${value} placeholder="no limit" />`;
   return html`
     <form class="sheet limits" onSubmit=${save}>
       <${Failure} error=${error} isForm />
@@ -71,7 +73,7 @@ function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetter
           <option value="wait" selected=${onFull === 'wait'}>wait for capacity</option>
         </select></label>
       </div>
-      <label>Dead letter queue <input name="deadLetterQueue" value=${deadLetterQueue} placeholder="none" />
+      <label>Dead letter queue <input name="deadLetterQueue" defaultValue=${deadLetterQueue} placeholder="none" />
         <small>Dead jobs are moved to this queue.</small></label>
       <label>Timeout per attempt (seconds) ${input('timeout', defaults?.timeoutMs && defaults.timeoutMs / 1000, 0.001)}
         <small>An attempt that runs longer fails. Applies to new jobs that do not set their own timeout.</small></label>

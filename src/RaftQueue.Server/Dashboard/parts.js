@@ -1,7 +1,9 @@
 // Components shared by several views: state badges, timestamps, notices and buttons with confirmation dialogs.
 import { html, useEffect, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
+import { useLive } from './api.js';
 import { dateTime, relative } from './format.js';
+import { session } from './session.js';
 
 /**
  * The states by which jobs are counted and listed. A retrying job is waiting for another attempt after a failure. The cluster
@@ -26,7 +28,32 @@ export const deadReasons = {
 /** A job's type as a link, followed by a payload preview that helps to identify the job. */
 export const JobName = ({ job }) => html`
   <a href=${to('jobs', job.id)}>${job.type ?? job.id}</a>
-  <code class="clip quiet">${job.payloadPreview ?? job.contentType ?? 'bytes'}</code>`;
+  ${job.payloadHidden
+    ? html`<span class="clip quiet">Payload hidden</span>`
+    : html`<code class="clip quiet">${job.payloadPreview ?? job.contentType ?? 'bytes'}</code>`}`;
+
+/** Text with a button that copies it to the clipboard. */
+export function Copyable({ text, label }) {
+  const element = useRef(null);
+  const [copied, setCopied] = useState(false);
+  const copy = () => {
+    getSelection().selectAllChildren(element.current);
+    setCopied(document.execCommand('copy')); // navigator.clipboard requires HTTPS
+  };
+  return html`<code ref=${element}>${text}</code> <button type="button" class="small" onClick=${copy}
+    aria-label=${label}>${copied ? 'Copied' : 'Copy'}</button>`;
+}
+
+/** A hook that returns a notice if the cluster cannot store tokens or audit records, and null otherwise. */
+export function useUnavailable(subject) {
+  const version = useLive('cluster', 5000).data?.clusterVersion ?? Infinity;
+  if (!session.token) {
+    return html`<p class="notice">${subject} require the <code>AdminToken</code> setting. Without it, every client has full
+      ${' '}access. Set it on all nodes and restart them.</p>`;
+  }
+  return version < 2 ? html`<p class="notice">${subject} require cluster version 2, and this cluster has version ${version}.
+    ${' '}Update all nodes, then run <code>raftqueue cluster upgrade</code>.</p>` : null;
+}
 
 /** A self-updating relative time, such as "5 min ago", with the full timestamp on hover and for screen readers. */
 export function Time({ at }) {
@@ -89,12 +116,16 @@ export function Action({ press, question, kind = 'plain', label, title, disabled
       <//>`}`;
 }
 
-/** A modal dialog. The browser traps the focus, closes the dialog on Escape and then restores the focus. */
-export function Dialog({ title, close, children }) {
+/**
+ * A modal dialog. The browser traps the focus, closes the dialog on Escape and then restores the focus. A click outside the
+ * dialog also closes it, unless `ignoresBackdrop` is set.
+ */
+export function Dialog({ title, close, ignoresBackdrop, children }) {
   const dialog = useRef(null);
   useEffect(() => dialog.current.showModal(), []);
   return html`
-    <dialog ref=${dialog} aria-label=${title} onClose=${close} onClick=${(event) => event.target === dialog.current && close?.()}>
+    <dialog ref=${dialog} aria-label=${title} onClose=${close}
+      onClick=${(event) => event.target === dialog.current && !ignoresBackdrop && close?.()}>
       <div class="sheet"><h2>${title}</h2>${children}</div>
     </dialog>`;
 }

@@ -5,6 +5,7 @@ import { to } from './address.js';
 import { count, headline, plural, withoutIds } from './format.js';
 import { readJobs, retry } from './job-lists.js';
 import { Action, deadReasons } from './parts.js';
+import { may } from './session.js';
 
 /** Fetches the number of dead jobs for each failure reason. */
 async function read(path) {
@@ -75,7 +76,7 @@ function Group({ reason, jobs, path, link, finished }) {
       ${link ? html`<a class="clip" href=${link} title=${reason}>${reason}</a>` : html`<strong class="clip">${reason}</strong>`}
       <span role="status">${progress}</span>
       <span>${plural(jobs, 'job')}</span>
-      <${Action} press=${retryAll} question=${question} disabled=${jobs === 0}
-        label="Retry matching: ${reason}">Retry matching<//>
+      ${may('operate') && html`<${Action} press=${retryAll} question=${question} disabled=${jobs === 0}
+        label="Retry matching: ${reason}">Retry matching<//>`}
     </li>`;
 }

@@ -1,6 +1,6 @@
 // Samples the job counts and completion rates of all queues. Sampling runs in every view while the dashboard is open.
 import { useEffect, useReducer } from './lib/preact.js';
-import { get } from './api.js';
+import { getAll } from './api.js';
 
 const everyMs = 2000;
 const listeners = new Set();
@@ -13,17 +13,6 @@ export let failure = null;
 export function onSample(listener) {
   listeners.add(listener);
   return () => listeners.delete(listener);
-}
-
-/** Fetches all queues, following the pagination cursors. */
-export async function allQueues() {
-  const queues = [];
-  for (let next = ''; next !== undefined;) {
-    const page = await get(`queues?limit=1000${next && `&cursor=${encodeURIComponent(next)}`}`);
-    queues.push(...page.queues);
-    next = page.next;
-  }
-  return queues;
 }
 
 function sum(queues) {
@@ -48,7 +37,7 @@ function addRates(queues, before, seconds) {
 
 async function sample() {
   const before = now;
-  now = sum(await allQueues());
+  now = sum(await getAll('queues'));
   if (before) addRates(now.queues, before.queues, (now.at - before.at) / 1000);
 }
 

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Deque.AxeCore.Commons;
+using Deque.AxeCore.Playwright;
 using Microsoft.Playwright;
 
 namespace RaftQueue.Dashboard.Tests;
@@ -53,6 +55,35 @@ public sealed class Chromium : IAsyncLifetime
         await page.GotoAsync(new Uri(node, $"#/{view}").AbsoluteUri);
         await visit(page);
         Assert.Empty(errors);
+    }
+
+    /// <summary>Checks that the page is accessible in both color schemes and fits a phone.</summary>
+    internal static async Task AssertAccessibleAsync(IPage page)
+    {
+        foreach (ColorScheme colours in new[] { ColorScheme.Light, ColorScheme.Dark })
+        {
+            // Reduced motion disables transitions, so the contrast check sees the final colors.
+            await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
+            AxeResult result = await page.RunAxe();
+            Assert.True(
+                result.Violations.Length == 0,
+                string.Join(
+                    '\n',
+                    result.Violations.Select(violation => $"{colours}: {violation.Help}: {violation.Nodes[0].Html}")
+                )
+            );
+        }
+
+        // Resize and check several times, because an element that redraws on resize may be too wide only briefly.
+        for (int turn = 0; turn < 10; turn++)
+        {
+            await page.SetViewportSizeAsync(1280, 800);
+            await page.SetViewportSizeAsync(390, 800);
+            Assert.True(
+                await page.EvaluateAsync<bool>("document.documentElement.scrollWidth <= innerWidth"),
+                "The page is wider than a phone."
+            );
+        }
     }
 
     private static string Find()

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Deque.AxeCore.Commons;
-using Deque.AxeCore.Playwright;
 using Microsoft.Playwright;
 using RaftQueue.Cli.Tests;
 using static Microsoft.Playwright.Assertions;
@@ -66,6 +64,32 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
             JsonElement job = await cluster.JsonAsync("jobs", "chores");
             Assert.Equal("""{"id":12345678901234567890}""", job.GetProperty("payload").GetRawText());
             Assert.Equal("Sweep", job.GetProperty("type").GetString());
+        });
+
+    [Theory]
+    [InlineData("schedules")]
+    [InlineData("jobs")]
+    public Task TheHeadingStaysFirstWhenAViewRecoversFromAnError(string view) =>
+        chromium.VisitAsync(cluster.Http(1), "cluster", async page =>
+        {
+            await page.RouteAsync($"**/v1/{view}?*", route => route.FulfillAsync(new() { Status = 503 }));
+            await page.GotoAsync(new Uri(cluster.Http(1), $"#/{view}").AbsoluteUri);
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("HTTP 503");
+            await page.UnrouteAllAsync(new() { Behavior = UnrouteBehavior.Wait });
+            await page.EvaluateAsync("document.dispatchEvent(new Event('visibilitychange'))"); // polls immediately
+            await Expect(page.GetByRole(AriaRole.Alert)).ToHaveCountAsync(0);
+            // This assertion does not retry, because the next poll would correct the order.
+            Assert.Equal("heading", await page.Locator("main > :not(.notice)").First.GetAttributeAsync("class"));
+        });
+
+    [Fact]
+    public async Task TokensAndTheAuditLogExplainThatTheyRequireAnAdminToken() =>
+        await chromium.VisitAsync(cluster.Http(1), "tokens", async page =>
+        {
+            await Expect(page.GetByText("Tokens require the AdminToken setting")).ToBeVisibleAsync();
+            await Expect(page.GetByRole(AriaRole.Button)).ToHaveCountAsync(0);
+            await page.GetByRole(AriaRole.Link, new() { Name = "Audit" }).ClickAsync();
+            await Expect(page.GetByText("Audit records require the AdminToken setting")).ToBeVisibleAsync();
         });
 
     [Fact]
@@ -135,30 +159,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         {
             await Expect(page.GetByText("Loading…")).ToHaveCountAsync(0);
             await Expect(page.GetByText("Loading failure reasons…")).ToHaveCountAsync(0);
-            foreach (ColorScheme colours in new[] { ColorScheme.Light, ColorScheme.Dark })
-            {
-                // Reduced motion disables transitions, so the contrast check sees the final colors.
-                await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
-                AxeResult result = await page.RunAxe();
-                Assert.True(
-                    result.Violations.Length == 0,
-                    string.Join(
-                        '\n',
-                        result.Violations.Select(violation => $"{colours}: {violation.Help}: {violation.Nodes[0].Html}")
-                    )
-                );
-            }
-
-            // Resize and check several times, because an element that redraws on resize may be too wide only briefly.
-            for (int turn = 0; turn < 10; turn++)
-            {
-                await page.SetViewportSizeAsync(1280, 800);
-                await page.SetViewportSizeAsync(390, 800);
-                Assert.True(
-                    await page.EvaluateAsync<bool>("document.documentElement.scrollWidth <= innerWidth"),
-                    "The page is wider than a phone."
-                );
-            }
+            await Chromium.AssertAccessibleAsync(page);
         });
     }
 }

@@ -176,6 +176,13 @@ public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassF
             await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
             await Expect(page.GetByText("Size limit: 50 unfinished jobs. Further jobs wait for capacity.")).ToBeVisibleAsync();
             await Expect(page.GetByText("Dead letter queue: lost-parcels.")).ToBeVisibleAsync();
+
+            // A refresh of the view behind the form must not discard the input.
+            await page.GetByRole(AriaRole.Button, new() { Name = "Limits" }).ClickAsync();
+            await page.GetByLabel("Max unfinished jobs").FillAsync("60");
+            await cluster.PostAsync("v1/queues/parcels/jobs", "{}");
+            await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Ready 2" })).ToBeVisibleAsync();
+            await Expect(page.GetByLabel("Max unfinished jobs")).ToHaveValueAsync("60");
         });
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Playwright;
 using RaftQueue.Cli.Tests;
 using static Microsoft.Playwright.Assertions;
+using static RaftQueue.Dashboard.Tests.SecuredCluster;
 
 namespace RaftQueue.Dashboard.Tests;
 
@@ -10,9 +11,7 @@ namespace RaftQueue.Dashboard.Tests;
 [Collection(InChromium.Name)]
 public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
 {
-    internal const string Token = "0123456789abcdef";
-
-    private readonly LocalCluster _cluster = new() { Restarts = false, Token = Token };
+    private readonly SecuredCluster _cluster = new() { Restarts = false };
 
     public Task InitializeAsync() => _cluster.InitializeAsync();
 
@@ -25,7 +24,7 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
         int[] others = [.. new[] { 1, 2, 3 }.Where(node => node != leader)];
         await chromium.VisitAsync(_cluster.Http(others[0]), "cluster", async page =>
         {
-            await SignInAsync(page, Token);
+            await SignInAsync(page, AdminToken);
             ILocator Node(int id) => page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = $"Node {id}" });
             await Expect(Node(leader)).ToContainTextAsync("leader");
             await Expect(page.GetByText("All nodes are responding.")).ToBeVisibleAsync();
@@ -51,14 +50,15 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
     public async Task TheDashboardFailsOverToAnotherNodeAndStoresNoToken()
     {
         int leader = await _cluster.LeaderAsync();
+        string secret = await _cluster.CreateTokenAsync("viewer", ["read"], "mail");
         await chromium.VisitAsync(_cluster.Http(leader), "schedules", async page =>
         {
             var addresses = new ConcurrentQueue<string>();
             page.Context.Request += (_, request) => addresses.Enqueue(request.Url);
             page.FrameNavigated += (_, frame) => addresses.Enqueue(frame.Url);
-            await SignInAsync(page, "wrong");
+            await SubmitTokenAsync(page, "wrong");
             await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("Invalid token.");
-            await SignInAsync(page, Token);
+            await SignInAsync(page, secret);
             await Expect(page.GetByText("No schedules yet.")).ToBeVisibleAsync();
 
             IPage tab = await page.Context.NewPageAsync();
@@ -71,21 +71,13 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
             await Expect(page).Not.ToHaveURLAsync(new Uri(_cluster.Http(leader), "#/schedules").AbsoluteUri);
             await Expect(page.GetByText("No schedules yet.")).ToBeVisibleAsync();
             await Expect(page.GetByText($"Node {leader} is not responding. View details")).ToBeVisibleAsync();
+            await Expect(page.GetByLabel("Account")).ToContainTextAsync("viewer");
             Assert.EndsWith("/#/schedules", page.Url, StringComparison.Ordinal);
-            Assert.DoesNotContain(addresses, address => address.Contains(Token, StringComparison.Ordinal));
+            Assert.DoesNotContain(addresses, address => address.Contains(secret, StringComparison.Ordinal));
             Assert.Equal(
                 "",
                 await page.EvaluateAsync<string>("document.cookie + Object.values(sessionStorage) + Object.values(localStorage)")
             );
         });
-    }
-
-    internal static async Task SignInAsync(IPage page, string token)
-    {
-        ILocator dialog = page.GetByRole(AriaRole.Dialog);
-        await dialog.GetByLabel("Token").FillAsync(token);
-        await dialog.GetByRole(AriaRole.Button).ClickAsync();
-        if (token == Token)
-            await Expect(dialog).ToHaveCountAsync(0);
     }
 }

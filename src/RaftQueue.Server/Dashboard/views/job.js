@@ -1,11 +1,12 @@
 // The job details view: the payload, the attempt history and the available actions.
-import { html, useMemo, useRef, useState } from '../lib/preact.js';
+import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
 import { count, dateTime, duration, headline, plural } from '../format.js';
 import { parseJob, pretty } from '../json.js';
-import { Action, Failure, Heading, State, Time, deadReasons } from '../parts.js';
+import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
+import { isAccessible, may } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 
 const readJob = (path) => get(path, parseJob);
@@ -19,10 +20,10 @@ export function Job({ id }) {
     await refresh();
     setEditing(false);
   };
-  const edit = job.state !== 'leased' && !job.movedTo
+  const edit = may('operate') && job.state !== 'leased' && !job.movedTo
     && html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
   return html`
-    <${Heading} title=${job.type ?? 'Job'}>${!error && !isEditing
+    <${Heading} title=${job.type ?? 'Job'}>${may('operate') && !error && !isEditing
       && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}<//>
     <${Failure} error=${error} />
     ${job.state === 'dead' && job.error && html`
@@ -32,9 +33,10 @@ export function Job({ id }) {
     <div class="columns">
       <${Facts} job=${job} />
       <div>
-        ${job.payloadBase64 !== undefined ? html`<${Bytes} job=${job} />`
+        ${job.payloadHidden ? html`<${HiddenPayload} />`
+          : job.payloadBase64 !== undefined ? html`<${Bytes} job=${job} />`
           : isEditing ? html`<${PayloadForm} job=${job} path=${path} refresh=${refresh} close=${close} />`
-            : html`<${Content} title="Payload" json=${job.payload}>${edit}<//>`}
+          : html`<${Content} title="Payload" json=${job.payload}>${edit}<//>`}
         ${job.progress && html`<${Content} title="Progress" json=${job.progress} />`}
         ${job.result && job.result !== '""' && html`<${Content} title="Result" json=${job.result} />`}
         <${Attempts} job=${job} />
@@ -80,7 +82,7 @@ function Facts({ job }) {
       ${job.state === 'blocked' && (job.reason === 'dependency'
         ? `Waiting for ${plural(open.length, 'other job')}.`
         : 'Waiting for earlier jobs in its group.')}`,
-    ID: html`<${Id} id=${job.id} />`,
+    ID: html`<${Copyable} text=${job.id} label="Copy job ID" />`,
     Queue: html`<a href=${to('queues', job.queue)}>${job.queue}</a>`,
     Worker: lease && jobs('worker', lease.worker),
     'Lease expires': at(lease?.expiresAt),
@@ -100,10 +102,10 @@ function Facts({ job }) {
     Dependents: job.dependents && html`<${JobLinks} ids=${job.dependents} />`,
     Schedule: job.schedule && html`<a href=${to('schedules', job.schedule)}>${job.schedule}</a>`,
     'Scheduled for': at(job.scheduledFor),
-    'Moved to': job.movedTo && html`<a href=${to('jobs', job.movedTo.id)}>${job.movedTo.queue}</a>`,
-    'Moved from': job.origin && html`<a href=${to('jobs', job.origin.id)}>${job.origin.queue}</a>`,
+    'Moved to': job.movedTo && html`<${QueueOfJob} ...${job.movedTo} />`,
+    'Moved from': job.origin && html`<${QueueOfJob} ...${job.origin} />`,
     Tags: job.tags.length > 0 && job.tags.map((tag) => html`${jobs('tag', tag)} `),
-    ...Object.fromEntries(Object.entries(job.headers).map(([name, value]) => [`Header ${name}`, value])),
+    ...Object.fromEntries(Object.entries(job.headers ?? {}).map(([name, value]) => [`Header ${name}`, value])),
     ...Object.fromEntries(Object.entries(job.attributes ?? {}).map(([name, { value, base64 }]) =>
       [`Attribute ${name}`, value ?? base64])),
   };
@@ -119,16 +121,11 @@ const JobLinks = ({ ids }) => html`
   ${ids.slice(0, maxLinks).map((id) => html`<a key=${id} href=${to('jobs', id)}><code>${id}</code></a> `)}
   ${ids.length > maxLinks && `and ${count(ids.length - maxLinks)} more`}`;
 
-function Id({ id }) {
-  const text = useRef(null);
-  const [copied, setCopied] = useState(false);
-  const copy = () => {
-    getSelection().selectAllChildren(text.current);
-    setCopied(document.execCommand('copy')); // navigator.clipboard requires HTTPS
-  };
-  return html`<code ref=${text}>${id}</code> <button type="button" class="small" onClick=${copy}
-    aria-label="Copy job ID">${copied ? 'Copied' : 'Copy'}</button>`;
-}
+const QueueOfJob = ({ id, queue }) => (isAccessible(queue) ? html`<a href=${to('jobs', id)}>${queue}</a>` : queue);
+
+const HiddenPayload = () => html`
+  <section class="card"><h2>Payload</h2>
+    <p class="quiet">The payload, result and headers are hidden because this token may not read payloads.</p></section>`;
 
 /** Shows indented JSON, or plain text if the value is a JSON string. */
 function Content({ title, json, children }) {

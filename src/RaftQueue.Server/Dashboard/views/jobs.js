@@ -8,6 +8,7 @@ import { JobTable, shownFields } from '../job-table.js';
 import { Action, Failure, Heading, stateName } from '../parts.js';
 import { Reasons } from '../reasons.js';
 import { useSample } from '../samples.js';
+import { isRestricted, may } from '../session.js';
 import { JobFilter, countJobs, read, words } from '../job-filter.js';
 import { Operation } from '../operation.js';
 
@@ -53,10 +54,11 @@ export function Jobs({ filter: address }) {
     setOperation({ id, done });
   };
   const found = data?.jobs.length > 0;
+  const mayChangeAll = may('operate') && (filter.queue !== undefined || !isRestricted());
   const isFirst = !address.has('cursor');
   return html`
     <${Heading} title="Jobs">
-      ${found && !filter.error && changes.map((one) =>
+      ${mayChangeAll && found && !filter.error && changes.map((one) =>
         html`<${BulkAction} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`)}
     <//>
     <${JobFilter} filter=${filter} sample=${sample} />

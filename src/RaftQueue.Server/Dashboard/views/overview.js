@@ -1,4 +1,4 @@
-// The overview: job counts and throughput across all queues.
+// The overview: job counts across the queues that the token may read, and the throughput of the cluster.
 import { html, useEffect, useMemo, useReducer } from '../lib/preact.js';
 import { to } from '../address.js';
 import { get, useLive } from '../api.js';
@@ -6,6 +6,7 @@ import { count, duration, rate } from '../format.js';
 import { Empty, Failure, Heading } from '../parts.js';
 import { Chart } from '../chart.js';
 import { failure, now, onSample } from '../samples.js';
+import { isRestricted, may, noAccessibleQueues } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 
 export function Overview() {
@@ -14,7 +15,10 @@ export function Overview() {
   if (!now) {
     return html`<${Heading} title="Overview" />${failure ? html`<${Failure} error=${failure} />` : html`<${Empty}>Loading…<//>`}`;
   }
-  if (now.queues.length === 0) return html`<${Heading} title="Overview" /><${FirstJob} />`;
+  if (now.queues.length === 0) {
+    return html`<${Heading} title="Overview" />${isRestricted() ? html`<${Empty}>${noAccessibleQueues()}<//>`
+      : may('enqueue') ? html`<${FirstJob} />` : html`<${Empty}>No jobs yet.<//>`}`;
+  }
   return html`
     <${Heading} title="Overview" />
     <${Failure} error=${failure} />
@@ -51,10 +55,12 @@ function Throughput() {
   const { spanMs, time, ...lines } = data ?? { spanMs: 0, time: [], enqueued: [], succeeded: [], failed: [] };
   const last = (name) => (spanMs ? rate(lines[name].at(-1)) : '–');
   const span = spanMs ? `last ${duration(spanMs)}` : '';
+  const title = isRestricted() ? 'Jobs per second in the whole cluster' : 'Jobs per second';
   return html`
     <section class="card">
-      <h2>Jobs per second <small>${span}</small></h2>
-      <${Chart} label=${`Jobs per second, ${span}`} time=${time} lines=${[
+      <h2>${title} <small>${span}</small></h2>
+      ${isRestricted() && html`<p class="quiet">Includes queues that this token cannot access.</p>`}
+      <${Chart} label=${`${title}, ${span}`} time=${time} lines=${[
         { name: 'Enqueued', values: lines.enqueued, colour: '--blue' },
         { name: 'Succeeded', values: lines.succeeded, colour: '--green' },
         { name: 'Failed', values: lines.failed, colour: '--red' }]} />

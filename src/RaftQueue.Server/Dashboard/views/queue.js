@@ -6,6 +6,7 @@ import { capital, count, duration, plural } from '../format.js';
 import { Limits, describeLimits } from '../limits.js';
 import { Operation } from '../operation.js';
 import { Action, Failure, Heading, countOf, stateName, states } from '../parts.js';
+import { may } from '../session.js';
 import { WhyWaiting, useWhyWaiting } from '../waiting.js';
 
 export function Queue({ name }) {
@@ -16,9 +17,12 @@ export function Queue({ name }) {
   const { counts, settings, paused, oldestReadyAgeMs } = queue;
   const limits = describeLimits(settings);
   return html`
-    <${Heading} title=${name}>${!error && html`<${Buttons} queue=${queue} refresh=${refresh} begin=${setOperation} />`}<//>
+    <${Heading} title=${name}>
+      ${!error && html`<a class="button" href=${to('jobs', '', { queue: name })}>View jobs</a>`}
+      ${!error && may('operate') && html`<${Buttons} queue=${queue} refresh=${refresh} begin=${setOperation} />`}
+    <//>
     <${Failure} error=${error} />
-    ${paused && html`<p class="notice">This queue is paused. Jobs can be enqueued, but none are leased until you resume it.</p>`}
+    ${paused && html`<p class="notice">This queue is paused. Jobs can be enqueued, but none are leased until it is resumed.</p>`}
     ${!paused && isHeld && html`<p class="notice"><${WhyWaiting} queue=${name} /></p>`}
     ${operation
       && html`<${Operation} key=${operation.id} ...${operation} finished=${refresh} close=${() => setOperation(null)} />`}
@@ -75,7 +79,6 @@ function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) 
     yes: 'Delete queue',
   };
   return html`
-    <a class="button" href=${to('jobs', '', { queue: name })}>View jobs</a>
     <${Action} press=${pause}>${paused ? 'Resume' : 'Pause'}<//>
     <${Limits} name=${name} settings=${settings} saved=${refresh} />
     ${counts.dead > 0

@@ -5,6 +5,7 @@ import { to } from '../address.js';
 import { capital, count, duration, rate } from '../format.js';
 import { Action, Empty, Heading, State, countOf, stateName, states } from '../parts.js';
 import { useSample } from '../samples.js';
+import { isRestricted, may, noAccessibleQueues } from '../session.js';
 import { Queue } from './queue.js';
 
 const maxRows = 200;
@@ -32,7 +33,8 @@ export function Queues({ address }) {
         onInput=${(event) => location.replace(to('queues', '', { search: event.target.value, sort }))} />
     <//>
     ${sample && found.length === 0
-      && html`<${Empty}>${search ? `No queues match "${search}".` : 'No queues yet. Enqueue a job to create one.'}<//>`}
+      && html`<${Empty}>${search ? `No queues match "${search}".`
+        : isRestricted() ? noAccessibleQueues() : 'No queues yet. Enqueue a job to create one.'}<//>`}
     ${found.length > 0 && html`
       <div class="scroll"><table class="cards queues">
         <thead><tr>
@@ -69,7 +71,7 @@ function Row({ queue }) {
       ${cell('Longest wait', counts.ready, counts.ready ? duration(oldestReadyAgeMs) : '–')}
       ${cell('Done/s', succeeded, rate(succeeded))}
       ${cell('Failed/s', failed, rate(failed))}
-      <td class="actions"><${Action} press=${pause}
-        label="${paused ? 'Resume' : 'Pause'} ${name}">${paused ? 'Resume' : 'Pause'}<//></td>
+      <td class="actions">${may('operate') && html`<${Action} press=${pause}
+        label="${paused ? 'Resume' : 'Pause'} ${name}">${paused ? 'Resume' : 'Pause'}<//>`}</td>
     </tr>`;
 }

@@ -5,16 +5,21 @@ import { change, get, useLive } from '../api.js';
 import { duration } from '../format.js';
 import { Action, Empty, Failure, Heading, State, Time } from '../parts.js';
 import { exact, ScheduleForm } from '../schedule-form.js';
+import { may } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 
 const dayMs = 86_400_000;
 const read = (path) => get(path, (text) => JSON.parse(text, exact));
 const path = (schedule, action = '') => `schedules/${encodeURIComponent(schedule.name)}${action}`;
 
+/** Saving a schedule replaces its job, so editing one whose payload is hidden would erase the payload. */
+const isPayloadHidden = (schedule) => schedule.payloadHidden;
+
 export function Schedules() {
   const { data, error, refresh } = useLive('schedules?limit=1000', 3000, read);
   const [edited, setEdited] = useState(undefined); // the schedule being edited, or null for a new one
-  const add = html`<button type="button" class="main" onClick=${() => setEdited(null)}>New schedule</button>`;
+  const add = may('operate')
+    && html`<button type="button" class="main" onClick=${() => setEdited(null)}>New schedule</button>`;
   if (!data) {
     return html`<${Heading} title="Schedules" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
   }
@@ -25,6 +30,8 @@ export function Schedules() {
       ? html`<${Empty}>No schedules yet. A schedule enqueues a job periodically, such as nightly or every five minutes.<//>`
       : html`<${Upcoming} schedules=${data.schedules} /><${All} schedules=${data.schedules} edit=${setEdited}
         refresh=${refresh} />`}
+    ${may('operate') && data.schedules.some(isPayloadHidden)
+      && html`<p class="quiet">Payloads are hidden from this token, so it cannot edit schedules here.</p>`}
     ${data.next
       && html`<p class="quiet">Showing the first 1,000 schedules. Run <code>raftqueue schedules</code> to list all.</p>`}
     ${edited !== undefined && html`<${ScheduleForm} schedule=${edited}
@@ -102,17 +109,18 @@ function Row({ schedule, edit, refresh }) {
         ${lastJob ? html`<${LastJob} key=${lastJob} id=${lastJob} />` : 'None yet'}
         ${lastError
           && html`<br /><span class="alarm">Skipped <${Time} at=${lastError.at} />: ${lastError.detail}</span>`}</span></td>
-      <td class="actions"><div class="buttons">
+      <td class="actions">${may('operate') && html`<div class="buttons">
         <${Action} label="Run now: ${name}" press=${act('POST', '/run')}>Run now<//>
         <${Action} label="${paused ? 'Resume' : 'Pause'} ${name}"
           press=${act('POST', paused ? '/resume' : '/pause')}>${paused ? 'Resume' : 'Pause'}<//>
-        <button type="button" aria-label="Edit ${name}" onClick=${() => edit(schedule)}>Edit</button>
+        ${!isPayloadHidden(schedule)
+          && html`<button type="button" aria-label="Edit ${name}" onClick=${() => edit(schedule)}>Edit</button>`}
         <${Action} label="Delete ${name}" kind="danger" press=${act('DELETE')}
           question=${{
             title: `Delete ${name}?`, text: 'The schedule will stop enqueuing jobs. Existing jobs are not affected.',
             yes: 'Delete',
           }}>Delete<//>
-      </div></td>
+      </div>`}</td>
     </tr>`;
 }
 

@@ -6,6 +6,7 @@ import { count, plural } from '../format.js';
 import { readJobs } from '../job-lists.js';
 import { Empty, Failure, Heading, JobName, Time } from '../parts.js';
 import { now } from '../samples.js';
+import { isRestricted } from '../session.js';
 
 const maxJobs = 1000;
 const shownFields = 'type,queue,attempt,maxAttempts,startedAt,cancelRequested,lease,payloadPreview,contentType';
@@ -54,7 +55,7 @@ export function Workers() {
 }
 
 const NoWorker = () => html`
-  <${Empty}>No workers are connected${now?.counts.ready > 0
+  <${Empty}>No workers are connected${isRestricted() && ' to the queues of this token'}${now?.counts.ready > 0
     && html`, with <a href=${to('jobs', '', { state: 'ready' })}>${plural(now.counts.ready, 'job')}</a> ready to run`}.
     Start one with <code>raftqueue work QUEUE -- COMMAND</code>.<//>`;
 

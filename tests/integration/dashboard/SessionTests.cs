@@ -1,0 +1,203 @@
+using System.Net;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.Playwright;
+using static Microsoft.Playwright.Assertions;
+using static RaftQueue.Dashboard.Tests.SecuredCluster;
+
+namespace RaftQueue.Dashboard.Tests;
+
+/// <summary>Tests sessions, roles, tokens and the audit log on a cluster that requires a token.</summary>
+[Trait("Category", "Long")]
+[Collection(InChromium.Name)]
+public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IClassFixture<SecuredCluster>
+{
+    [Fact]
+    public Task SigningOutClearsThePageAndEndsTheSessionInEveryTab() =>
+        chromium.VisitAsync(cluster.Http(1), "schedules", async page =>
+        {
+            await SignInAsync(page, AdminToken);
+            IPage tab = await page.Context.NewPageAsync();
+            await tab.GotoAsync(new Uri(cluster.Http(2), "#/schedules").AbsoluteUri);
+            await Expect(Button(tab, "New schedule")).ToBeVisibleAsync();
+
+            await Button(tab, "Sign out").ClickAsync();
+            foreach (IPage one in new[] { tab, page })
+            {
+                await Expect(one.GetByRole(AriaRole.Dialog)).ToContainTextAsync("Authentication required");
+                await Expect(one.Locator("main")).ToHaveCountAsync(0);
+            }
+
+            Assert.Empty(await page.Context.CookiesAsync());
+        });
+
+    [Fact]
+    public async Task AReadOnlyTokenSeesNoControlsAndNoPayloadsUntilItIsRevoked()
+    {
+        string id = await CreateDeadJobAndScheduleAsync("billing-eu");
+        string worker = await cluster.CreateTokenAsync("worker", ["work"], "*");
+        string viewer = await cluster.CreateTokenAsync("viewer", ["read"], "billing-*");
+        await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
+        {
+            await SubmitTokenAsync(page, worker);
+            await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("does not have the read role");
+            Assert.Empty(await page.Context.CookiesAsync());
+            await SignInAsync(page, viewer);
+            await Expect(page.GetByLabel("Account")).ToContainTextAsync("viewer");
+            await Expect(page.GetByLabel("Views").GetByRole(AriaRole.Listitem))
+                .ToHaveTextAsync(["Overview", "Queues", "Jobs", "Schedules", "Workers", "Cluster"]);
+
+            await ExpectButtonsAsync(page, "overview", "Jobs per second in the whole cluster");
+            await ExpectButtonsAsync(page, "queues", "Longest wait", awaitedRow: "billing-eu");
+            await ExpectButtonsAsync(page, "queues/billing-eu", "View jobs");
+            await ExpectButtonsAsync(page, "jobs?state=dead&queue=billing-eu", "1 job", "Payload hidden", ["Add filter"]);
+            await ExpectButtonsAsync(page, $"jobs/{id}", "this token may not read payloads", buttons: ["Copy"]);
+            await ExpectButtonsAsync(page, "schedules", "Next 24 hours");
+            await ExpectButtonsAsync(page, "tokens", "requires a token with the admin role");
+            await ExpectButtonsAsync(page, "audit", "requires a token with access to all queues");
+
+            await cluster.DeleteAsync("v1/tokens/viewer");
+            await page.GotoAsync(new Uri(cluster.Http(1), "#/schedules").AbsoluteUri);
+            await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("Your session has ended.");
+            await Expect(page.Locator("main")).ToHaveCountAsync(0);
+        });
+    }
+
+    [Fact]
+    public async Task AnOperatorIsOfferedOnlyChangesThatItMayMakeAndThatKeepHiddenPayloads()
+    {
+        string id = await CreateDeadJobAndScheduleAsync("shop");
+        await cluster.PutAsync("v1/queues/shop", """{"deadLetterQueue":"central"}""");
+        string secret = await cluster.CreateTokenAsync("shop-operator", ["read", "operate"], "shop");
+        await chromium.VisitAsync(cluster.Http(2), "cluster", async page =>
+        {
+            await SignInAsync(page, secret);
+            await ExpectButtonsAsync(page, "jobs", "Filter by", "Payload hidden", ["Add filter", "Retry"]);
+            await ExpectButtonsAsync(page, $"jobs/{id}", "may not read payloads", buttons: ["Retry", "Copy"]);
+            await ExpectButtonsAsync(page, "schedules", "cannot edit", buttons: ["New schedule", "Run now", "Pause", "Delete"]);
+            await page.GotoAsync(new Uri(cluster.Http(2), "#/jobs?queue=shop").AbsoluteUri);
+            await Expect(Button(page, "Retry all")).ToBeVisibleAsync();
+
+            // The dead letter queue is outside the token's patterns, which must not prevent changes to other settings.
+            await page.GotoAsync(new Uri(cluster.Http(2), "#/queues/shop").AbsoluteUri);
+            await Button(page, "Limits").ClickAsync();
+            await page.GetByLabel("Max concurrent jobs").FillAsync("3");
+            await Button(page, "Save").ClickAsync();
+            await Expect(page.GetByText("Concurrency limit: 3 jobs.")).ToBeVisibleAsync();
+            await Expect(page.GetByText("Dead letter queue: central.")).ToBeVisibleAsync();
+        });
+    }
+
+    [Fact]
+    public Task ATokenIsCreatedRotatedAndRevokedAndTheAuditLogShowsIt() =>
+        chromium.VisitAsync(cluster.Http(1), "tokens", async page =>
+        {
+            await SignInAsync(page, AdminToken);
+            await Button(page, "New token").ClickAsync();
+            await page.GetByLabel("Name", new() { Exact = true }).FillAsync("mailer");
+            await page.GetByRole(AriaRole.Textbox, new() { Name = "Queues" }).FillAsync("mail-*, sms");
+            string first = await IssueAsync(page, "Create token");
+            await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "mailer" })).ToContainTextAsync("mail-*, sms");
+
+            await Button(page, "Rotate mailer").ClickAsync();
+            string aborted = await IssueAsync(page, "Add secret");
+            await RevokeAsync(page, "Revoke newer: mailer");
+            await Button(page, "Rotate mailer").ClickAsync();
+            string second = await IssueAsync(page, "Add secret");
+            Assert.Equal(
+                (true, false, true),
+                (await MayReadAsync(first), await MayReadAsync(aborted), await MayReadAsync(second))
+            );
+            await Expect(Button(page, "Revoke all: mailer")).ToBeVisibleAsync();
+            await Chromium.AssertAccessibleAsync(page);
+            await RevokeAsync(page, "Revoke older: mailer");
+            await Expect(Button(page, "Revoke: mailer")).ToBeVisibleAsync();
+            Assert.Equal((false, true), (await MayReadAsync(first), await MayReadAsync(second)));
+
+            // The revocation takes effect, but its response is lost.
+            await page.RouteAsync("**/v1/tokens/mailer", LoseResponseAsync, new() { Times = 1 });
+            await RevokeAsync(page, "Revoke: mailer");
+            await Button(page, "Repeat").ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Dialog)).ToHaveCountAsync(0);
+            Assert.False(await MayReadAsync(second));
+
+            await page.GetByRole(AriaRole.Link, new() { Name = "Audit" }).ClickAsync();
+            ILocator revocations = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "DELETE /v1/tokens/mailer" });
+            await Expect(revocations.Locator(".state")).ToHaveTextAsync(["not_found", "ok", "ok", "ok"]);
+            await Expect(revocations.First).ToContainTextAsync("AdminToken");
+            await Chromium.AssertAccessibleAsync(page);
+        });
+
+    [Fact]
+    public Task AClusterOfVersion1IsAskedToUpgrade() => chromium.VisitAsync(cluster.Http(1), "tokens", async page =>
+        {
+            // A new cluster always starts at the newest version, so the response is modified.
+            JsonNode status = JsonNode.Parse((await cluster.GetAsync("v1/cluster")).GetRawText())!;
+            status["clusterVersion"] = 1;
+            await page.RouteAsync("**/v1/cluster", route => route.FulfillAsync(new() { Json = status }));
+            await SignInAsync(page, AdminToken);
+            await Expect(page.GetByRole(AriaRole.Main)).ToContainTextAsync("run raftqueue cluster upgrade");
+            await Expect(Button(page, "New token")).ToHaveCountAsync(0);
+        });
+
+    private static ILocator Button(IPage page, string name) =>
+        page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+
+    private static async Task LoseResponseAsync(IRoute route)
+    {
+        await route.FetchAsync();
+        await route.FulfillAsync(new() { Status = 504 });
+    }
+
+    /// <summary>Opens a view, waits until it has loaded, and checks that it has exactly the given buttons.</summary>
+    private static async Task ExpectButtonsAsync(
+        IPage page,
+        string view,
+        string awaitedText,
+        string? awaitedRow = null,
+        string[]? buttons = null
+    )
+    {
+        await page.GotoAsync(new Uri(new Uri(page.Url), $"#/{view}").AbsoluteUri);
+        ILocator main = page.GetByRole(AriaRole.Main);
+        await Expect(main).ToContainTextAsync(awaitedText);
+        if (awaitedRow is not null)
+            await Expect(main.GetByRole(AriaRole.Table)).ToContainTextAsync(awaitedRow);
+        Assert.Equal(buttons ?? [], await main.GetByRole(AriaRole.Button).AllInnerTextsAsync());
+    }
+
+    /// <summary>Submits the token form and returns the secret, which must disappear when its dialog is closed.</summary>
+    private static async Task<string> IssueAsync(IPage page, string button)
+    {
+        await Button(page, button).ClickAsync();
+        await Button(page, "Copy secret").ClickAsync();
+        await Expect(Button(page, "Copy secret")).ToHaveTextAsync("Copied");
+        string secret = await page.EvaluateAsync<string>("getSelection().toString()");
+        await Button(page, "Done").ClickAsync();
+        await Expect(page.GetByText(secret)).ToHaveCountAsync(0);
+        return secret;
+    }
+
+    private static async Task RevokeAsync(IPage page, string button)
+    {
+        await Button(page, button).ClickAsync();
+        await Button(page, "Revoke").ClickAsync();
+    }
+
+    private async Task<bool> MayReadAsync(string secret)
+    {
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", secret) } };
+        using HttpResponseMessage response = await http.GetAsync(new Uri(cluster.Http(1), "v1/queues"));
+        return response.StatusCode == HttpStatusCode.OK;
+    }
+
+    private async Task<string> CreateDeadJobAndScheduleAsync(string queue)
+    {
+        await cluster.PutAsync($"v1/schedules/{queue}", $$$"""{"everyMs":36000000,"queue":"{{{queue}}}","job":{"payload":1}}""");
+        JsonElement job = await cluster.PostAsync($"v1/queues/{queue}/jobs", """{"payload":"private","maxAttempts":1}""");
+        JsonElement leased = await cluster.PostAsync("v1/leases", $$"""{"queues":["{{queue}}"]}""");
+        string token = leased.GetProperty("jobs")[0].GetProperty("lease").GetProperty("token").GetString()!;
+        await cluster.PostAsync("v1/leases/nack", $$"""{"nacks":[{"token":"{{token}}","error":"Declined"}]}""");
+        return job.GetProperty("id").GetString()!;
+    }
+}

@@ -26,6 +26,12 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
 
     public long UnixMs => clock.WallUnixMs;
 
+    /// <summary>Retries <see cref="AccessService.TryAdmitAsync"/> while there is no leader.</summary>
+    public async ValueTask<bool> TryAdmitAsync(Caller caller, AccessPolicy policy, CancellationToken aborted) =>
+        await services.Access.TryAdmitAsync(caller, policy).ConfigureAwait(false)
+        || await RetryAsync(() => services.Access.TryAdmitAsync(caller, policy), static isAdmitted => isAdmitted, aborted)
+            .ConfigureAwait(false);
+
     /// <summary>Enqueues jobs, which must have an idempotency key because they may be sent more than once.</summary>
     public Task<EnqueueOutcome> EnqueueAsync(Caller caller, NewJobs jobs, CancellationToken aborted) =>
         RetryAsync(
@@ -46,10 +52,10 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
     public async Task<ShardOutcomes> ChangeAllAsync(Caller caller, BulkChange change, CancellationToken aborted)
     {
         var outcomes = new List<CommandOutcome>();
-        foreach (ShardId shard in services.Operations.ShardsOf(change))
+        foreach (ShardId shard in services.Operations.ShardsOf(caller, change))
         {
             outcomes.Add(
-                await RetryAsync(() => services.Operations.BeginPartAsync(shard, change, aborted), IsDecided, aborted)
+                await RetryAsync(() => services.Operations.BeginPartAsync(caller, shard, change, aborted), IsDecided, aborted)
                     .ConfigureAwait(false)
             );
             if (outcomes[^1] is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
@@ -97,22 +103,22 @@ public sealed class RetryingRequests(NodeServices services, IClock clock, Cancel
         );
 
     /// <summary>Finishes, extends or releases leases. The batch is rebuilt for each attempt.</summary>
-    public async Task<IReadOnlyList<TokenResult>> FinishAsync(
+    public async Task<IReadOnlyList<LeaseVerbResult>> FinishAsync(
         Caller caller,
-        Func<TokenBatch> makeBatch,
+        Func<LeaseVerbBatch> makeBatch,
         CancellationToken aborted
     )
     {
         return await RetryAsync(
                 SendAsync,
-                static tokens => !tokens.Any(static token => token.State is TokenState.NotApplied or TokenState.Unknown),
+                static tokens => !tokens.Any(static token => token.State is LeaseVerbState.NotApplied or LeaseVerbState.Unknown),
                 aborted
             )
             .ConfigureAwait(false);
 
-        async ValueTask<IReadOnlyList<TokenResult>> SendAsync()
+        async ValueTask<IReadOnlyList<LeaseVerbResult>> SendAsync()
         {
-            using TokenBatch batch = makeBatch();
+            using LeaseVerbBatch batch = makeBatch();
             return (await services.Leases.FinishAsync(caller, batch).ConfigureAwait(false)).Tokens;
         }
     }

@@ -124,6 +124,15 @@ internal static class Outcomes
                 $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently and keeps a limited "
                     + $"number of finished ones. Retry later."
             ),
+            ResultCode.Unauthorized => new Problem(ProblemCode.Unauthorized, "The token has expired or was revoked."),
+            ResultCode.Forbidden => new Problem(
+                ProblemCode.Forbidden,
+                "The request includes a job or schedule outside the token's queues, so its part for that shard was rejected."
+            ),
+            ResultCode.TokensFull => new Problem(
+                ProblemCode.WrongState,
+                $"The maximum of {JobLimits.MaxSecrets:N0} secrets has been reached. Delete unused tokens first."
+            ),
             _ => Unknown,
         };
 
@@ -131,7 +140,7 @@ internal static class Outcomes
     /// Returns the error response for an ack, nack or similar request in which all lease tokens failed for the same reason, or
     /// null if the response should list a result for each token.
     /// </summary>
-    public static Problem? Refused(TokenResults results) =>
+    public static Problem? Refused(LeaseVerbResults results) =>
         results.CommonFailure is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
 
     /// <summary>

@@ -1,0 +1,247 @@
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>Commands that present a lease token.</summary>
+public sealed partial class JobModel
+{
+    /// <summary>
+    /// The due time that a change gave the job of the current call after its lease had expired, or 0. A late call keeps it.
+    /// </summary>
+    private long _postponedUntil;
+
+    public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
+        EndLeases(items, key, "ack", (job, item) =>
+        {
+            EndAttempt(job, "ack", AttemptOutcome.Succeeded, null);
+            job.Version--;
+            job.Result = item.Text;
+            job.Queue.Succeeded++;
+            Finish(job, JobState.Succeeded, JobReason.None);
+        });
+
+    public string Nack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
+        EndLeases(items, key, "nack", (job, item) =>
+        {
+            EndAttempt(job, "nack", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Failed, item.Text);
+            if (!EndsWithFailure(job, item.Dead))
+                BackOff(job, item.DelayMs, _postponedUntil);
+        });
+
+    public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
+        EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item.DelayMs ?? 0));
+
+    /// <summary>
+    /// Returns jobs to their queues because the node that requested the leases could not deliver them to its client. Clients
+    /// cannot send this command.
+    /// </summary>
+    public string Revoke(IReadOnlyList<ModelItem> items) =>
+        EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0));
+
+    public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
+        EndLeases(items, key, "reschedule", (job, item) =>
+        {
+            EndAttempt(job, "reschedule", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Rescheduled, null);
+            if (job.CancelRequested)
+            {
+                job.Version--;
+                Finish(job, JobState.Cancelled, JobReason.None);
+                return;
+            }
+
+            job.Queue.Succeeded++;
+            job.Runs++;
+            job.Attempt = 0;
+            job.Progress = null;
+            job.StartedThisRun = false;
+            LeaveGroup(job);
+            job.Priority = item.Priority ?? job.Priority;
+            job.Given = job.Given with { Priority = item.Priority ?? job.Given.Priority };
+            if (item.PayloadKind is { } kind)
+            {
+                job.Payload = item.Payload;
+                job.PayloadKind = kind;
+                job.ContentType = item.ContentType;
+            }
+
+            WaitUntil(job, Math.Max(RunAt(item.DelayMs, item.RunAtMs, null), _postponedUntil), retry: false);
+            job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
+        });
+
+    public string Extend(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null)
+    {
+        Last = new ModelEffect();
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
+        var rows = new List<string>();
+        foreach (ModelItem item in items)
+        {
+            bool live = IsLive(item.Token, "extend", out ModelJob? job);
+            Last.Statuses.Add(live ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost);
+            if (live)
+            {
+                job!.LeaseEnd = Math.Min(Now + item.LeaseMs, job.LatestEnd);
+                job.Version++;
+                job.Progress = item.Text ?? job.Progress;
+                OnJobChanged(job);
+            }
+
+            rows.Add(
+                live
+                    ? $"ExtendRow {{ Status = Ok, ExpiresAtMs = {job!.LeaseEnd}, RemainingMs = {job.LeaseEnd - Now}, "
+                        + $"CancelRequested = {job.CancelRequested} }}"
+                    : "ExtendRow { Status = LeaseLost, ExpiresAtMs = 0, RemainingMs = 0, CancelRequested = False }"
+            );
+        }
+
+        return Accept(key, Rows(rows), isRepeatable: true);
+    }
+
+    /// <summary>
+    /// Ends leases with an ack, nack, release, revoke or reschedule. If the idempotency key is known, returns the original
+    /// response and changes nothing.
+    /// </summary>
+    private string EndLeases(
+        IReadOnlyList<ModelItem> items,
+        (Int128 Key, Int128 Body)? key,
+        string verb,
+        Action<ModelJob, ModelItem> end
+    )
+    {
+        Last = new ModelEffect();
+        if (TryRespondFromKey(key, out string known, finishes: true))
+            return known;
+        var rows = new List<string>();
+        foreach (ModelItem item in items)
+        {
+            if (
+                item.FollowUps.Count > 0
+                && IsTokenValid(item.Token, verb, out ModelJob? ending, out _)
+                && Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null) is { } refusal
+            )
+            {
+                Last.Statuses.Add(LeaseVerbStatus.Refused);
+                rows.Add($"Refused {refusal}");
+                Coverage.Add("follow-up jobs rejected");
+                continue;
+            }
+
+            bool live = IsLive(item.Token, verb, out ModelJob? job);
+            bool repeat = !live && job is not null && job.Fence == item.Token.Fence && job.EndedBy == verb;
+            Last.Statuses.Add(live || repeat ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost);
+            if (!live)
+            {
+                rows.Add(repeat ? "Ok" : "LeaseLost");
+                continue;
+            }
+
+            HoldDependencies(item.FollowUps);
+            end(job!, item);
+            OnJobChanged(job!);
+            rows.Add("Ok" + EnqueueFollowUps(item.FollowUps));
+            TrimAfterFinish();
+        }
+
+        return Accept(key, Rows(rows), isRepeatable: true);
+    }
+
+    private void ReturnToQueue(ModelJob job, string by, long delayMs)
+    {
+        EndAttempt(job, by, job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Released, null);
+        job.Attempt--;
+        if (job.CancelRequested)
+        {
+            job.Version--;
+            Finish(job, JobState.Cancelled, JobReason.None);
+        }
+        else if (delayMs > 0 || job.RunAt > Now)
+        {
+            // A job that was leased before its due time (with pullAheadMs) and is released without a delay waits for that due
+            // time again.
+            if (delayMs == 0)
+                Coverage.Add(
+                    $"{by} before its due time{(job.HasGroupSlot && !job.BorrowsGroupSlot ? ", head of its group" : "")}"
+                );
+            if (delayMs == 0 && job.BorrowsGroupSlot)
+                LeaveGroup(job);
+            WaitUntil(job, delayMs > 0 ? Math.Max(Now + delayMs, _postponedUntil) : job.RunAt, retry: false);
+            job.IsReleasedHead = delayMs > 0 || !job.BorrowsGroupSlot;
+        }
+        else
+        {
+            Requeue(job);
+            job.IsReleasedHead = true;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the token's lease is active. If the lease has expired but its token is still valid for this kind of call,
+    /// the lease is restored first.
+    /// </summary>
+    private bool IsLive(LeaseToken token, string verb, out ModelJob? job)
+    {
+        if (!IsTokenValid(token, verb, out job, out bool isLate))
+            return false;
+        _postponedUntil = isLate && job is { State: JobState.Scheduled, Retrying: false } ? job.RunAt : 0;
+        if (!isLate)
+            return true;
+        Coverage.Add($"late {verb} of {job!.State}");
+        RestoreLease(job);
+        if (verb == "extend")
+            Resumed?.Invoke(job);
+        // The lease's expiry was already counted in the queue's failure total. Undo that, so that the late nack does not count
+        // the same attempt twice.
+        if (verb == "nack")
+            job.Queue.Failed--;
+        return true;
+    }
+
+    private bool IsTokenValid(LeaseToken token, string verb, out ModelJob? job, out bool isLate)
+    {
+        isLate = false;
+        job = Touch(token.Job.Sequence);
+        if (job is null || job.Fence != token.Fence)
+            return false;
+        if (job.State == JobState.Leased)
+            return true;
+        bool allowsLateCall =
+            job.State is JobState.Scheduled or JobState.Ready
+            || (job.State == JobState.Dead && verb == "ack" && !job.IsInTransit);
+        if (!allowsLateCall || job.EndedBy != Expiry)
+            return false;
+        isLate = verb != "extend" || (SlotsLeft(job.Queue) > 0 && Limits.HavePermits(job, starts: false) && job.LatestEnd > Now);
+        if (!isLate)
+            Coverage.Add("late extend without a free slot or time");
+        return isLate;
+    }
+
+    /// <summary>
+    /// Undoes the expiry of a lease because its worker has used the token late. The job's version, the queue's totals, and a
+    /// unique key that was released when the job died are not restored.
+    /// </summary>
+    private void RestoreLease(ModelJob job)
+    {
+        Limits.Take(job.AllLimits, starts: false);
+        RemoveFromLists(job);
+        job.State = JobState.Leased;
+        job.Reason = JobReason.None;
+        job.Retrying = false;
+        job.FinishedAt = null;
+        job.RunAt = job.RunAtBeforeExpiry;
+        job.EndedBy = null;
+        ModelAttempt attempt = job.Attempts[^1];
+        attempt.EndedAt = null;
+        attempt.Outcome = default;
+        attempt.Error = null;
+    }
+
+    /// <summary>
+    /// Permanently invalidates the token of the job's expired lease, which a late worker could otherwise still use. Called when
+    /// the job now represents different work or starts over.
+    /// </summary>
+    private static void InvalidateExpiredToken(ModelJob job)
+    {
+        if (job.EndedBy == Expiry)
+            job.EndedBy = null;
+    }
+}

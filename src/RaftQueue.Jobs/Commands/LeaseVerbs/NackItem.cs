@@ -1,0 +1,47 @@
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Commands;
+
+/// <summary>One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ]</c>.</summary>
+public ref struct NackItem : ILeaseVerbItem<NackItem>
+{
+    private const int RequiredFields = LeaseReference.FieldCount + 4;
+
+    public LeaseReference Lease;
+
+    /// <summary>The error in UTF-8, at most <see cref="JobLimits.MaxErrorBytes"/> bytes, or empty if there is none.</summary>
+    public ReadOnlySpan<byte> Error;
+
+    /// <summary>The retry delay, or null to use the job's backoff.</summary>
+    public long? DelayMs;
+
+    /// <summary>Whether the job dies without further attempts.</summary>
+    public bool Dead;
+
+    /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
+    public ReadOnlySpan<byte> FollowUps;
+
+    readonly LeaseReference ILeaseVerbItem<NackItem>.Lease => Lease;
+
+    public readonly void Write(in MessagePackWriter writer)
+    {
+        writer.WriteRecordHeader(RequiredFields);
+        Lease.Write(writer);
+        writer.WriteStringOrNil(Error);
+        writer.WriteInt64OrNil(DelayMs);
+        writer.WriteBool(Dead);
+        writer.WriteRawOrNil(FollowUps);
+    }
+
+    public static bool TryRead(scoped ref MessagePackReader reader, out NackItem item)
+    {
+        item = default;
+        return reader.TryReadRecordHeader(RequiredFields, out int rest)
+            && LeaseReference.TryRead(ref reader, out item.Lease)
+            && reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out item.Error)
+            && reader.TryReadDurationOrNil(out item.DelayMs)
+            && reader.TryReadBool(out item.Dead)
+            && FollowUp.TryReadAll(ref reader, out item.FollowUps)
+            && reader.TryEndRecord(rest);
+    }
+}

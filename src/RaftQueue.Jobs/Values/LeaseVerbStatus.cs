@@ -1,0 +1,14 @@
+namespace RaftQueue.Jobs;
+
+/// <summary>The outcome for one token of an ack, nack, extend, release or reschedule.</summary>
+public enum LeaseVerbStatus : byte
+{
+    Ok = 0,
+    LeaseLost = 1,
+
+    /// <summary>
+    /// A follow-up job, which was to be enqueued atomically with this operation, was rejected. The operation therefore had no
+    /// effect, and the lease is unchanged.
+    /// </summary>
+    Refused = 2,
+}

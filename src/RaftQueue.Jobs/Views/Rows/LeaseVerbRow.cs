@@ -1,0 +1,57 @@
+using System.Text;
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Views;
+
+/// <summary>
+/// The result for one token of an ack, nack, release or reschedule: <c>[ status, [ id|nil, … ]?, refusal?, refused? ]</c>.
+/// </summary>
+/// <param name="Status">Whether the token was accepted.</param>
+/// <param name="FollowUps">
+/// The ids of the follow-up jobs, with null for a job in another shard. The list is null if there are none, and for a repeated
+/// call.
+/// </param>
+/// <param name="Refusal">Why a follow-up job was rejected.</param>
+/// <param name="Refused">The index of the rejected follow-up job.</param>
+public readonly record struct LeaseVerbRow(
+    LeaseVerbStatus Status,
+    IReadOnlyList<string?>? FollowUps = null,
+    ResultCode Refusal = default,
+    int Refused = 0
+)
+{
+    internal const int RequiredFields = 1;
+
+    public static bool TryRead(scoped ref MessagePackReader reader, out LeaseVerbRow row)
+    {
+        row = default;
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest) || !reader.TryReadEnum(out LeaseVerbStatus status))
+            return false;
+        string?[]? followUps = null;
+        ResultCode refusal = default;
+        int refused = 0;
+        bool isRead =
+            (reader.TryReadAbsent(ref rest) || TryReadFollowUps(ref reader, out followUps))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadEnum(out refusal))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt32(out refused))
+            && reader.TryEndRecord(rest);
+        row = new LeaseVerbRow(status, followUps, refusal, refused);
+        return isRead;
+    }
+
+    private static bool TryReadFollowUps(scoped ref MessagePackReader reader, out string?[]? ids)
+    {
+        ids = null;
+        if (!reader.TryReadArrayHeader(out int count))
+            return false;
+        ids = new string?[count];
+        for (int i = 0; i < count; i++)
+        {
+            if (!reader.TryReadStringOrNil(JobId.TextLength, out ReadOnlySpan<byte> id))
+                return false;
+            ids[i] = id.IsEmpty ? null : Encoding.ASCII.GetString(id);
+        }
+
+        return true;
+    }
+}

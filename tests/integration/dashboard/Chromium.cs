@@ -58,7 +58,7 @@ public sealed class Chromium : IAsyncLifetime
     }
 
     /// <summary>Checks that the page is accessible in both color schemes and fits a phone.</summary>
-    internal static async Task AssertAccessibleAsync(IPage page)
+    internal static async Task AssertAccessibleAsync(IPage page, int resizeCount = 1)
     {
         foreach (ColorScheme colours in new[] { ColorScheme.Light, ColorScheme.Dark })
         {
@@ -74,8 +74,7 @@ public sealed class Chromium : IAsyncLifetime
             );
         }
 
-        // Resize and check several times, because an element that redraws on resize may be too wide only briefly.
-        for (int turn = 0; turn < 10; turn++)
+        for (int turn = 0; turn < resizeCount; turn++)
         {
             await page.SetViewportSizeAsync(1280, 800);
             await page.SetViewportSizeAsync(390, 800);

@@ -159,7 +159,8 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         {
             await Expect(page.GetByText("Loading…")).ToHaveCountAsync(0);
             await Expect(page.GetByText("Loading failure reasons…")).ToHaveCountAsync(0);
-            await Chromium.AssertAccessibleAsync(page);
+            // Resize and check several times, because an element that redraws on resize may be too wide only briefly.
+            await Chromium.AssertAccessibleAsync(page, resizeCount: 10);
         });
     }
 }

@@ -82,7 +82,7 @@ public sealed partial class JobModel
         return Accept(null, "");
     }
 
-    /// <summary>Learns of revocations in the first shard. A revocation is permanent, in whatever order the lists arrive.</summary>
+    /// <summary>Records revocations of the first shard, which are permanent in whatever order the lists arrive.</summary>
     public string ValidTokens(ValidTokensCommand list)
     {
         Last = new ModelEffect();

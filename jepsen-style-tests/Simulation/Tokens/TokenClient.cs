@@ -27,7 +27,7 @@ internal sealed class TokenClient(SimulatedCluster cluster, SplitMix64 random, R
 
     private long NowMs => cluster.Clock.MonotonicMicroseconds / 1000;
 
-    /// <summary>Continues the current request or starts the next one. Called after every step while faults are injected.</summary>
+    /// <summary>Continues the current request or starts the next one. Called after every step of the faults.</summary>
     public void Act()
     {
         if (_request is { } request)
@@ -107,7 +107,7 @@ internal sealed class TokenClient(SimulatedCluster cluster, SplitMix64 random, R
             _unrevoked.Add(AccessToken.Read(ref result.Body)!);
     }
 
-    /// <summary>Deletes secrets and then informs the other shards, as the server does. Their responses confirm the revocation.</summary>
+    /// <summary>Deletes secrets and then informs the other shards, whose responses confirm the revocation.</summary>
     private void Delete(SimulatedNode node, string name, SecretChoice choice)
     {
         void Confirm(CommandOutcome[] outcomes)

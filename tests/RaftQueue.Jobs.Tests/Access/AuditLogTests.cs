@@ -34,7 +34,7 @@ public sealed class AuditLogTests
         Assert.InRange(replica.Pages.AllocatedPages, 0, pages + 2);
     }
 
-    /// <summary>Slots are reused and the sources tie, so neither the order of slots nor that of a dictionary may decide.</summary>
+    /// <summary>Slots are reused and sources tie, so the order of slots or of a dictionary must not matter.</summary>
     [Fact]
     public void AReopenedLogEvictsTheSameEntriesAsTheModel()
     {

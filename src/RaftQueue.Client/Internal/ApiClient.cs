@@ -8,8 +8,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Sends a request to each server in turn until it gets a final response. Every request must be safe to retry: it is a read, is
-/// naturally idempotent, or carries an Idempotency-Key. Thread-safe.
+/// Sends a request to each server in turn until it gets a final response. A repeatable request must be safe to retry: it is a
+/// read, is naturally idempotent, or carries an Idempotency-Key. Thread-safe.
 /// </summary>
 internal sealed class ApiClient : IDisposable
 {
@@ -94,7 +94,7 @@ internal sealed class ApiClient : IDisposable
             if (response.IsUnknown && !request.IsRead)
                 ambiguous = response;
             error = response.ToException(ambiguous, _servers, request.IsRead);
-            if (response.IsFinal || (request.FailFast && ambiguous is null))
+            if (response.IsFinal || (ambiguous is null ? request.FailFast : !request.IsRepeatable))
                 throw error;
             TimeSpan pause = RetryDelay(response, attempt);
             // Never give up after trying only one unresponsive server.

@@ -5,7 +5,8 @@ using System.Net.Http.Headers;
 namespace RaftQueue.Client;
 
 /// <summary>
-/// An HTTP request to the cluster. It must be safe to retry, because the client may send it to several servers.
+/// An HTTP request to the cluster. The client may send it to several servers, so it must be safe to retry unless
+/// <see cref="IsRepeatable"/> is false.
 /// </summary>
 internal sealed record ApiRequest(HttpMethod Method, string Path)
 {
@@ -29,6 +30,9 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// Whether to stop retrying once the request is certain to have had no effect, because the caller has a fallback.
     /// </summary>
     public bool FailFast { get; init; }
+
+    /// <summary>Whether the request may be sent again after an attempt that may have taken effect.</summary>
+    public bool IsRepeatable { get; init; } = true;
 
     /// <summary>Whether this is a worker's request, which is retried for longer than an interactive one.</summary>
     public bool IsWorkerRequest { get; init; }

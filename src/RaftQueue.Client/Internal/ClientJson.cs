@@ -23,6 +23,7 @@ namespace RaftQueue.Client;
         typeof(SnakeCaseEnumConverter<MissedRuns>),
         typeof(SnakeCaseEnumConverter<ScheduleOverlap>),
         typeof(SnakeCaseEnumConverter<LimitScope>),
+        typeof(SnakeCaseEnumConverter<TokenRole>),
     ]
 )]
 [JsonSerializable(typeof(EnqueueBatchRequest))]
@@ -41,6 +42,9 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(LeaderRequest))]
 [JsonSerializable(typeof(MemberRequest))]
 [JsonSerializable(typeof(UpgradeReply))]
+[JsonSerializable(typeof(NewToken))]
+[JsonSerializable(typeof(CreatedToken))]
+[JsonSerializable(typeof(SessionInfo))]
 [JsonSerializable(typeof(Problem))]
 internal sealed partial class ClientJson : JsonSerializerContext
 {
@@ -100,6 +104,8 @@ internal sealed record Page(
     IReadOnlyList<ScheduleInfo>? Schedules = null,
     IReadOnlyList<LimitInfo>? Limits = null,
     IReadOnlyList<JobDependency>? Dependencies = null,
+    IReadOnlyList<TokenInfo>? Tokens = null,
+    IReadOnlyList<AuditEntry>? Entries = null,
     string? Next = null
 );
 

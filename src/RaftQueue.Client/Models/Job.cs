@@ -117,9 +117,16 @@ public sealed record Job
     }
 
     /// <summary>
-    /// The JSON payload, exactly as it was enqueued. Null if the payload is JSON <c>null</c>, is binary, or was not requested.
+    /// The JSON payload, exactly as it was enqueued. Null if the payload is JSON <c>null</c>, is binary, was not requested or
+    /// is hidden (see <see cref="PayloadHidden"/>).
     /// </summary>
     public JsonText? Payload { get; init; }
+
+    /// <summary>
+    /// Whether the payload, result, headers, attributes and dependency results were omitted, because the client's token lacks
+    /// <see cref="NewToken.Payloads"/>.
+    /// </summary>
+    public bool PayloadHidden { get; init; }
 
     /// <summary>The payload, if it was enqueued as bytes.</summary>
     [JsonPropertyName("payloadBase64")]

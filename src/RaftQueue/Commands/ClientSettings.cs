@@ -11,7 +11,14 @@ namespace RaftQueue.Commands;
 internal sealed class ClientSettings
 {
     /// <summary>The hint that is shown for a 401 response.</summary>
-    public const string TokenHint = "pass the cluster's token with --token or RAFTQUEUE_TOKEN";
+    public const string TokenHint = 
+        "pass a valid token with --token or RAFTQUEUE_TOKEN. If yours has expired or was revoked, ask an administrator for a new one";
+
+    private const string PermissionHint =
+        "the token lacks a role or a queue that this request needs. An administrator can list its permissions with "
+        + "'raftqueue tokens' and issue a secret with more of them with 'raftqueue tokens create'";
+
+    private const string UpgradeHint = "update every node to this release, then run 'raftqueue cluster upgrade'";
 
     private const string CertificateHint =
         "if this machine does not trust the certificate's issuer, pass the CA certificate file with --ca or RAFTQUEUE_CA";
@@ -44,7 +51,7 @@ internal sealed class ClientSettings
     private readonly Option<string?> _token = new("--token")
     {
         Description =
-            "The cluster's admin token, if it requires one. Prefer RAFTQUEUE_TOKEN, "
+            "A token's secret or the AdminToken, if the cluster requires one. Prefer RAFTQUEUE_TOKEN, "
             + "because other users of this machine can read command lines.",
         HelpName = "TOKEN",
     };
@@ -151,6 +158,8 @@ internal sealed class ClientSettings
         exception?.Code switch
         {
             "unauthorized" => TokenHint,
+            "forbidden" => PermissionHint,
+            "upgrade_required" => UpgradeHint,
             "unreachable" => exception.GetBaseException() is AuthenticationException ? CertificateHint : UnreachableHint,
             _ => null,
         };

@@ -110,6 +110,8 @@ internal static class RaftQueueCommand
             LimitsCommand.Build(),
             SchedulesCommand.Build(),
             ClusterCommand.Build(),
+            TokensCommand.Build(),
+            AuditCommand.Build(),
             BackupCommand.Build(),
             RestoreCommand.Build(),
             CheckCommand.Build(),

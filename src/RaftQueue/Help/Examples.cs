@@ -99,6 +99,15 @@ internal static class Examples
         ],
         ["raftqueue cluster upgrade"] = ["raftqueue cluster upgrade", "raftqueue cluster upgrade --server http://node1:8080"],
         ["raftqueue cluster leader"] = ["raftqueue cluster leader 2", "raftqueue cluster leader 2 --shard 0"],
+        ["raftqueue tokens"] = ["raftqueue tokens", "raftqueue tokens --json"],
+        ["raftqueue tokens create"] =
+        [
+            "TOKEN=$(raftqueue tokens create billing --role enqueue --role work --queue 'billing-*')",
+            "raftqueue tokens create support --role read --queue '*' --payloads --expires-in 90d",
+        ],
+        ["raftqueue tokens rotate"] = ["TOKEN=$(raftqueue tokens rotate billing)", "raftqueue tokens rotate billing --expires-in 30d"],
+        ["raftqueue tokens revoke"] = ["raftqueue tokens revoke billing --older", "raftqueue tokens revoke billing"],
+        ["raftqueue audit"] = ["raftqueue audit", "raftqueue audit --limit 10000 --json"],
         ["raftqueue backup"] =
         [
             "raftqueue backup monday.rq",

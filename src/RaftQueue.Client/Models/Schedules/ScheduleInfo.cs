@@ -19,6 +19,12 @@ public sealed record ScheduleInfo
     /// <summary>The job template, as it was submitted.</summary>
     public JsonText? Job { get; init; }
 
+    /// <summary>
+    /// Whether the payload and headers were omitted from <see cref="Job"/>, because the client's token lacks
+    /// <see cref="NewToken.Payloads"/>. Replacing the schedule with such a template would erase them.
+    /// </summary>
+    public bool PayloadHidden { get; init; }
+
     public MissedRuns Missed { get; init; }
 
     public ScheduleOverlap Overlap { get; init; }

@@ -166,7 +166,7 @@ internal static class JobCommand
             ("tags", job.Tags.Count == 0 ? null : string.Join(", ", job.Tags)),
             (
                 "payload",
-                job.PayloadBytes is { } bytes
+                job.PayloadHidden ? Words.Hidden : job.PayloadBytes is { } bytes
                     ? $"{bytes.Length} bytes of {job.ContentType ?? "no type"}"
                     : job.Payload?.Text ?? "null"
             ),

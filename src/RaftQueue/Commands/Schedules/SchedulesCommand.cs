@@ -103,6 +103,8 @@ internal static class SchedulesCommand
         Console.Out.WriteLine($"when:     {When(schedule)}");
         Console.Out.WriteLine($"queue:    {schedule.Queue}");
         Colored.WriteLine(Console.Out, "job:      ", schedule.Job?.Text ?? "", color: null);
+        if (schedule.PayloadHidden)
+            Console.Out.WriteLine($"payload:  {Words.Hidden}");
         Console.Out.WriteLine($"missed:   {schedule.Missed.ToString().ToLowerInvariant()}");
         Console.Out.WriteLine($"overlap:  {schedule.Overlap.ToString().ToLowerInvariant()}");
         if (schedule.LastJob is not null)

@@ -1,0 +1,30 @@
+namespace RaftQueue.Client;
+
+/// <summary>An action that required the <c>operate</c> or <c>admin</c> role.</summary>
+public sealed record AuditEntry
+{
+    public required string Id { get; init; }
+
+    public DateTimeOffset At { get; init; }
+
+    /// <summary>The name of the caller's token, or <c>AdminToken</c> for the setting of that name.</summary>
+    public required string Token { get; init; }
+
+    /// <summary>The role that the action requires.</summary>
+    public TokenRole Role { get; init; }
+
+    /// <summary>The caller's IP address, if it is known.</summary>
+    public string? Address { get; init; }
+
+    /// <summary>The protocol of the request: <c>HTTP</c>, <c>SQS</c> or <c>Faktory</c>.</summary>
+    public required string Protocol { get; init; }
+
+    /// <summary>The request, such as <c>POST /v1/queues/email/purge</c>.</summary>
+    public required string Action { get; init; }
+
+    /// <summary>Additional information about the request, if there is any.</summary>
+    public string? Detail { get; init; }
+
+    /// <summary>The result: <c>ok</c> or an error code.</summary>
+    public required string Outcome { get; init; }
+}

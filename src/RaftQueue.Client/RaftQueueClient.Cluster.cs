@@ -4,6 +4,10 @@ namespace RaftQueue.Client;
 
 public sealed partial class RaftQueueClient
 {
+    /// <summary>Completes when a node reports that it is ready to serve requests. Requires no role.</summary>
+    internal Task CheckReadyAsync(CancellationToken cancellationToken) =>
+        _api.SendAsync(new ApiRequest(HttpMethod.Get, "healthz/ready"), cancellationToken);
+
     /// <summary>Transfers leadership to a node, and completes when that node is the leader.</summary>
     /// <param name="node">The node id.</param>
     /// <param name="shard">The shard to transfer, or null for all shards.</param>

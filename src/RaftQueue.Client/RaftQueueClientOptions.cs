@@ -10,7 +10,7 @@ public sealed record RaftQueueClientOptions
     public required IReadOnlyList<Uri> Servers { get; init; }
 
     /// <summary>
-    /// The bearer token, if the nodes are configured with an <c>AdminToken</c>. It is only sent to <see cref="Servers"/>.
+    /// The secret of a token or the <c>AdminToken</c>, if the cluster requires one. It is only sent to <see cref="Servers"/>.
     /// </summary>
     public string? Token { get; init; }
 
@@ -78,4 +78,7 @@ public sealed record RaftQueueClientOptions
     /// context.
     /// </summary>
     internal Func<EnqueueContext, Func<Task>, Task>? EnqueueFilter { get; init; }
+
+    /// <summary>Returns a description without the token, so that the options are safe to log.</summary>
+    public override string ToString() => $"{nameof(RaftQueueClientOptions)} {{ {nameof(Servers)} = {string.Join(", ", Servers)} }}";
 }

@@ -27,4 +27,7 @@ public sealed class RaftQueueException(string code, string message, Exception? i
 
     /// <summary>Gets the validation errors, for <c>invalid_request</c>.</summary>
     public IReadOnlyList<RequestError> Errors { get; init; } = [];
+
+    /// <summary>Whether the server rejected the client's token, or the token lacks a permission.</summary>
+    internal bool IsAccessDenied => Code is "unauthorized" or "forbidden";
 }

@@ -41,7 +41,8 @@ public sealed class Worker
     /// have not started. Signaling <paramref name="abortToken"/> also cancels and releases the running jobs.
     /// </summary>
     /// <exception cref="RaftQueueException">
-    /// The server rejected the lease request with an error that a retry cannot fix.
+    /// The server rejected the lease request with an error that a retry cannot fix, for example because the token was revoked
+    /// (<c>unauthorized</c>) or lacks the <c>work</c> role or one of the queues (<c>forbidden</c>).
     /// </exception>
     public async Task RunAsync(CancellationToken stoppingToken, CancellationToken abortToken = default)
     {
@@ -107,7 +108,7 @@ public sealed class Worker
 
     /// <summary>
     /// Returns whether a rate or concurrency limit is temporarily keeping ready jobs from being leased. Paused queues do not
-    /// count, because a pause may last indefinitely.
+    /// count, because a pause may last indefinitely. Returns false if the token may not read the queues.
     /// </summary>
     private async Task<bool> AreJobsHeldBackAsync(CancellationToken ended)
     {
@@ -123,6 +124,10 @@ public sealed class Worker
             }
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
+        {
+            return false;
+        }
+        catch (RaftQueueException exception) when (exception.Code == "forbidden")
         {
             return false;
         }
@@ -199,7 +204,12 @@ public sealed class Worker
         {
             var byToken = new Dictionary<string, LeaseResult>(finished.Count, StringComparer.Ordinal);
             foreach (LeaseResult result in results ?? [])
-                byToken[result.Token] = result;
+            {
+                // An outcome without a result is reported separately, which shows whether it is the forbidden one.
+                if (!result.IsForbidden)
+                    byToken[result.Token] = result;
+            }
+
             foreach (PendingOutcome job in finished)
                 job.SetResult(byToken.GetValueOrDefault(job.Token));
         }

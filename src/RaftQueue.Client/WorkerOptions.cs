@@ -25,7 +25,7 @@ public sealed record WorkerOptions
 
     /// <summary>
     /// Whether to stop when no job is ready or running. The worker waits for jobs that are held back by a rate or concurrency
-    /// limit, but not for jobs in a paused queue.
+    /// limit, provided that its token has the <c>read</c> role. It does not wait for jobs in a paused queue.
     /// </summary>
     public bool StopWhenEmpty { get; init; }
 

@@ -15,9 +15,8 @@ internal sealed class ClusterHealthCheck(RaftQueueClient client, FailingQueues f
     {
         try
         {
-            ClusterInfo cluster = await client.GetClusterAsync(cancellationToken).ConfigureAwait(false);
-            if (cluster.Shards.Any(shard => shard.Leader is null))
-                return new HealthCheckResult(context.Registration.FailureStatus, $"Node {cluster.NodeId} reports no leader.");
+            if (await FindProblemAsync(cancellationToken).ConfigureAwait(false) is { } problem)
+                return new HealthCheckResult(context.Registration.FailureStatus, problem);
             foreach ((string queue, Exception error) in failingQueues)
                 return new HealthCheckResult(
                     context.Registration.FailureStatus,
@@ -29,6 +28,23 @@ internal sealed class ClusterHealthCheck(RaftQueueClient client, FailingQueues f
         catch (RaftQueueException exception)
         {
             return new HealthCheckResult(context.Registration.FailureStatus, exception.Message, exception);
+        }
+    }
+
+    /// <summary>Returns a description of why the cluster cannot serve requests, or null if it can.</summary>
+    /// <exception cref="RaftQueueException">No node is reachable or ready, or the token is not valid.</exception>
+    private async Task<string?> FindProblemAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            ClusterInfo cluster = await client.GetClusterAsync(cancellationToken).ConfigureAwait(false);
+            return cluster.Shards.Any(shard => shard.Leader is null) ? $"Node {cluster.NodeId} reports no leader." : null;
+        }
+        catch (RaftQueueException exception) when (exception.Code == "forbidden")
+        {
+            // The token is valid but lacks the read role, which producers and workers do not otherwise need.
+            await client.CheckReadyAsync(cancellationToken).ConfigureAwait(false);
+            return null;
         }
     }
 }

@@ -190,7 +190,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
                 replacesNextRun = stored.NextRuns is [var first, ..] && first <= job.NextRunAt;
             }
         }
-        catch (RaftQueueException exception) when (exception.Code is "invalid_request" or "payload_too_large")
+        catch (RaftQueueException exception) when (exception.Code is "invalid_request" or "payload_too_large" or "forbidden")
         {
             Skip(tally, job, "is a schedule that was rejected: " + DetailOf(exception));
             return;
@@ -217,6 +217,17 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         catch (RaftQueueException exception) when (exception.Code is "invalid_request" or "payload_too_large")
         {
             await EnqueueValidJobsAsync(tally, jobs, moved, exception).ConfigureAwait(false);
+            return;
+        }
+        catch (RaftQueueException exception) when (exception.Code == "forbidden")
+        {
+            // Dead jobs need the admin role, so the token may still be allowed to enqueue the others.
+            SourceJob[] others = [.. jobs.Where(static job => job.Job!.State != JobState.Dead)];
+            bool isMixed = others.Length > 0 && others.Length < jobs.Length;
+            foreach (SourceJob job in jobs.Where(job => !isMixed || job.Job!.State == JobState.Dead))
+                Skip(tally, job, "was rejected: " + exception.Message);
+            if (isMixed)
+                await EnqueueAsync(tally, others, moved).ConfigureAwait(false);
             return;
         }
 

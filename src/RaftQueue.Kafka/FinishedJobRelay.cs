@@ -36,6 +36,7 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         ClusterInfo cluster = await client.GetClusterAsync(cancellationToken);
+        await CheckPermissionsAsync(cancellationToken);
         // The relay's identity includes its queues, so that a relay with a different set of queues ignores the saved position.
         string relay = string.Join('/', queues.Order(StringComparer.Ordinal).Prepend(cluster.ClusterId));
         (string Event, DateTimeOffset At)? saved = await topic.FindPositionAsync(relay, cancellationToken);
@@ -68,6 +69,19 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
                 await Task.Delay(BatchDelay, cancellationToken);
             batch.Clear();
         }
+    }
+
+    /// <summary>
+    /// Fails if the token may not see everything that the relay must publish. The cluster would omit those jobs or payloads
+    /// without an error, and the saved position would move past them.
+    /// </summary>
+    private async Task CheckPermissionsAsync(CancellationToken cancellationToken)
+    {
+        SessionInfo session = await client.GetSessionAsync(cancellationToken);
+        if (queues.FirstOrDefault(queue => !session.Allows(TokenRole.Read, queue)) is { } forbidden)
+            throw new RaftQueueException("forbidden", $"The token may not read the queue {forbidden}.");
+        if (withPayload && session.Payloads == false)
+            throw new RaftQueueException("forbidden", "--payload needs a token that was created with --payloads.");
     }
 
     private bool IsWanted(JobEvent jobEvent) =>
@@ -116,9 +130,9 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
             if (job.RootElement.GetProperty("state").ValueEquals(JobRecord.StateOf(ended)))
                 return JobRecord.Of(job.RootElement, withPayload);
         }
-        catch (RaftQueueException exception) when (exception.Code == "job_not_found")
+        catch (RaftQueueException exception) when (exception.Code is "job_not_found" or "forbidden")
         {
-            // The job has already been removed, so the record is built from the event.
+            // The job has been removed, or moved to a queue that the token may not read, so the record is built from the event.
         }
 
         return JobRecord.Of(ended);

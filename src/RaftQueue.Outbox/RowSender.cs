@@ -60,10 +60,12 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
                     row.IsEnqueued = true;
                 return true;
             }
-            catch (RaftQueueException rejection) when (IsPermanent(rejection) || (rejection.Status == 429 && rows.Length > 1))
+            catch (RaftQueueException rejection)
             {
-                if (IsPermanent(rejection))
+                if (await IsPermanentAsync(rejection, rows[0].Queue, cancellationToken).ConfigureAwait(false))
                     MarkRejectedRows(rows, rejection);
+                else if (rejection.Status != 429 || rows.Length == 1)
+                    throw;
                 OutboxRow[] others = [.. rows.Where(row => row.RejectionReason is null)];
                 if (others.Length == rows.Length)
                 {
@@ -83,15 +85,15 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
 
     /// <summary>
     /// Returns whether the error is caused by a row itself, rather than by the cluster's address, the token or a temporary
-    /// condition.
+    /// condition. If the token may enqueue to the queue, a missing permission concerns a row, for example its dependency.
     /// </summary>
-    private static bool IsPermanent(RaftQueueException rejection) =>
-        rejection.Code
-            is "invalid_request"
-                or "payload_too_large"
-                or "job_not_found"
-                or "unique_conflict"
-                or "idempotency_conflict";
+    private async Task<bool> IsPermanentAsync(RaftQueueException rejection, string queue, CancellationToken cancellationToken) =>
+        rejection.Code switch
+        {
+            "invalid_request" or "payload_too_large" or "job_not_found" or "unique_conflict" or "idempotency_conflict" => true,
+            "forbidden" => (await client.GetSessionAsync(cancellationToken).ConfigureAwait(false)).Allows(TokenRole.Enqueue, queue),
+            _ => false,
+        };
 
     private static void MarkRejectedRows(OutboxRow[] rows, RaftQueueException rejection)
     {

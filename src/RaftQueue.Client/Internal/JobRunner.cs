@@ -159,13 +159,15 @@ internal sealed class JobRunner(
         // "result".
         bool isFollowUpRejected =
             outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
-        if (result.Status == LeaseStatus.Invalid && isFollowUpRejected)
+        // A rejected token is unrelated to the outcome, and a missing permission can only concern the follow-up jobs.
+        bool isInvalid = result is { Status: LeaseStatus.Invalid, Code: not "unauthorized" };
+        if (isInvalid && isFollowUpRejected)
         {
             prepared = DropFollowUpsAsync(job, $"{result.Code}: {result.Detail}");
             return true;
         }
 
-        if (result.Status == LeaseStatus.Invalid && outcome is JobOutcome.Success { Result: not null })
+        if (isInvalid && !result.IsForbidden && outcome is JobOutcome.Success { Result: not null })
         {
             // The server rejected the job's result as invalid. Report the error and ack again without the result, so that the
             // completed work is not repeated.
@@ -183,7 +185,7 @@ internal sealed class JobRunner(
         if (!isUnresolved || job.IsAbandoned || timeout.IsCancellationRequested)
             return false;
         prepared = Worker.DelayAsync(pause, timeout);
-        if (IsAuthError(result.Code))
+        if (result.Code is "unauthorized" or "forbidden")
             pause = Worker.NextBackoff(pause);
         return true;
     }
@@ -195,7 +197,10 @@ internal sealed class JobRunner(
     {
         options.OnError?.Invoke(exception);
         bool isRejected = !exception.IsOutcomeUnknown && exception.Status is >= 400 and < 500 and not 429;
-        if (options.OnLeaseRequest is not null && IsAuthError(exception.Code))
+
+        // A node may reject the AdminToken temporarily during a rotation, and a worker that keeps running must not discard
+        // completed work because of that. In contrast, the permissions of a secret never change.
+        if (options.OnLeaseRequest is not null && exception.Code == "unauthorized")
             isRejected = false;
         return new LeaseResult
         {
@@ -205,12 +210,6 @@ internal sealed class JobRunner(
             Detail = exception.Message,
         };
     }
-
-    /// <summary>
-    /// Whether the error is an authentication or authorization failure. Access tokens are rotated, so such an error may be
-    /// temporary, and a worker that keeps running must not discard completed work because of it.
-    /// </summary>
-    private static bool IsAuthError(string? code) => code is "unauthorized" or "forbidden";
 
     private static object ItemOf(string token, JobOutcome outcome) =>
         outcome switch

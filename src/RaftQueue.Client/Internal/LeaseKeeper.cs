@@ -4,7 +4,8 @@ namespace RaftQueue.Client;
 /// Keeps a lease alive until the handler finishes. The lease is extended at intervals of a third of its duration, and sooner to
 /// report progress. Extensions continue after the lease expires, because a late extension succeeds as long as the job has not
 /// been leased again. The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease
-/// duration after the expiry, or if cancellation of the job is requested.
+/// duration after the expiry, if the lease expires while the client's token is rejected, or if cancellation of the job is
+/// requested.
 /// </summary>
 /// <param name="receivedAt">The <see cref="Environment.TickCount64"/> at which the lease response arrived.</param>
 internal sealed class LeaseKeeper(
@@ -105,7 +106,8 @@ internal sealed class LeaseKeeper(
     /// <summary>
     /// Returns whether the handler may continue although its lease is lost. It may if the job died because the lease of its last
     /// attempt expired: no other worker will run the job, and the server still accepts a late ack. It may not if the job timed
-    /// out or was dead-lettered, retried or deleted. On the last attempt, also returns true if the job's state cannot be read.
+    /// out or was dead-lettered, retried or deleted. On the last attempt, also returns true if the job's state is temporarily
+    /// unavailable. If the token may not read it, returns false, because a job that timed out would otherwise never be stopped.
     /// </summary>
     private async Task<bool> MayFinishWithoutLeaseAsync(CancellationToken handled)
     {
@@ -121,6 +123,10 @@ internal sealed class LeaseKeeper(
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             return true;
+        }
+        catch (RaftQueueException exception) when (exception.IsAccessDenied)
+        {
+            return false;
         }
         catch (RaftQueueException exception)
         {
@@ -189,8 +195,9 @@ internal sealed class LeaseKeeper(
         }
         catch (RaftQueueException exception)
         {
+            // A cluster that rejects this client still serves other workers, which can lease the job once the lease has expired.
             options.OnError?.Invoke(exception);
-            return !IsAbandoned;
+            return exception.IsAccessDenied ? Environment.TickCount64 < _expiresAt : !IsAbandoned;
         }
     }
 }

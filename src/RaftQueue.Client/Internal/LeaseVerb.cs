@@ -27,7 +27,8 @@ internal sealed class LeaseVerb<TItem>(
             MaxBytes,
             options.MaxBatchWait,
             item => 100 + length(item),
-            (items, _) => SendAsync(items, CancellationToken.None)
+            (items, _) => SendAsync(items, CancellationToken.None),
+            result => result.IsForbidden
         );
 
     /// <summary>Sends an item, batched with those of concurrent callers.</summary>

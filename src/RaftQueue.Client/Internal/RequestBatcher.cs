@@ -14,12 +14,14 @@ namespace RaftQueue.Client;
 /// Sends items and returns their results in order. If the items were split from a rejected batch, the time span is
 /// the time since that batch was sent. Otherwise it is null.
 /// </param>
+/// <param name="mayBeCausedByOthers">Returns whether a result is a rejection that another item of the request may have caused.</param>
 internal sealed class RequestBatcher<TItem, TResult>(
     int maxItems,
     int maxBytes,
     TimeSpan maxWait,
     Func<TItem, int> length,
-    Func<IReadOnlyList<TItem>, TimeSpan?, Task<IReadOnlyList<TResult>>> send
+    Func<IReadOnlyList<TItem>, TimeSpan?, Task<IReadOnlyList<TResult>>> send,
+    Func<TResult, bool>? mayBeCausedByOthers = null
 )
 {
     private readonly Lock _lock = new();
@@ -78,38 +80,47 @@ internal sealed class RequestBatcher<TItem, TResult>(
 
     /// <summary>
     /// Sends the callers' items and completes their tasks. If the server rejects the batch because of its content, each half is
-    /// retried separately, so that an invalid item only fails its own caller.
+    /// retried separately, so that an invalid or forbidden item only fails its own caller.
     /// </summary>
     private async Task SendAsync(List<Caller> callers, long startedAt, bool isSplit)
     {
         TimeSpan? elapsed = isSplit ? Stopwatch.GetElapsedTime(startedAt) : null;
+        List<Caller>? rejected = null;
         try
         {
             IReadOnlyList<TResult> results = await send(callers.ConvertAll(caller => caller.Item), elapsed).ConfigureAwait(false);
             for (int i = 0; i < callers.Count; i++)
-                callers[i].Complete(results[i]);
+            {
+                if (callers.Count > 1 && mayBeCausedByOthers?.Invoke(results[i]) == true)
+                    (rejected ??= []).Add(callers[i]);
+                else
+                    callers[i].Complete(results[i]);
+            }
         }
         catch (RaftQueueException exception) when (callers.Count > 1 && DependsOnContent(exception))
         {
-            int half = callers.Count / 2;
-            await SendAsync(callers[..half], startedAt, isSplit: true).ConfigureAwait(false);
-            await SendAsync(callers[half..], startedAt, isSplit: true).ConfigureAwait(false);
+            rejected = callers;
         }
         catch (Exception exception)
         {
             foreach (Caller caller in callers)
                 caller.Fail(exception);
         }
+
+        if (rejected is null)
+            return;
+        foreach (Caller[] half in rejected.Chunk((rejected.Count + 1) / 2))
+            await SendAsync([.. half], startedAt, isSplit: true).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Whether the server may accept part of a batch that it rejected. This includes a full queue, which accepts the jobs that
-    /// still fit and any duplicates of unique jobs. A batch that may have been applied is never split, because its parts
-    /// would be sent with new idempotency keys.
+    /// still fit and any duplicates of unique jobs, and a missing permission, which one job's dependency or follow-up can cause.
+    /// A batch that may have been applied is never split, because its parts would be sent with new idempotency keys.
     /// </summary>
     private static bool DependsOnContent(RaftQueueException exception) =>
         !exception.IsOutcomeUnknown
-        && (exception.Code == "queue_full" || exception.Status is (>= 400 and < 500 and not (401 or 403 or 429)) or 501);
+        && (exception.Code == "queue_full" || exception.Status is (>= 400 and < 500 and not (401 or 429)) or 501);
 
     /// <summary>Dequeues the callers for the next request. An empty result ends the send loop.</summary>
     private List<Caller> Take()

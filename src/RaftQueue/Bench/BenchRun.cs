@@ -15,10 +15,11 @@ internal static class BenchRun
     /// <summary>
     /// Runs the benchmark until it completes or <paramref name="stop"/> is cancelled, and reports what was measured.
     /// </summary>
+    /// <param name="cluster">The cluster's status, or null if the token may not read it.</param>
     /// <exception cref="IOException">There is no leader to connect to.</exception>
-    public static async Task<BenchReport> RunAsync(BenchOptions options, ClusterInfo cluster, CancellationToken stop)
+    public static async Task<BenchReport> RunAsync(BenchOptions options, ClusterInfo? cluster, CancellationToken stop)
     {
-        (Uri? leader, Uri[] members) = Find(cluster, options);
+        (Uri? leader, Uri[] members) = cluster is null ? (null, []) : Find(cluster, options);
         if (!options.SpreadOverAll && leader is null)
             throw new IOException(
                 "The cluster currently has no leader, or the leader's URL has a different scheme than --server. "
@@ -39,7 +40,7 @@ internal static class BenchRun
         return new BenchReport
         {
             Options = options,
-            Durability = cluster.Durability,
+            Durability = cluster?.Durability,
             Target = options.SpreadOverAll
                 ? $"{servers.Length} servers"
                 : $"the leader {leader!.GetLeftPart(UriPartial.Authority)}",

@@ -105,7 +105,17 @@ internal static class BenchCommand
     private static async Task<int> RunAsync(ClientCommand run)
     {
         BenchOptions options = Read(run);
-        ClusterInfo cluster = await run.Client.GetClusterAsync();
+        ClusterInfo? cluster = null;
+        try
+        {
+            cluster = await run.Client.GetClusterAsync();
+        }
+        catch (RaftQueueException exception) when (exception.Code == "forbidden")
+        {
+            Console.Error.WriteLine("raftqueue: finding the leader needs the read role, so all servers are used, as with --any.");
+            options = options with { SpreadOverAll = true };
+        }
+
         using var signals = new StopSignals();
         BenchReport report = await BenchRun.RunAsync(options, cluster, signals.Stop);
         if (run.IsJson)

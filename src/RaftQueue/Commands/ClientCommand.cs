@@ -72,6 +72,29 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         return ExitCode.Success;
     }
 
+    /// <summary>
+    /// Prints a resource that the command has just changed. With --json, it is fetched again, so that the output includes the
+    /// fields that this release does not know. That needs the read role, so without it, <paramref name="changed"/> is printed.
+    /// </summary>
+    public async Task<int> ConfirmAsync<T>(string path, T changed, JsonTypeInfo<T> type, Action<T> write)
+    {
+        if (!IsJson)
+        {
+            write(changed);
+            return ExitCode.Success;
+        }
+
+        try
+        {
+            return await ShowAsync(path, type, write);
+        }
+        catch (RaftQueueException exception) when (exception.Code == "forbidden")
+        {
+            JsonLine.Write(JsonSerializer.SerializeToElement(changed, type));
+            return ExitCode.Success;
+        }
+    }
+
     /// <summary>Enumerates the items of a paginated list.</summary>
     /// <param name="path">The list's path, which must include a query string.</param>
     /// <param name="member">The JSON property that holds the items of a page.</param>

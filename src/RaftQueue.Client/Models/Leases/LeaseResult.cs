@@ -55,6 +55,12 @@ public sealed record LeaseResult
     /// </summary>
     public bool CancelRequested { get; init; }
 
+    /// <summary>
+    /// Whether the token lacks a permission. A shard rejects all its items of a request together, so the cause may be another
+    /// item.
+    /// </summary>
+    internal bool IsForbidden => Code == "forbidden";
+
     /// <summary>The members that the result of a successful ack does not have. Such results share one instance.</summary>
     private sealed record RareMembers
     {

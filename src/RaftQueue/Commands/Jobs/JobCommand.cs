@@ -96,12 +96,8 @@ internal static class JobCommand
         {
             if (await change(run, run.Parsed.GetValue(id)!) is not { } job)
                 return NotFound(run.Parsed.GetValue(id)!);
-            if (run.IsJson)
-                return await ShowAsync(run, job.Id);
-            Console.Out.WriteLine(
-                job.CancelRequested && !job.IsFinished ? $"{job.Id} cancellation requested" : $"{job.Id} {StateName(job.State)}"
-            );
-            return ExitCode.Success;
+            return await run.ConfirmAsync($"v1/jobs/{job.Id}", job, ClientJson.Default.Job, static now =>
+                Console.Out.WriteLine($"{now.Id} {(now.CancelRequested && !now.IsFinished ? "cancellation requested" : StateName(now.State))}"));
         });
     }
 
@@ -115,7 +111,7 @@ internal static class JobCommand
             Delay = parsed.GetValue(EnqueueCommand.Delay),
         };
 
-    private static async Task<int> ShowAsync(ClientCommand run, string id, TimeSpan wait = default)
+    private static async Task<int> ShowAsync(ClientCommand run, string id, TimeSpan wait)
     {
         try
         {

@@ -39,7 +39,7 @@ internal static class LimitsCommand
             ClientCommand.Build(
                 "set",
                 "Create or update a limit for all jobs that name it. Omitted options are unchanged, "
-                    + "and the value 'none' removes a setting.",
+                    + "and the value 'none' removes a setting. A token needs the roles operate and read.",
                 [Name, Concurrency, QueueSetCommand.Rate, QueueSetCommand.Burst, Scope],
                 SetAsync
             )

@@ -59,7 +59,7 @@ internal static class QueuesCommand
     }
 
     private static Task<int> ConfirmAsync(ClientCommand run, QueueInfo queue) =>
-        run.ShowAsync($"v1/queues/{Uri.EscapeDataString(queue.Name)}", ClientJson.Default.QueueInfo, static now =>
+        run.ConfirmAsync($"v1/queues/{Uri.EscapeDataString(queue.Name)}", queue, ClientJson.Default.QueueInfo, static now =>
             Console.Out.WriteLine(
                 $"{now.Name} {(now.Paused ? "paused" : "resumed")}{(now.EnqueuedTotal == 0 ? "; it has never had a job" : "")}"
             )

@@ -54,7 +54,7 @@ internal static class ScheduleSetCommand
     public static Command Build() =>
         ClientCommand.Build(
             "set",
-            "Create or update a schedule. Omitted options are unchanged.",
+            "Create or update a schedule. Omitted options are unchanged, so a token needs the roles operate and read.",
             [
                 Name,
                 Payload,
@@ -75,7 +75,13 @@ internal static class ScheduleSetCommand
     private static async Task<int> RunAsync(ClientCommand run)
     {
         string name = run.Parsed.GetValue(Name)!;
-        NewSchedule schedule = Changed(run.Parsed, await run.Client.GetScheduleAsync(name));
+        ScheduleInfo? current = await run.Client.GetScheduleAsync(name);
+        if (current is { PayloadHidden: true })
+            return ExitCode.Fail(
+                $"the token may not see the payload and headers of schedule {name}, so an update would erase them. "
+                    + "Use a token that was created with --payloads, or delete the schedule and set it again."
+            );
+        NewSchedule schedule = Changed(run.Parsed, current);
         return await SchedulesCommand.ConfirmAsync(run, await run.Client.PutScheduleAsync(name, schedule));
     }
 

@@ -60,13 +60,9 @@ internal static class SchedulesCommand
     /// Confirms a change to a schedule by printing its name and its next run time (or that it is paused), or the whole schedule
     /// with <c>--json</c>.
     /// </summary>
-    public static Task<int> ConfirmAsync(ClientCommand run, ScheduleInfo schedule)
-    {
-        if (run.IsJson)
-            return run.ShowAsync($"v1/schedules/{Uri.EscapeDataString(schedule.Name)}", ClientJson.Default.ScheduleInfo, Write);
-        Console.Out.WriteLine($"{schedule.Name} {(schedule.Paused ? "paused" : $"runs next at {Times(schedule.NextRuns[0])}")}");
-        return Task.FromResult(ExitCode.Success);
-    }
+    public static Task<int> ConfirmAsync(ClientCommand run, ScheduleInfo schedule) =>
+        run.ConfirmAsync($"v1/schedules/{Uri.EscapeDataString(schedule.Name)}", schedule, ClientJson.Default.ScheduleInfo, static now =>
+            Console.Out.WriteLine($"{now.Name} {(now.Paused ? "paused" : $"runs next at {Times(now.NextRuns[0])}")}"));
 
     private static Command BuildChange(
         string name,

@@ -91,8 +91,10 @@ public sealed class HostedWorkerTests
     /// A lease request may be rejected while the access token is being rotated, which must not stop the web application that
     /// hosts the worker.
     /// </summary>
-    [Fact]
-    public async Task ARejectedLeaseRequestIsRetriedAndTheHostKeepsRunning()
+    [Theory]
+    [InlineData(401, "unauthorized")]
+    [InlineData(403, "forbidden")]
+    public async Task ARejectedLeaseRequestIsRetriedAndTheHostKeepsRunning(int status, string code)
     {
         int rejections = 0;
         var rejected = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -106,7 +108,7 @@ public sealed class HostedWorkerTests
                 return null;
             if (Interlocked.Increment(ref rejections) == 2)
                 rejected.SetResult();
-            return FakeServers.Problem(401, "unauthorized");
+            return FakeServers.Problem(status, code);
         };
         using IHost host = Build(queue);
         await host.StartAsync();
@@ -122,6 +124,22 @@ public sealed class HostedWorkerTests
         Assert.False(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
         Assert.Single(_log.From(LogLevel.Warning), line => line.Text.Contains("still trying", StringComparison.Ordinal));
         await host.StopAsync();
+    }
+
+    [Theory]
+    [InlineData(403, "forbidden", true, HealthStatus.Healthy)]
+    [InlineData(403, "forbidden", false, HealthStatus.Unhealthy)]
+    [InlineData(401, "unauthorized", true, HealthStatus.Unhealthy)]
+    public async Task TheHealthCheckNeedsAValidTokenButNoRole(int status, string code, bool isReady, HealthStatus expected)
+    {
+        var servers = new FakeServers(request =>
+            request.Path != "/healthz/ready" ? FakeServers.Problem(status, code)
+            : isReady ? FakeServers.Json(200, "{}")
+            : FakeServers.Problem(503, "no_leader"));
+        IServiceCollection services = new ServiceCollection().AddRaftQueue(_ => servers.Options(retryFor: TimeSpan.Zero));
+        services.AddHealthChecks().AddRaftQueue();
+        await using ServiceProvider provider = services.BuildServiceProvider();
+        Assert.Equal(expected, (await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
@@ -9,7 +10,7 @@ public sealed class SharedRequestTests
 {
     /// <summary>
     /// Holds responses until it is opened, so that calls accumulate. Rejects every request that contains a job with the payload
-    /// "bad" or "later".
+    /// "bad", "later" or "foreign".
     /// </summary>
     private sealed class Gate : DelegatingHandler
     {
@@ -57,6 +58,8 @@ public sealed class SharedRequestTests
                 return FakeServers.Problem(409, "unique_conflict");
             if (request.Body.Contains("\"later\"", StringComparison.Ordinal))
                 return FakeServers.Problem(501, "not_implemented");
+            if (request.Body.Contains("\"foreign\"", StringComparison.Ordinal))
+                return FakeServers.Problem(403, "forbidden");
             JsonElement body = JsonDocument.Parse(request.Body).RootElement;
             if (!body.TryGetProperty("jobs", out JsonElement jobs))
                 return FakeServers.Json(201, Reply(body));
@@ -96,6 +99,7 @@ public sealed class SharedRequestTests
     [Theory]
     [InlineData("bad", "unique_conflict")]
     [InlineData("later", "not_implemented")]
+    [InlineData("foreign", "forbidden")]
     public async Task OneCallersRejectionDoesNotAffectOthers(string payload, string code)
     {
         var gate = new Gate();
@@ -114,9 +118,36 @@ public sealed class SharedRequestTests
         }
     }
 
+    /// <summary>
+    /// A shard rejects all its acks if one is forbidden. That fails the request, unless another shard has accepted its acks. The
+    /// shard of a lease token is its number modulo the number of shards.
+    /// </summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task AForbiddenAckDoesNotAffectOthers(int shards)
+    {
+        var gate = new Gate(request =>
+        {
+            int[] tokens = [.. JsonElement.Parse(request.Body).GetProperty("acks").EnumerateArray().Select(ack => int.Parse(ack.GetProperty("token").GetString()!, CultureInfo.InvariantCulture))];
+            bool IsRejected(int token) => tokens.Contains(17) && token % shards == 17 % shards;
+            IEnumerable<string> results = tokens.Select(token => IsRejected(token)
+                ? $$"""{"token":"{{token}}","status":"invalid","code":"forbidden"}"""
+                : $$"""{"token":"{{token}}","status":"ok"}""");
+            return tokens.All(IsRejected)
+                ? FakeServers.Problem(403, "forbidden")
+                : FakeServers.Json(200, $$"""{"results":[{{string.Join(',', results)}}]}""");
+        });
+        using RaftQueueClient client = gate.Client;
+        Task<LeaseResult>[] calls = [.. Enumerable.Range(0, 40).Select(i => client.AckAsync($"{i}"))];
+        gate.Open();
+        foreach (int i in Enumerable.Range(0, 40).Where(i => i != 17))
+            Assert.Equal(($"{i}", LeaseStatus.Ok), ((await calls[i]).Token, (await calls[i]).Status));
+        Assert.Equal("forbidden", (await Assert.ThrowsAsync<RaftQueueException>(() => calls[17])).Code);
+    }
+
     [Theory]
     [InlineData(401, "unauthorized")]
-    [InlineData(403, "forbidden")]
     [InlineData(429, "too_many_queues")]
     public async Task ARejectionThatNoJobCausedIsNotRepeatedForEachJob(int status, string code)
     {

@@ -7,13 +7,14 @@ namespace RaftQueue.Kafka.Tests;
 
 /// <summary>Tests relaying jobs from three real nodes to mock Kafka brokers.</summary>
 [Trait("Category", "Long")]
-public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
+public sealed class RelayTests(TokenCluster cluster) : IClassFixture<TokenCluster>, IDisposable
 {
     private readonly MockKafka _kafka = new();
     private readonly RaftQueueClient _client = new(
         new RaftQueueClientOptions
         {
             Servers = [cluster.Http(1), cluster.Http(2), cluster.Http(3)],
+            Token = cluster.Token,
             RetryFor = Run.DefaultTimeout,
         }
     );
@@ -27,7 +28,8 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
     [Fact]
     public async Task JobsArriveUnderTheirKeysWithoutTheirPayloads()
     {
-        using Relay relay = Start("ends", "--queue", "ends");
+        CreatedToken token = await _client.CreateTokenAsync(new NewToken("ends", [TokenRole.Read], ["ends"]));
+        using Relay relay = Start("ends", "--queue", "ends", "--token", token.Secret);
         await relay.WaitForOutputAsync("no earlier position");
         string[] jobs = await FinishAsync("ends", 2, job => job == 1);
         await FinishAsync("others", 1);
@@ -47,6 +49,18 @@ public sealed class RelayTests(LocalCluster cluster) : IClassFixture<LocalCluste
         Assert.Equal((jobs[1], "dead"), (MockKafka.Header(dead, "job"), MockKafka.Header(dead, "state")));
         Assert.Equal(value.GetProperty("version").GetRawText(), MockKafka.Header(dead, "version"));
         Assert.Equal(0, await relay.StopAsync(Run.SigTerm));
+    }
+
+    /// <summary>The cluster omits what a token may not see, so the relay would skip it and save a later position.</summary>
+    [Theory]
+    [InlineData("--queue=payroll", "may not read the queue payroll")]
+    [InlineData("--payload", "created with --payloads")]
+    public async Task TheRelayDoesNotStartIfItsTokenHidesWhatItMustPublish(string option, string error)
+    {
+        CreatedToken token = await _client.CreateTokenAsync(new NewToken("limited", [TokenRole.Read], ["limited-*"]));
+        using Relay relay = Start("limited", option, "--token", token.Secret);
+        await relay.WaitForOutputAsync(error);
+        Assert.Equal(0, relay.Count("no earlier position"));
     }
 
     [Fact]

@@ -12,6 +12,9 @@ public sealed class RowSenderTests
         .. Enumerable.Range(1, 10).Select(i => new OutboxRow(i, $"{i}", "mail", $$"""{"payload":{{i}}}""")),
     ];
 
+    /// <summary>The permissions of the relay's token.</summary>
+    private string _session = """{"roles":["enqueue"],"queues":["billing","ma*"]}""";
+
     /// <summary>
     /// Errors such as a wrong cluster address or a missing token say nothing about the rows, so they must not cause rows to be
     /// rejected.
@@ -21,12 +24,30 @@ public sealed class RowSenderTests
     [InlineData(405, "method_not_allowed")]
     [InlineData(415, "unsupported_media_type")]
     [InlineData(401, "unauthorized")]
-    [InlineData(403, "forbidden")]
     public async Task ErrorsNotCausedByTheRowsLeaveThemUnchanged(int status, string code)
     {
         RaftQueueException? failure = await SendAsync(_ => (status, code));
         Assert.Equal(code, failure?.Code);
         Assert.All(_rows, row => Assert.True(row is { RejectionReason: null, IsEnqueued: false }));
+    }
+
+    [Theory]
+    [InlineData("""{"roles":["enqueue"],"queues":["mai","mail-*"]}""")]
+    [InlineData("""{"roles":["read","work"],"queues":["*"]}""")]
+    public async Task TheRowsOfAForbiddenQueueWaitForAnotherToken(string session)
+    {
+        _session = session;
+        Assert.Equal(403, (await SendAsync(_ => (403, "forbidden")))?.Status);
+        Assert.All(_rows, row => Assert.True(row is { RejectionReason: null, IsEnqueued: false }));
+    }
+
+    /// <summary>A single job is forbidden if, for example, it depends on a job in a queue that the token does not cover.</summary>
+    [Fact]
+    public async Task OneForbiddenJobDoesNotBlockItsQueue()
+    {
+        Assert.Null(await SendAsync(jobs => jobs.Contains(7) ? (403, "forbidden") : (201, "")));
+        Assert.Equal(7, _rows.Single(row => row.RejectionReason is not null).Id);
+        Assert.Equal(9, _rows.Count(row => row.IsEnqueued));
     }
 
     [Fact]
@@ -103,7 +124,7 @@ public sealed class RowSenderTests
         Func<bool>? holdsLease = null
     )
     {
-        using var cluster = new FakeCluster(respond);
+        using var cluster = new FakeCluster(respond, _session);
         using var client = new RaftQueueClient(
             new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")], Handler = cluster }
         );
@@ -112,13 +133,15 @@ public sealed class RowSenderTests
     }
 
     /// <summary>Responds to each batch request with the result of a callback that receives the batch's payloads.</summary>
-    private sealed class FakeCluster(Func<List<int>, (int Status, string Code)> respond) : HttpMessageHandler
+    private sealed class FakeCluster(Func<List<int>, (int Status, string Code)> respond, string session) : HttpMessageHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request,
             CancellationToken cancellationToken
         )
         {
+            if (request.RequestUri!.AbsolutePath == "/v1/session")
+                return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(session) };
             using JsonDocument batch = JsonDocument.Parse(await request.Content!.ReadAsStringAsync(cancellationToken));
             (int status, string code) = respond([
                 .. batch.RootElement.GetProperty("jobs").EnumerateArray().Select(job => job.GetProperty("payload").GetInt32()),

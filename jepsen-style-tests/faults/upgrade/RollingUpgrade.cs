@@ -18,6 +18,7 @@ internal sealed class RollingUpgrade : IDisposable
     private readonly ReleaseNode[] _nodes;
     private readonly Cluster _cluster;
     private readonly Orders _orders;
+    private readonly TeamToken _token;
     private readonly RaftQueueClient[] _clients;
 
     public RollingUpgrade(string previous, string current, string directory, Checks checks)
@@ -33,7 +34,8 @@ internal sealed class RollingUpgrade : IDisposable
         ];
         _cluster = new Cluster(_nodes);
         _orders = new Orders([.. _nodes.Select(node => node.Address)]);
-        _clients = [.. _nodes.Select(node => new RaftQueueClient(node.Address))];
+        _token = new TeamToken([.. _nodes.Select(node => node.Address)], Shards, checks);
+        _clients = [.. _nodes.Select(node => new RaftQueueClient(new RaftQueueClientOptions { Servers = [node.Address], Token = ReleaseNode.AdminToken }))];
     }
 
     public async Task RunAsync()
@@ -46,6 +48,7 @@ internal sealed class RollingUpgrade : IDisposable
         await StepAsync("node 1 runs this release and follows the previous one", leader: 2);
         await StepAsync("node 1 leads the previous release", leader: 1);
         await ExpectRejectedUpgradeAsync(via: 1, blockedBy: [2, 3]);
+        await _token.ExpectRejectedCreationAsync(via: 1);
 
         await LoseDataAsync(3, _previous, from: 1, "node 3 loses its data and fetches it from this release");
         await LoseDataAsync(2, _current, from: 3, "node 2 loses its data and fetches it from the previous release");
@@ -57,10 +60,13 @@ internal sealed class RollingUpgrade : IDisposable
         Restart(3, _current);
         await StepAsync("all nodes run this release", leader: 2);
         await ExpectVersionAsync("the cluster version has not risen by itself", ClusterVersions.Oldest);
+        await _token.ExpectRejectedCreationAsync(via: 3);
 
         _checks.That("the upgrade succeeds", await Client(1).UpgradeClusterAsync() == ClusterVersions.Newest);
         await StepAsync("the cluster version is raised", leader: 1);
         await ExpectVersionAsync("every node has the new cluster version", ClusterVersions.Newest);
+        await _token.CreateAsync();
+        await _token.ExpectAccessAsync("after the upgrade");
         _checks.That(
             "no node failed",
             _nodes.All(node => node.IsRunning && !Log(node).Contains("raftqueue: ", StringComparison.Ordinal))
@@ -69,6 +75,9 @@ internal sealed class RollingUpgrade : IDisposable
         ExpectRejectedRollback(3);
         await ExpectRejectedBackupAsync();
         await StepAsync("node 3 runs this release again", leader: 3);
+        await _token.ExpectAccessAsync("after a restart of node 3");
+        await _token.RevokeAsync();
+        await StepAsync("the nodes agree after the revocation", leader: 3);
         await _orders.FinishAsync(_checks);
     }
 
@@ -82,6 +91,7 @@ internal sealed class RollingUpgrade : IDisposable
     {
         _cluster.Dispose();
         _orders.Dispose();
+        _token.Dispose();
         foreach (RaftQueueClient client in _clients)
             client.Dispose();
     }

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades a three-process cluster from the previous release (build-baseline.sh) to the working tree, one node at a time, while
 # the .NET client enqueues and works on jobs. Each release leads the other and sends it its state, a node is rolled back and
-# forward, and the cluster version is raised. No job may be lost or duplicated, and no call of the client may fail.
+# forward, and the cluster version is raised. Only then can a token be created, and every node must enforce it until it is
+# revoked. No job may be lost or duplicated, and no call of the client may fail.
 #
 # RAFTQUEUE_BASELINE names a directory with a build of the previous release, which saves building it. Uses ports 18601 to 18603
 # and 19601 to 19603 on 127.0.0.1. Ends with "N passed, N failed".

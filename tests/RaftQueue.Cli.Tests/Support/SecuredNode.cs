@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using RaftQueue.Client;
 
 namespace RaftQueue.Cli.Tests;
 
@@ -60,6 +61,13 @@ public sealed class SecuredNode : IAsyncLifetime
 
         _node?.Dispose();
         _scratch.Dispose();
+    }
+
+    internal RaftQueueClientOptions Options(string token)
+    {
+        var authorities = new X509Certificate2Collection();
+        authorities.ImportFromPemFile(Authority);
+        return new RaftQueueClientOptions { Servers = [Address], Token = token, CertificateAuthorities = authorities, RetryFor = Run.DefaultTimeout };
     }
 
     internal Task<Run.Result> CommandAsync(string? token, params string[] arguments)

@@ -16,7 +16,10 @@ public sealed partial class RaftQueueClient
     /// </exception>
     public Task<CreatedToken> CreateTokenAsync(NewToken token, CancellationToken cancellationToken = default) =>
         _api.SendAsync(
-            Post("v1/tokens", token, ClientJson.Relaxed.NewToken, key: null) with { IsRepeatable = false },
+            Post("v1/tokens", token, ClientJson.Relaxed.NewToken, key: null) with
+            {
+                IsRepeatable = false,
+            },
             ClientJson.Default.CreatedToken,
             cancellationToken
         );

@@ -80,5 +80,6 @@ public sealed record RaftQueueClientOptions
     internal Func<EnqueueContext, Func<Task>, Task>? EnqueueFilter { get; init; }
 
     /// <summary>Returns a description without the token, so that the options are safe to log.</summary>
-    public override string ToString() => $"{nameof(RaftQueueClientOptions)} {{ {nameof(Servers)} = {string.Join(", ", Servers)} }}";
+    public override string ToString() =>
+        $"{nameof(RaftQueueClientOptions)} {{ {nameof(Servers)} = {string.Join(", ", Servers)} }}";
 }

@@ -91,7 +91,10 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
         rejection.Code switch
         {
             "invalid_request" or "payload_too_large" or "job_not_found" or "unique_conflict" or "idempotency_conflict" => true,
-            "forbidden" => (await client.GetSessionAsync(cancellationToken).ConfigureAwait(false)).Allows(TokenRole.Enqueue, queue),
+            "forbidden" => (await client.GetSessionAsync(cancellationToken).ConfigureAwait(false)).Allows(
+                TokenRole.Enqueue,
+                queue
+            ),
             _ => false,
         };
 

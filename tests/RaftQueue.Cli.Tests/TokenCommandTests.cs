@@ -16,7 +16,9 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
     [Fact]
     public async Task ATokenIsCreatedRotatedAndRevoked()
     {
-        string first = (await AsAdminAsync("tokens create shop --role enqueue --role read --queue shop-* --payloads --expires-in 90d")).Ok();
+        string first = (
+            await AsAdminAsync("tokens create shop --role enqueue --role read --queue shop-* --payloads --expires-in 90d")
+        ).Ok();
         Assert.Matches(@"^rq_[\w-]{43}\z", first);
         Run.Result rotation = await AsAdminAsync("tokens rotate shop --json");
         string second = JsonElement.Parse(rotation.Ok()).GetProperty("token").GetString()!;
@@ -32,8 +34,12 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
         AssertFails("expired or was revoked", await RunAsync(second, "enqueue shop-mail 1"));
         AssertFails("there is no token shop", await AsAdminAsync("tokens rotate shop"));
         await Run.UntilAsync("the audit log lists the revocation", async () =>
-            (await _admin.ListAuditAsync().FirstAsync()) is { Action: "DELETE /v1/tokens/shop", Outcome: "ok" });
-        Assert.Matches(@"AdminToken +127\.0\.0\.1 +HTTP +DELETE /v1/tokens/shop +ok", (await AsAdminAsync("audit --limit 1")).Lines[^1]);
+            (await _admin.ListAuditAsync().FirstAsync()) is { Action: "DELETE /v1/tokens/shop", Outcome: "ok" }
+        );
+        Assert.Matches(
+            @"AdminToken +127\.0\.0\.1 +HTTP +DELETE /v1/tokens/shop +ok",
+            (await AsAdminAsync("audit --limit 1")).Lines[^1]
+        );
     }
 
     [Fact]
@@ -55,15 +61,27 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
     [Fact]
     public async Task AForbiddenFollowUpFailsOnlyItsOwnJob()
     {
-        using var client = new RaftQueueClient(node.Options(await CreateAsync("flow", "flow-*", TokenRole.Enqueue, TokenRole.Work)));
-        await client.EnqueueBatchAsync("flow-in", [.. Enumerable.Range(0, 20).Select(i => NewJob.Of(i) with { MaxAttempts = 1 })]);
-        var options = new WorkerOptions { Queues = ["flow-in"], Concurrency = 8, StopWhenEmpty = true };
+        using var client = new RaftQueueClient(
+            node.Options(await CreateAsync("flow", "flow-*", TokenRole.Enqueue, TokenRole.Work))
+        );
+        await client.EnqueueBatchAsync(
+            "flow-in",
+            [.. Enumerable.Range(0, 20).Select(i => NewJob.Of(i) with { MaxAttempts = 1 })]
+        );
+        var options = new WorkerOptions
+        {
+            Queues = ["flow-in"],
+            Concurrency = 8,
+            StopWhenEmpty = true,
+        };
         await new Worker(client, options, (run, _) =>
         {
             run.Then(client.ReadPayload<int>(run.Job) == 3 ? "payroll" : "flow-out", new NewJob());
             return Task.FromResult(JobOutcome.Done());
         }).RunAsync(CancellationToken.None).WaitAsync(Run.DefaultTimeout);
-        Job failed = await _admin.ListJobsAsync(new JobFilter { Queue = "flow-in" }).SingleAsync(job => job.State != JobState.Succeeded);
+        Job failed = await _admin
+            .ListJobsAsync(new JobFilter { Queue = "flow-in" })
+            .SingleAsync(job => job.State != JobState.Succeeded);
         Assert.Equal("3", failed.Payload?.Text);
         Assert.StartsWith("A follow-up job was rejected: forbidden", failed.Error, StringComparison.Ordinal);
         Assert.Equal(19, (await _admin.GetQueueAsync("flow-out"))!.Counts.Ready);
@@ -80,9 +98,21 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
         string id = (await _admin.EnqueueAsync("reports", new NewJob())).Id;
         await _admin.PutScheduleAsync("weekly", new NewSchedule("reports") { Every = TimeSpan.FromDays(7) });
         Assert.Equal("reports paused", (await RunAsync(token, "queues pause reports")).Ok());
-        Assert.Contains("\"concurrency\":5", (await RunAsync(token, "queues set reports --concurrency 5 --json")).Ok(), StringComparison.Ordinal);
-        Assert.Contains("\"state\":\"cancelled\"", (await RunAsync(token, $"job cancel {id} --json")).Ok(), StringComparison.Ordinal);
-        Assert.Contains("\"paused\":true", (await RunAsync(token, "schedules pause weekly --json")).Ok(), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"concurrency\":5",
+            (await RunAsync(token, "queues set reports --concurrency 5 --json")).Ok(),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "\"state\":\"cancelled\"",
+            (await RunAsync(token, $"job cancel {id} --json")).Ok(),
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "\"paused\":true",
+            (await RunAsync(token, "schedules pause weekly --json")).Ok(),
+            StringComparison.Ordinal
+        );
         (await RunAsync(token, "queues purge reports")).Ok();
     }
 

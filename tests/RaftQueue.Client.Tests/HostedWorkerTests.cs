@@ -135,7 +135,8 @@ public sealed class HostedWorkerTests
         var servers = new FakeServers(request =>
             request.Path != "/healthz/ready" ? FakeServers.Problem(status, code)
             : isReady ? FakeServers.Json(200, "{}")
-            : FakeServers.Problem(503, "no_leader"));
+            : FakeServers.Problem(503, "no_leader")
+        );
         IServiceCollection services = new ServiceCollection().AddRaftQueue(_ => servers.Options(retryFor: TimeSpan.Zero));
         services.AddHealthChecks().AddRaftQueue();
         await using ServiceProvider provider = services.BuildServiceProvider();

@@ -129,11 +129,20 @@ public sealed class SharedRequestTests
     {
         var gate = new Gate(request =>
         {
-            int[] tokens = [.. JsonElement.Parse(request.Body).GetProperty("acks").EnumerateArray().Select(ack => int.Parse(ack.GetProperty("token").GetString()!, CultureInfo.InvariantCulture))];
+            int[] tokens =
+            [
+                .. JsonElement
+                    .Parse(request.Body)
+                    .GetProperty("acks")
+                    .EnumerateArray()
+                    .Select(ack => int.Parse(ack.GetProperty("token").GetString()!, CultureInfo.InvariantCulture)),
+            ];
             bool IsRejected(int token) => tokens.Contains(17) && token % shards == 17 % shards;
-            IEnumerable<string> results = tokens.Select(token => IsRejected(token)
-                ? $$"""{"token":"{{token}}","status":"invalid","code":"forbidden"}"""
-                : $$"""{"token":"{{token}}","status":"ok"}""");
+            IEnumerable<string> results = tokens.Select(token =>
+                IsRejected(token)
+                    ? $$"""{"token":"{{token}}","status":"invalid","code":"forbidden"}"""
+                    : $$"""{"token":"{{token}}","status":"ok"}"""
+            );
             return tokens.All(IsRejected)
                 ? FakeServers.Problem(403, "forbidden")
                 : FakeServers.Json(200, $$"""{"results":[{{string.Join(',', results)}}]}""");

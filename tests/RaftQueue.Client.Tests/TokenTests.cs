@@ -45,24 +45,34 @@ public sealed class TokenTests
     [InlineData(TokenSecrets.All, "", 404, "not_found")]
     [InlineData(TokenSecrets.Older, "?older=true", 409, "wrong_state")]
     [InlineData(TokenSecrets.Newer, "?newer=true", 409, "wrong_state")]
-    public async Task ARevocationIsCompleteIfItsRetryFindsNothingToRevoke(TokenSecrets secrets, string query, int status, string code)
+    public async Task ARevocationIsCompleteIfItsRetryFindsNothingToRevoke(
+        TokenSecrets secrets,
+        string query,
+        int status,
+        string code
+    )
     {
         FakeServers servers = InTurn(FakeServers.Problem(504, "outcome_unknown"), FakeServers.Problem(status, code));
         using RaftQueueClient client = servers.Client();
         Assert.True(await client.DeleteTokenAsync("billing", secrets));
-        Assert.All(servers.Requests, request => Assert.Equal($"DELETE /v1/tokens/billing{query}", $"{request.Method} {request.Path}"));
+        Assert.All(servers.Requests, request =>
+            Assert.Equal($"DELETE /v1/tokens/billing{query}", $"{request.Method} {request.Path}")
+        );
     }
 
     [Fact]
     public async Task ARevocationThatNeverHadAnEffectIsNotReportedAsComplete()
     {
         using RaftQueueClient client = InTurn(
-            FakeServers.Problem(404, "not_found"),
-            FakeServers.Problem(503, "no_leader"),
-            FakeServers.Problem(409, "wrong_state")
-        ).Client();
+                FakeServers.Problem(404, "not_found"),
+                FakeServers.Problem(503, "no_leader"),
+                FakeServers.Problem(409, "wrong_state")
+            )
+            .Client();
         Assert.False(await client.DeleteTokenAsync("billing"));
-        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.DeleteTokenAsync("billing", TokenSecrets.Older));
+        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            client.DeleteTokenAsync("billing", TokenSecrets.Older)
+        );
         Assert.Equal("wrong_state", error.Code);
     }
 
@@ -71,9 +81,10 @@ public sealed class TokenTests
     {
         const string Older = """{"roles":["later"],"queues":["*"],"payloads":true}""";
         using RaftQueueClient client = InTurn(
-            FakeServers.Json(200, $$"""{"tokens":[{"name":"a",{{Permissions}}}],"next":"a"}"""),
-            FakeServers.Json(200, $$"""{"tokens":[{"name":"b",{{Permissions}},"older":{{Older}}}]}""")
-        ).Client();
+                FakeServers.Json(200, $$"""{"tokens":[{"name":"a",{{Permissions}}}],"next":"a"}"""),
+                FakeServers.Json(200, $$"""{"tokens":[{"name":"b",{{Permissions}},"older":{{Older}}}]}""")
+            )
+            .Client();
         IReadOnlyList<TokenInfo> tokens = await client.GetTokensAsync();
         Assert.Equal(["a", "b"], tokens.Select(token => token.Name));
         Assert.Equal([TokenRole.Work], tokens[1].Roles);

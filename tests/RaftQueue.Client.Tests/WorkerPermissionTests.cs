@@ -36,7 +36,11 @@ public sealed class WorkerPermissionTests
         Assert.Equal(19, queue.Calls("ack").Count(ack => ack.TryGetProperty("then", out _)));
         JsonElement nack = Assert.Single(queue.Calls("nack"));
         Assert.Equal("t3", nack.GetProperty("token").GetString());
-        Assert.StartsWith("A follow-up job was rejected: forbidden", nack.GetProperty("error").GetString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "A follow-up job was rejected: forbidden",
+            nack.GetProperty("error").GetString(),
+            StringComparison.Ordinal
+        );
         Assert.Equal(nack.GetProperty("error").GetString(), _finished["job3"].Outcome.ErrorMessage);
     }
 
@@ -45,7 +49,10 @@ public sealed class WorkerPermissionTests
     public async Task AnOutcomeThatWasForbiddenTogetherWithOthersIsSentAgainUnchanged()
     {
         const string Rejected = """{"jobs":[],"results":[{"token":"t1","status":"invalid","code":"forbidden"}]}""";
-        var queue = new FakeQueue("1") { Before = request => Contains(request, "finish") ? FakeServers.Json(200, Rejected) : null };
+        var queue = new FakeQueue("1")
+        {
+            Before = request => Contains(request, "finish") ? FakeServers.Json(200, Rejected) : null,
+        };
         await RunAsync(queue, Options, DoneWithFollowUpAsync);
         Assert.Contains(queue.Servers.Requests, request => Contains(request, "finish"));
         JsonElement ack = Assert.Single(queue.Calls("ack"));
@@ -58,14 +65,20 @@ public sealed class WorkerPermissionTests
     public async Task ARejectedLeaseRequestStopsTheWorkerWithTheReason(int status, string code)
     {
         var queue = new FakeQueue { Before = _ => FakeServers.Problem(status, code) };
-        Assert.Equal(code, (await Assert.ThrowsAsync<RaftQueueException>(() => RunAsync(queue, Options, DoneWithFollowUpAsync))).Code);
+        Assert.Equal(
+            code,
+            (await Assert.ThrowsAsync<RaftQueueException>(() => RunAsync(queue, Options, DoneWithFollowUpAsync))).Code
+        );
         Assert.Single(queue.Servers.Requests);
     }
 
     [Fact]
     public async Task ARejectedTokenDoesNotChangeTheOutcome()
     {
-        var queue = new FakeQueue("1") { Before = request => Contains(request, "parcels") ? FakeServers.Problem(401, "unauthorized") : null };
+        var queue = new FakeQueue("1")
+        {
+            Before = request => Contains(request, "parcels") ? FakeServers.Problem(401, "unauthorized") : null,
+        };
         await RunAsync(queue, Options with { MaxJobs = 1 }, DoneWithFollowUpAsync);
         Assert.Empty(queue.Calls("nack"));
         Assert.Equal((true, "unauthorized"), (_finished["job1"].Outcome.IsSuccess, _finished["job1"].Result.Code));
@@ -80,7 +93,9 @@ public sealed class WorkerPermissionTests
         var queue = new FakeQueue("1") { RemainingMs = 30, MaxAttempts = maxAttempts };
         queue.Before = _ => queue.Ready == 0 ? FakeServers.Problem(401, "unauthorized") : null;
         WorkerOptions options = Options with { Lease = TimeSpan.FromHours(1) };
-        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => RunAsync(queue, options, UntilCancelledAsync));
+        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() =>
+            RunAsync(queue, options, UntilCancelledAsync)
+        );
         Assert.Equal("unauthorized", error.Code);
         Assert.True(_finished["job1"].Run.IsLeaseLost);
     }

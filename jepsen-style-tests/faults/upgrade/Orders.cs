@@ -15,7 +15,9 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
     /// <summary>The queues in which exactly one job of every order must succeed.</summary>
     private static readonly string[] s_steps = ["payments", "receipts", "shipments", "undelivered"];
 
-    private readonly RaftQueueClient _client = new(new RaftQueueClientOptions { Servers = servers, Token = ReleaseNode.AdminToken });
+    private readonly RaftQueueClient _client = new(
+        new RaftQueueClientOptions { Servers = servers, Token = ReleaseNode.AdminToken }
+    );
     private readonly CancellationTokenSource _stopProducers = new();
     private readonly CancellationTokenSource _stopWorker = new();
     private readonly ConcurrentQueue<string> _errors = new();

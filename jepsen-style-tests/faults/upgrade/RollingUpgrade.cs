@@ -35,7 +35,12 @@ internal sealed class RollingUpgrade : IDisposable
         _cluster = new Cluster(_nodes);
         _orders = new Orders([.. _nodes.Select(node => node.Address)]);
         _token = new TeamToken([.. _nodes.Select(node => node.Address)], Shards, checks);
-        _clients = [.. _nodes.Select(node => new RaftQueueClient(new RaftQueueClientOptions { Servers = [node.Address], Token = ReleaseNode.AdminToken }))];
+        _clients =
+        [
+            .. _nodes.Select(node => new RaftQueueClient(
+                new RaftQueueClientOptions { Servers = [node.Address], Token = ReleaseNode.AdminToken }
+            )),
+        ];
     }
 
     public async Task RunAsync()

@@ -59,7 +59,8 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
             "forbidden forbidden",
             await OnEveryNodeAsync(async client =>
                 $"{await CodeOfAsync(client.EnqueueAsync("payments", new NewJob()))} "
-                + await CodeOfAsync(client.LeaseAsync(new LeaseRequest(["payments"]))))
+                + await CodeOfAsync(client.LeaseAsync(new LeaseRequest(["payments"])))
+            )
         );
     }
 
@@ -76,14 +77,24 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
         List<string> entries = [];
         bool isAudited = await Wait.UntilAsync(async () =>
         {
-            entries = await _admin.ListAuditAsync().Select(entry => $"{entry.Token} {entry.Action} {entry.Outcome}").ToListAsync();
+            entries = await _admin
+                .ListAuditAsync()
+                .Select(entry => $"{entry.Token} {entry.Action} {entry.Outcome}")
+                .ToListAsync();
             return entries.Intersect(expected).SequenceEqual(expected);
         });
         checks.That("the audit log lists the revocation and the creation", isAudited, string.Join("\n", entries));
     }
 
     private static RaftQueueClient Connect(IReadOnlyList<Uri> nodes, string? token) =>
-        new(new RaftQueueClientOptions { Servers = nodes, Token = token, RetryFor = Wait.Timeout });
+        new(
+            new RaftQueueClientOptions
+            {
+                Servers = nodes,
+                Token = token,
+                RetryFor = Wait.Timeout,
+            }
+        );
 
     private static async Task<JobState?> CompleteJobAsync(RaftQueueClient client, string queue)
     {

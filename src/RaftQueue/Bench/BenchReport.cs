@@ -53,7 +53,9 @@ internal sealed record BenchReport
     public void WriteTo(TextWriter writer)
     {
         writer.WriteLine($"{Mode}, queue {Options.Queue}, {Options.Connections} connection(s) to {Target}");
-        writer.WriteLine($"durability {Durability ?? "unknown"}, batch size {Options.Batch}, payload {Options.PayloadBytes} bytes");
+        writer.WriteLine(
+            $"durability {Durability ?? "unknown"}, batch size {Options.Batch}, payload {Options.PayloadBytes} bytes"
+        );
         if (Options.DelayOverMs > 0)
             writer.WriteLine($"delayMs uniformly distributed up to {Options.DelayOverMs:N0}");
         if (Options.Mode == BenchMode.Reschedule)

@@ -11,7 +11,7 @@ namespace RaftQueue.Commands;
 internal sealed class ClientSettings
 {
     /// <summary>The hint that is shown for a 401 response.</summary>
-    public const string TokenHint = 
+    public const string TokenHint =
         "pass a valid token with --token or RAFTQUEUE_TOKEN. If yours has expired or was revoked, ask an administrator for a new one";
 
     private const string PermissionHint =

@@ -44,7 +44,8 @@ internal static class WorkCommand
 
     private static readonly Option<bool> Drain = new("--drain")
     {
-        Description = "Stop when no more jobs are ready. A paused queue counts as empty. "
+        Description =
+            "Stop when no more jobs are ready. A paused queue counts as empty. "
             + "Jobs that a limit holds back are waited for only if the token has the read role.",
     };
 

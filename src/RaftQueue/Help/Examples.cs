@@ -105,7 +105,11 @@ internal static class Examples
             "TOKEN=$(raftqueue tokens create billing --role enqueue --role work --queue 'billing-*')",
             "raftqueue tokens create support --role read --queue '*' --payloads --expires-in 90d",
         ],
-        ["raftqueue tokens rotate"] = ["TOKEN=$(raftqueue tokens rotate billing)", "raftqueue tokens rotate billing --expires-in 30d"],
+        ["raftqueue tokens rotate"] =
+        [
+            "TOKEN=$(raftqueue tokens rotate billing)",
+            "raftqueue tokens rotate billing --expires-in 30d",
+        ],
         ["raftqueue tokens revoke"] = ["raftqueue tokens revoke billing --older", "raftqueue tokens revoke billing"],
         ["raftqueue audit"] = ["raftqueue audit", "raftqueue audit --limit 10000 --json"],
         ["raftqueue backup"] =

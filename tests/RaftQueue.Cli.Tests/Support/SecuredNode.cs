@@ -67,7 +67,13 @@ public sealed class SecuredNode : IAsyncLifetime
     {
         var authorities = new X509Certificate2Collection();
         authorities.ImportFromPemFile(Authority);
-        return new RaftQueueClientOptions { Servers = [Address], Token = token, CertificateAuthorities = authorities, RetryFor = Run.DefaultTimeout };
+        return new RaftQueueClientOptions
+        {
+            Servers = [Address],
+            Token = token,
+            CertificateAuthorities = authorities,
+            RetryFor = Run.DefaultTimeout,
+        };
     }
 
     internal Task<Run.Result> CommandAsync(string? token, params string[] arguments)

@@ -100,4 +100,21 @@ END
 check "resque: delayed, running and namespaced jobs are reported" \
   fails_with resque delayed_queue_schedule worker:host:1:files "--prefix 'shop'"
 check "resque: failures that are stored by queue are imported" has files "dead dead"
+
+imports_with_enqueue_role() { # succeeds if the waiting job is moved, and the dead job is reported and stays in Redis
+  local RAFTQUEUE_SERVER="http://127.0.0.1:$((port + 4))" admin=the-admin-token-of-the-import token
+  start secured "$rq" dev --nodes 1 --port $((port + 4)) --peer-port $((port + 5)) --data "$scratch/secured" --token "$admin"
+  await 60 "$rq" health "$RAFTQUEUE_SERVER" >"$scratch/output" 2>&1 &&
+    token="$("$rq" tokens create import --role enqueue --queue files --token "$admin")" &&
+    RAFTQUEUE_TOKEN="$token" fails_with resque "1 job not moved" &&
+    RAFTQUEUE_TOKEN="$admin" has files "waiting ready" && [ "$(redis resque llen resque:failed)" = 1 ]
+}
+
+database=11
+redis resque >"$scratch/output" <<'END'
+SADD resque:queues files
+RPUSH resque:queue:files '{"class":"waiting","args":[]}'
+RPUSH resque:failed '{"payload":{"class":"dead","args":[]},"exception":"IOError","error":"disk full","queue":"files"}'
+END
+check "resque: a token with only the enqueue role imports all but the dead jobs" imports_with_enqueue_role
 unset database

@@ -97,7 +97,10 @@ internal static class JobCommand
             if (await change(run, run.Parsed.GetValue(id)!) is not { } job)
                 return NotFound(run.Parsed.GetValue(id)!);
             return await run.ConfirmAsync($"v1/jobs/{job.Id}", job, ClientJson.Default.Job, static now =>
-                Console.Out.WriteLine($"{now.Id} {(now.CancelRequested && !now.IsFinished ? "cancellation requested" : StateName(now.State))}"));
+                Console.Out.WriteLine(
+                    $"{now.Id} {(now.CancelRequested && !now.IsFinished ? "cancellation requested" : StateName(now.State))}"
+                )
+            );
         });
     }
 
@@ -162,9 +165,9 @@ internal static class JobCommand
             ("tags", job.Tags.Count == 0 ? null : string.Join(", ", job.Tags)),
             (
                 "payload",
-                job.PayloadHidden ? Words.Hidden : job.PayloadBytes is { } bytes
-                    ? $"{bytes.Length} bytes of {job.ContentType ?? "no type"}"
-                    : job.Payload?.Text ?? "null"
+                job.PayloadHidden ? Words.Hidden
+                : job.PayloadBytes is { } bytes ? $"{bytes.Length} bytes of {job.ContentType ?? "no type"}"
+                : job.Payload?.Text ?? "null"
             ),
             ("result", job.Result?.Text),
             ("progress", job.Progress?.Text),

@@ -75,14 +75,19 @@ internal static class QueueSetCommand
         if (change.Count == 0)
             throw new UsageException("nothing to set; pass an option such as --concurrency 5, --rate 10/s or --max-jobs 1000.");
         QueueInfo queue = await run.Client.ChangeQueueAsync(run.Parsed.GetValue(Queue)!, JsonText.Parse(change.ToJsonString()));
-        return await run.ConfirmAsync($"v1/queues/{Uri.EscapeDataString(queue.Name)}", queue, ClientJson.Default.QueueInfo, static now =>
-        {
-            string limits = QueueLimits.Text(now) is { Length: > 0 } some ? some : "no limits";
-            string defaults = now.Settings.Defaults is { } jobs
-                ? $"; defaults {JsonSerializer.Serialize(jobs, ClientJson.Relaxed.JobDefaults)}"
-                : "";
-            Console.Out.WriteLine($"{now.Name}: {limits}{defaults}");
-        });
+        return await run.ConfirmAsync(
+            $"v1/queues/{Uri.EscapeDataString(queue.Name)}",
+            queue,
+            ClientJson.Default.QueueInfo,
+            static now =>
+            {
+                string limits = QueueLimits.Text(now) is { Length: > 0 } some ? some : "no limits";
+                string defaults = now.Settings.Defaults is { } jobs
+                    ? $"; defaults {JsonSerializer.Serialize(jobs, ClientJson.Relaxed.JobDefaults)}"
+                    : "";
+                Console.Out.WriteLine($"{now.Name}: {limits}{defaults}");
+            }
+        );
     }
 
     private static JsonObject Change(ParseResult parsed)

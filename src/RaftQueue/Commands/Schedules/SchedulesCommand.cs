@@ -61,8 +61,13 @@ internal static class SchedulesCommand
     /// with <c>--json</c>.
     /// </summary>
     public static Task<int> ConfirmAsync(ClientCommand run, ScheduleInfo schedule) =>
-        run.ConfirmAsync($"v1/schedules/{Uri.EscapeDataString(schedule.Name)}", schedule, ClientJson.Default.ScheduleInfo, static now =>
-            Console.Out.WriteLine($"{now.Name} {(now.Paused ? "paused" : $"runs next at {Times(now.NextRuns[0])}")}"));
+        run.ConfirmAsync(
+            $"v1/schedules/{Uri.EscapeDataString(schedule.Name)}",
+            schedule,
+            ClientJson.Default.ScheduleInfo,
+            static now =>
+                Console.Out.WriteLine($"{now.Name} {(now.Paused ? "paused" : $"runs next at {Times(now.NextRuns[0])}")}")
+        );
 
     private static Command BuildChange(
         string name,

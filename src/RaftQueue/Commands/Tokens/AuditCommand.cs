@@ -16,7 +16,12 @@ internal static class AuditCommand
     };
 
     public static Command Build() =>
-        ClientCommand.Build("audit", "List the actions that required the operate or admin role, newest first.", [Limit], ListAsync);
+        ClientCommand.Build(
+            "audit",
+            "List the actions that required the operate or admin role, newest first.",
+            [Limit],
+            ListAsync
+        );
 
     private static async Task<int> ListAsync(ClientCommand run)
     {

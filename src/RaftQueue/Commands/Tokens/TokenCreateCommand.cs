@@ -124,7 +124,9 @@ internal static class TokenCreateCommand
         }
 
         if (addsSecret)
-            Console.Error.WriteLine($"{token.Name} now has two secrets. When all clients use the new one, run '{revoke} --older'.");
+            Console.Error.WriteLine(
+                $"{token.Name} now has two secrets. When all clients use the new one, run '{revoke} --older'."
+            );
         return ExitCode.Success;
     }
 

@@ -26,7 +26,9 @@ internal static class TokensCommand
         );
         command.Add(TokenCreateCommand.BuildCreate());
         command.Add(TokenCreateCommand.BuildRotate());
-        command.Add(ClientCommand.Build("revoke", "Revoke a token, or one of its two secrets.", [Name, Older, Newer], RevokeAsync));
+        command.Add(
+            ClientCommand.Build("revoke", "Revoke a token, or one of its two secrets.", [Name, Older, Newer], RevokeAsync)
+        );
         return command;
     }
 

@@ -32,37 +32,25 @@ public sealed partial class RaftQueueClient
             .ConfigureAwait(false);
 
     /// <summary>
-    /// Revokes a token or one of its two secrets. When the call completes, every node rejects the revoked secrets. Returns false
-    /// if the token does not exist.
+    /// Revokes all secrets of a token. When the call completes, every node rejects them. Returns false if the token does not
+    /// exist.
     /// </summary>
-    /// <exception cref="RaftQueueException">
-    /// The older or newer secret was selected, but the token has only one (<c>wrong_state</c>).
-    /// </exception>
-    public async Task<bool> DeleteTokenAsync(
-        string name,
-        TokenSecrets secrets = TokenSecrets.All,
-        CancellationToken cancellationToken = default
-    )
-    {
-        string query = secrets switch
-        {
-            TokenSecrets.All => "",
-            TokenSecrets.Older => "?older=true",
-            TokenSecrets.Newer => "?newer=true",
-            _ => throw new ArgumentOutOfRangeException(nameof(secrets)),
-        };
-        try
-        {
-            return await DeleteAsync($"v1/tokens/{Uri.EscapeDataString(name)}{query}", "not_found", cancellationToken)
-                .ConfigureAwait(false);
-        }
-        catch (RaftQueueException exception)
-            when (secrets != TokenSecrets.All && exception is { Code: "wrong_state", IsOutcomeUnknown: true })
-        {
-            // Only one secret is left, so assume that the earlier attempt with the unknown outcome revoked the other.
-            return true;
-        }
-    }
+    public Task<bool> DeleteTokenAsync(string name, CancellationToken cancellationToken = default) =>
+        DeleteAsync(TokenPath(name), "not_found", cancellationToken);
+
+    /// <summary>
+    /// Revokes the older of a token's two secrets, which completes a rotation. Returns false if the token does not exist.
+    /// </summary>
+    /// <exception cref="RaftQueueException">The token has only one secret (<c>wrong_state</c>).</exception>
+    public Task<bool> DeleteOlderSecretAsync(string name, CancellationToken cancellationToken = default) =>
+        DeleteSecretAsync(TokenPath(name) + "?older=true", cancellationToken);
+
+    /// <summary>
+    /// Revokes the newer of a token's two secrets, which aborts a rotation. Returns false if the token does not exist.
+    /// </summary>
+    /// <exception cref="RaftQueueException">The token has only one secret (<c>wrong_state</c>).</exception>
+    public Task<bool> DeleteNewerSecretAsync(string name, CancellationToken cancellationToken = default) =>
+        DeleteSecretAsync(TokenPath(name) + "?newer=true", cancellationToken);
 
     /// <summary>Lists the audit log, newest entry first. The cluster keeps the last 10,000 entries.</summary>
     public IAsyncEnumerable<AuditEntry> ListAuditAsync(CancellationToken cancellationToken = default) =>
@@ -71,4 +59,19 @@ public sealed partial class RaftQueueClient
     /// <summary>Returns the permissions of this client's token. Requires no role.</summary>
     internal Task<SessionInfo> GetSessionAsync(CancellationToken cancellationToken) =>
         _api.SendAsync(new ApiRequest(HttpMethod.Get, "v1/session"), ClientJson.Default.SessionInfo, cancellationToken);
+
+    private static string TokenPath(string name) => "v1/tokens/" + Uri.EscapeDataString(name);
+
+    private async Task<bool> DeleteSecretAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await DeleteAsync(path, "not_found", cancellationToken).ConfigureAwait(false);
+        }
+        catch (RaftQueueException exception) when (exception is { Code: "wrong_state", IsOutcomeUnknown: true })
+        {
+            // Only one secret is left, so assume that the earlier attempt with the unknown outcome revoked the other.
+            return true;
+        }
+    }
 }

@@ -42,19 +42,20 @@ public sealed class TokenTests
     }
 
     [Theory]
-    [InlineData(TokenSecrets.All, "", 404, "not_found")]
-    [InlineData(TokenSecrets.Older, "?older=true", 409, "wrong_state")]
-    [InlineData(TokenSecrets.Newer, "?newer=true", 409, "wrong_state")]
-    public async Task ARevocationIsCompleteIfItsRetryFindsNothingToRevoke(
-        TokenSecrets secrets,
-        string query,
-        int status,
-        string code
-    )
+    [InlineData("", 404, "not_found")]
+    [InlineData("?older=true", 409, "wrong_state")]
+    [InlineData("?newer=true", 409, "wrong_state")]
+    public async Task ARevocationIsCompleteIfItsRetryFindsNothingToRevoke(string query, int status, string code)
     {
         FakeServers servers = InTurn(FakeServers.Problem(504, "outcome_unknown"), FakeServers.Problem(status, code));
         using RaftQueueClient client = servers.Client();
-        Assert.True(await client.DeleteTokenAsync("billing", secrets));
+        Task<bool> revocation = query switch
+        {
+            "" => client.DeleteTokenAsync("billing"),
+            "?older=true" => client.DeleteOlderSecretAsync("billing"),
+            _ => client.DeleteNewerSecretAsync("billing"),
+        };
+        Assert.True(await revocation);
         Assert.All(servers.Requests, request =>
             Assert.Equal($"DELETE /v1/tokens/billing{query}", $"{request.Method} {request.Path}")
         );
@@ -70,9 +71,7 @@ public sealed class TokenTests
             )
             .Client();
         Assert.False(await client.DeleteTokenAsync("billing"));
-        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() =>
-            client.DeleteTokenAsync("billing", TokenSecrets.Older)
-        );
+        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.DeleteOlderSecretAsync("billing"));
         Assert.Equal("wrong_state", error.Code);
     }
 

@@ -38,17 +38,17 @@ internal static class TokensCommand
 
     private static async Task<int> RevokeAsync(ClientCommand run)
     {
-        TokenSecrets secrets = (run.Parsed.GetValue(Older), run.Parsed.GetValue(Newer)) switch
+        Func<string, CancellationToken, Task<bool>> revoke = (run.Parsed.GetValue(Older), run.Parsed.GetValue(Newer)) switch
         {
-            (false, false) => TokenSecrets.All,
-            (true, false) => TokenSecrets.Older,
-            (false, true) => TokenSecrets.Newer,
+            (false, false) => run.Client.DeleteTokenAsync,
+            (true, false) => run.Client.DeleteOlderSecretAsync,
+            (false, true) => run.Client.DeleteNewerSecretAsync,
             _ => throw new UsageException("--older and --newer cannot be used together; omit both to revoke the whole token."),
         };
         string name = run.Parsed.GetValue(Name)!;
         try
         {
-            return await run.Client.DeleteTokenAsync(name, secrets) ? ExitCode.Success : NotFound(name);
+            return await revoke(name, CancellationToken.None) ? ExitCode.Success : NotFound(name);
         }
         catch (RaftQueueException exception) when (exception.IsOutcomeUnknown)
         {

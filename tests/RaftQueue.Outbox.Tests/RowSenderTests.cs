@@ -41,7 +41,7 @@ public sealed class RowSenderTests
         Assert.All(_rows, row => Assert.True(row is { RejectionReason: null, IsEnqueued: false }));
     }
 
-    /// <summary>A single job is forbidden if, for example, it depends on a job in a queue that the token does not cover.</summary>
+    /// <summary>A single job is forbidden if, for example, it depends on a job outside the token's queues.</summary>
     [Fact]
     public async Task OneForbiddenJobDoesNotBlockItsQueue()
     {

@@ -159,6 +159,7 @@ internal sealed class JobRunner(
         // "result".
         bool isFollowUpRejected =
             outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
+
         // A rejected token is unrelated to the outcome, and a missing permission can only concern the follow-up jobs.
         bool isInvalid = result is { Status: LeaseStatus.Invalid, Code: not "unauthorized" };
         if (isInvalid && isFollowUpRejected)

@@ -14,7 +14,7 @@ namespace RaftQueue.Client;
 /// Sends items and returns their results in order. If the items were split from a rejected batch, the time span is
 /// the time since that batch was sent. Otherwise it is null.
 /// </param>
-/// <param name="mayBeCausedByOthers">Returns whether a result is a rejection that another item of the request may have caused.</param>
+/// <param name="mayBeCausedByOthers">Returns whether a result is a rejection that another item may have caused.</param>
 internal sealed class RequestBatcher<TItem, TResult>(
     int maxItems,
     int maxBytes,

@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>The permissions of the client's own token. A node of a release without roles omits them and allows everything.</summary>
+/// <summary>The permissions of the client's own token. A release without roles omits them and allows everything.</summary>
 internal sealed record SessionInfo(IReadOnlyList<TokenRole>? Roles, IReadOnlyList<string>? Queues, bool? Payloads)
 {
     public bool Allows(TokenRole role, string queue) =>

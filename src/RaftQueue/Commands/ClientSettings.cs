@@ -12,7 +12,8 @@ internal sealed class ClientSettings
 {
     /// <summary>The hint that is shown for a 401 response.</summary>
     public const string TokenHint =
-        "pass a valid token with --token or RAFTQUEUE_TOKEN. If yours has expired or was revoked, ask an administrator for a new one";
+        "pass a valid token with --token or RAFTQUEUE_TOKEN. "
+        + "If yours has expired or was revoked, ask an administrator for a new one";
 
     private const string PermissionHint =
         "the token lacks a role or a queue that this request needs. An administrator can list its permissions with "

@@ -46,7 +46,7 @@ internal static class AuditCommand
         return ExitCode.Success;
     }
 
-    /// <summary>Adds a row. Line breaks are removed from the text that a caller chose, so that it cannot forge other rows.</summary>
+    /// <summary>Adds a row. Line breaks are removed from text that a caller chose, so that it cannot forge rows.</summary>
     private static void Add(TextTable table, AuditEntry entry) =>
         table.Add(
             Times.Text(entry.At)!,

@@ -1,92 +1,36 @@
+using System.Text;
+using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Server.Contracts;
 
-/// <summary>
-/// Writes the response to an ack, nack, extend, release or reschedule request, with one result per lease token.
-/// </summary>
+/// <summary>Describes access tokens in responses. The stored hashes are never included.</summary>
 internal static class TokenReplies
 {
-    /// <summary>
-    /// Writes the <c>results</c> array with one entry per token, in the order of the given operations (ack, nack and so on).
-    /// </summary>
-    public static void Write(ReplyWriter reply, IEnumerable<(TokensRequest Request, TokenResults Results)> verbs)
+    /// <summary>Describes a token by its newest secret, which comes first, and by its older one if it has two.</summary>
+    public static JsonObject Of(IReadOnlyList<TokenUsage> secrets)
     {
-        reply.BeginArray("results"u8);
-        foreach ((TokensRequest request, TokenResults results) in verbs)
-        {
-            for (int i = 0; i < request.Items.Count; i++)
-            {
-                TokenItem item = request.Items[i];
-                reply.BeginObject();
-                reply.Member("token"u8, request.Texts.WrittenSpan.Slice(item.Start, item.Length));
-                if (item.Refusal is { } refusal)
-                    WriteInvalid(reply, refusal);
-                else
-                    WriteResult(reply, results.Verb, results.Tokens[i]);
-                reply.EndObject();
-            }
-        }
-
-        reply.EndArray();
+        JsonObject token = AddSecret(new JsonObject { ["name"] = secrets[0].Token.Name }, secrets[0]);
+        token["older"] = secrets.Count > 1 ? AddSecret([], secrets[1]) : null;
+        return token;
     }
 
-    private static void WriteResult(ReplyWriter reply, LeaseVerb verb, in TokenResult result)
+    public static void AddPermissions(JsonObject to, Roles roles, ReadOnlySpan<byte> queues, bool readsPayloads)
     {
-        if (result.State == TokenState.Invalid)
-        {
-            Problem problem = Outcomes.Refused(result.Refusal)!;
-            string what =
-                result.Refusal == ResultCode.JobNotFound
-                    ? "/dependsOn: The job does not exist, is no longer retained, or has moved to another queue."
-                    : $": {problem.Detail}";
-            WriteInvalid(reply, result.Refused is { } which ? new Problem(problem.Code, $"/then/{which}{what}") : problem);
-            return;
-        }
-
-        reply.Member(
-            "status"u8,
-            result.State switch
-            {
-                TokenState.Ok => "ok",
-                TokenState.LeaseLost => "lease_lost",
-                TokenState.NotApplied => "not_applied",
-                _ => "unknown",
-            }
-        );
-        if (result.FollowUps is { } ids)
-            WriteIds(reply, ids);
-        if (verb != LeaseVerb.Extend || result.State != TokenState.Ok)
-            return;
-        reply.Name("expiresAt"u8);
-        reply.Time(result.ExpiresAtMs);
-        reply.Member("remainingMs"u8, result.RemainingMs);
-        if (result.CancelRequested)
-            reply.Member("cancelRequested"u8, true);
+        to["roles"] = RoleNames.Of(roles).ToJsonArray(static role => role);
+        to["queues"] = Encoding.ASCII.GetString(queues).Split((char)QueuePatterns.Separator).ToJsonArray(static queue => queue);
+        to["payloads"] = readsPayloads;
     }
 
-    /// <summary>
-    /// Writes the ids of the follow-up jobs. The id is null for a job in another shard, which assigns the id itself.
-    /// </summary>
-    private static void WriteIds(ReplyWriter reply, IReadOnlyList<string?> ids)
+    private static JsonObject AddSecret(JsonObject to, TokenUsage secret)
     {
-        reply.BeginArray("then"u8);
-        foreach (string? id in ids)
-        {
-            if (id is null)
-                reply.Null();
-            else
-                reply.Value(id);
-        }
-
-        reply.EndArray();
-    }
-
-    private static void WriteInvalid(ReplyWriter reply, Problem problem)
-    {
-        reply.Member("status"u8, "invalid");
-        reply.Member("code"u8, problem.Code.Text);
-        reply.Member("detail"u8, problem.Detail);
+        AccessToken token = secret.Token;
+        AddPermissions(to, token.Roles, token.Queues.Span, token.ReadsPayloads);
+        to["createdAt"] = JsonReply.Time(token.CreatedAtMs);
+        to["expiresAt"] = token.ExpiresAtMs is { } expiresAt ? JsonReply.Time(expiresAt) : null;
+        to["lastUsedAt"] = secret.LastUsedAtMs is { } usedAt ? JsonReply.Time(usedAt) : null;
+        return to;
     }
 }

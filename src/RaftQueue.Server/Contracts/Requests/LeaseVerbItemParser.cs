@@ -1,0 +1,216 @@
+using RaftQueue.Jobs;
+using RaftQueue.JobService;
+
+namespace RaftQueue.Server.Contracts;
+
+/// <summary>Parses one item of an ack, nack, extend, release or reschedule request: a lease token and its options.</summary>
+internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch scratch, LeaseVerb verb, int shards) : IDisposable
+{
+    /// <summary>
+    /// The maximum length of a token string, valid or not. It is limited because the response echoes each token.
+    /// </summary>
+    private const int MaxTokenBytes = 256;
+
+    private static readonly Dictionary<LeaseVerb, Fields> Names = new()
+    {
+        [LeaseVerb.Ack] = new("token", "result", "then"),
+        [LeaseVerb.Nack] = new("token", "error", "delayMs", "dead", "then"),
+        [LeaseVerb.Extend] = new("token", "leaseMs", "progress"),
+        [LeaseVerb.Release] = new("token", "delayMs"),
+        [LeaseVerb.Reschedule] = new(
+            "token",
+            "delayMs",
+            "runAt",
+            "payload",
+            "payloadBase64",
+            "payloadBytes",
+            "contentType",
+            "priority",
+            "then"
+        ),
+    };
+
+    private readonly RequestErrors _errors = scratch.Errors;
+    private readonly RequestErrors _values = new();
+    private readonly JobParser _jobs = new(limits, scratch, default);
+    private Dictionary<string, Problem>? _refusals;
+    private FollowUpParser? _followUps;
+
+    /// <summary>The operations that take a lease token: ack, nack, extend, release and reschedule.</summary>
+    public static IReadOnlyCollection<LeaseVerb> Verbs => Names.Keys;
+
+    /// <summary>One parsed item. It points into the body and the scratch buffers.</summary>
+    public ref struct Draft
+    {
+        public ReadOnlySpan<byte> Token;
+
+        public LeaseUpdate Update;
+
+        /// <summary>
+        /// The validation error in one of the item's values, or null if there is none. It rejects only this lease token, with the
+        /// result <c>invalid</c>, and not the entire request.
+        /// </summary>
+        public Problem? Refusal;
+    }
+
+    /// <summary>Reads one item. If it is malformed, records the errors and returns false.</summary>
+    public bool Read(scoped ref ValueReader reader, ref Draft draft)
+    {
+        int before = _errors.Count;
+        if (!Names[verb].TryOpen(ref reader, _errors, null, out ObjectMembers members))
+            return false;
+        scratch.Payload.Clear();
+        _values.Clear();
+        while (members.Next(ref reader, out string name))
+            ReadField(ref reader, ref draft, name);
+        if (!members.Has("token"u8))
+            _errors.Add("token", "This field is required.");
+        ValidateItem(ref draft);
+        if (_values.Any && draft.Refusal is null)
+            draft.Refusal = Problem.Invalid(_values);
+        if (draft.Refusal is { } refusal)
+            draft.Refusal = Intern(refusal);
+        return _errors.Count == before;
+    }
+
+    public void Dispose() => _followUps?.Dispose();
+
+    /// <summary>
+    /// Returns a shared instance for errors with the same message. This saves memory if a thousand lease tokens are rejected for
+    /// the same reason, because their errors are kept until the commands for the valid tokens have been applied.
+    /// </summary>
+    private Problem Intern(Problem refusal)
+    {
+        _refusals ??= [];
+        if (_refusals.TryGetValue(refusal.Detail, out Problem? known))
+            return known;
+        return _refusals[refusal.Detail] = new Problem(refusal.Code, refusal.Detail);
+    }
+
+    private void ReadField(scoped ref ValueReader reader, ref Draft draft, string name)
+    {
+        if (CheckType(reader.Kind, name, reader.Format) is { } typeError)
+        {
+            FieldReading.Refuse(ref reader, _errors, name, typeError);
+            return;
+        }
+
+        switch (name)
+        {
+            case "token":
+                if (!FieldReading.TryTakeText(ref reader, _errors, name, out draft.Token))
+                    _errors.Add(name, "Must be a string.");
+                else if (draft.Token.Length > MaxTokenBytes)
+                    _errors.Add(name, $"Must be at most {MaxTokenBytes} bytes.");
+                break;
+            case "result":
+                ReadJson(ref reader, ref draft, name, limits.ResultBytes);
+                break;
+            case "progress":
+                ReadJson(ref reader, ref draft, name, limits.ProgressBytes);
+                break;
+            case "error":
+                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
+                    draft.Update.Error = TextRules.Truncate(error, limits.ErrorBytes);
+                break;
+            case "dead":
+                draft.Update.Dead = FieldReading.Bool(ref reader, _errors, name) ?? false;
+                break;
+            case "leaseMs":
+                draft.Update.LeaseMs = FieldReading.Integer(ref reader, _values, name, limits.MinLeaseMs, limits.MaxLeaseMs);
+                break;
+            case "delayMs":
+                draft.Update.Job.DelayMs = FieldReading.Duration(ref reader, _values, name);
+                break;
+            case "runAt":
+                draft.Update.Job.RunAtMs = FieldReading.Time(ref reader, _values, name);
+                break;
+            case "then":
+                _followUps ??= new FollowUpParser(limits, shards);
+                draft.Update.FollowUps = _followUps.Read(ref reader);
+                if (_followUps.Errors.Any)
+                    draft.Refusal = Problem.Invalid(_followUps.Errors);
+                break;
+            case "priority":
+                draft.Update.Job.Priority = (int?)FieldReading.Integer(ref reader, _values, name, 0, JobLimits.MaxPriority);
+                break;
+            default:
+                ReadPayload(ref reader, ref draft, name);
+                break;
+        }
+    }
+
+    /// <summary>Returns an error message if the value's type is never valid for the field, and otherwise null.</summary>
+    private static string? CheckType(ValueKind kind, string name, BodyFormat format)
+    {
+        if (kind == ValueKind.Null)
+            return null;
+        return name switch
+        {
+            "delayMs" or "leaseMs" or "priority" when kind != ValueKind.Number => "Must be an integer.",
+            "runAt" or "token" or "error" or "payloadBase64" or "contentType" when kind != ValueKind.String =>
+                "Must be a string.",
+            "result" or "progress" or "payload" when format == BodyFormat.MessagePack && kind != ValueKind.String =>
+                "Must be a str that contains JSON text.",
+            _ => null,
+        };
+    }
+
+    private void ReadJson(scoped ref ValueReader reader, ref Draft draft, string name, int maxBytes)
+    {
+        if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull())
+            return;
+        if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
+        {
+            FieldReading.Refuse(ref reader, _errors, name, $"It {reason}.");
+        }
+        else if (text.Length > maxBytes)
+        {
+            draft.Refusal = new Problem(
+                ProblemCode.PayloadTooLarge,
+                $"{name}: must be at most {maxBytes} bytes, but is {text.Length}."
+            );
+        }
+        else
+        {
+            draft.Update.Json = text;
+        }
+    }
+
+    private void ReadPayload(scoped ref ValueReader reader, ref Draft draft, string name)
+    {
+        int before = _errors.Count;
+        if (draft.Update.HasPayload && name != "contentType")
+        {
+            FieldReading.Refuse(ref reader, _errors, name, "A job's payload is either JSON or bytes, not both.");
+            return;
+        }
+
+        draft.Update.HasPayload |= name != "contentType" && (reader.Kind != ValueKind.Null || name == "payload");
+        _jobs.ReadField(ref reader, ref draft.Update.Job, name);
+        if (_errors.Count == before + 1 && _errors.Code == ProblemCode.PayloadTooLarge)
+        {
+            // An oversized payload invalidates only this token. The request itself is well formed.
+            draft.Refusal = new Problem(ProblemCode.PayloadTooLarge, $"{name}: {_errors.Items[^1].Detail}");
+            _errors.RemoveLast();
+        }
+    }
+
+    private void ValidateItem(ref Draft draft)
+    {
+        switch (verb)
+        {
+            case LeaseVerb.Extend when draft.Update.LeaseMs is null && !_values.Any:
+                _errors.Add("leaseMs", "This field is required.");
+                break;
+            case LeaseVerb.Reschedule when !_values.Any:
+                if (draft.Update.Job.DelayMs is null && draft.Update.Job.RunAtMs is null)
+                    _errors.Add("delayMs", "Either delayMs or runAt is required.");
+                if (draft.Update.Job.DelayMs is not null && draft.Update.Job.RunAtMs is not null)
+                    _errors.Add("runAt", "delayMs and runAt are mutually exclusive.");
+                if (!draft.Update.Job.ContentType.IsEmpty && draft.Update.Job.PayloadKind != PayloadKind.Bytes)
+                    _errors.Add("contentType", "Is only allowed with payloadBase64; payload is always JSON.");
+                break;
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using RaftQueue.JobService;
+using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Http;
+
+namespace RaftQueue.Server.Endpoints;
+
+/// <summary><c>POST /v1/leases/ack|nack|extend|release|reschedule</c>.</summary>
+internal static class LeaseVerbEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes, ServerContext server)
+    {
+        foreach (LeaseVerb verb in LeaseVerbRequest.Verbs)
+        {
+            string path = $"/v1/leases/{verb.ToString().ToLowerInvariant()}";
+            routes.MapPost(path, server.Handle(AccessPolicy.Work, WorkLane.Finishing, context => HandleAsync(context, verb)));
+        }
+    }
+
+    private static async Task<Problem?> HandleAsync(RequestContext context, LeaseVerb verb)
+    {
+        if (await context.ReceiveAsync(allowMessagePack: true) is { } receiveError)
+            return receiveError;
+        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+            return keyError;
+        using var request = new LeaseVerbRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
+        if (context.Parse(request) is { } invalid)
+            return invalid;
+
+        Task<LeaseVerbResults> submitted = context.Services.Leases.FinishAsync(context.Caller, request.Batch);
+        context.ReleaseScratch();
+        LeaseVerbResults results = await submitted;
+        context.MarkDecided(results.Decided);
+        if (Outcomes.Refused(results) is { } refused)
+            return refused;
+        return await context.WriteAsync(StatusCodes.Status200OK, (request, results), static (reply, done) =>
+        {
+            reply.BeginObject();
+            LeaseVerbReplies.Write(reply, [done]);
+            reply.EndObject();
+            return true;
+        });
+    }
+}

@@ -1,6 +1,6 @@
 using System.Text;
 using RaftQueue.Client;
-using RaftQueue.Jobs;
+using QueueName = RaftQueue.Jobs.QueueName;
 
 namespace RaftQueue.Upgrade;
 

@@ -43,6 +43,13 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
     }
 
     [Fact]
+    public async Task AnAdminTokenNeedsNoQueuesAndCanRotateItself()
+    {
+        string secret = (await AsAdminAsync("tokens create root --role admin")).Ok();
+        Assert.NotEqual(secret, (await RunAsync(secret, "tokens rotate root")).Ok());
+    }
+
+    [Fact]
     public async Task AProducerAndAWorkerNeedOneRoleEach()
     {
         string producer = await CreateAsync("producer", "mail", TokenRole.Enqueue);

@@ -15,7 +15,7 @@ public sealed class TokenTests
         using RaftQueueClient client = servers.Client();
         Assert.Equal("rq_secret", (await client.CreateTokenAsync(Billing)).Secret);
         Assert.Equal(
-            """{"name":"billing","roles":["enqueue","work"],"queues":["billing-*"],"payloads":false}""",
+            """{"name":"billing","roles":["enqueue","work"],"queues":["billing-*"]}""",
             servers.Requests.Last().Body
         );
     }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace RaftQueue.Client;
 
 /// <summary>The name and permissions of a token to create.</summary>
@@ -11,8 +13,10 @@ public sealed record NewToken(string Name, IReadOnlyList<TokenRole> Roles, IRead
 {
     /// <summary>
     /// Whether the token may see the content of all jobs and schedules that it can read. A worker always receives the content
-    /// of the jobs that it leases, and a producer can always read its own jobs.
+    /// of the jobs that it leases, and a producer can always read its own jobs. <see cref="TokenRole.Admin"/> sees everything.
     /// </summary>
+    // False is omitted, because the server rejects it for an admin token.
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Payloads { get; init; }
 
     /// <summary>The time at which the secret stops working, or null if it does not expire.</summary>

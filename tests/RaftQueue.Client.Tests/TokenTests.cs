@@ -14,10 +14,7 @@ public sealed class TokenTests
         FakeServers servers = InTurn(FakeServers.Problem(503, "no_leader"), FakeServers.Json(201, Created));
         using RaftQueueClient client = servers.Client();
         Assert.Equal("rq_secret", (await client.CreateTokenAsync(Billing)).Secret);
-        Assert.Equal(
-            """{"name":"billing","roles":["enqueue","work"],"queues":["billing-*"]}""",
-            servers.Requests.Last().Body
-        );
+        Assert.Equal("""{"name":"billing","roles":["enqueue","work"],"queues":["billing-*"]}""", servers.Requests.Last().Body);
     }
 
     [Theory]

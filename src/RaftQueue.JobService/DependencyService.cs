@@ -63,10 +63,10 @@ public sealed class DependencyService(Node node)
     }
 
     /// <summary>
-    /// Requires that the jobs exist in the caller's queues. A missing job is denied too, because ids are predictable and another
-    /// queue may be about to get that one. Returns false if a shard could not be read.
+    /// Requires that the jobs are in the caller's queues, and adds those that do not exist to <paramref name="missing"/>. Those
+    /// must not be submitted, because another queue may have had such an id or be about to get it. Returns false if a read fails.
     /// </summary>
-    internal async Task<bool> TryRequireAllAsync(Caller caller, IEnumerable<JobId> jobs)
+    internal async Task<bool> TryRequireAllAsync(Caller caller, IEnumerable<JobId> jobs, HashSet<JobId> missing)
     {
         foreach (IGrouping<ShardId, JobId> shard in jobs.Distinct().GroupBy(static job => job.Shard))
         {
@@ -76,8 +76,10 @@ public sealed class DependencyService(Node node)
                 ReadOutcome read = await node.ReadJobAsync(job, withPayload: false, waitMs: 0, consistency).ConfigureAwait(false);
                 if (!read.Decided)
                     return false;
-                if (!read.Found || !caller.MayUse(JobAccess.ViewOf(read).Queue))
-                    throw caller.Outside($"The dependency {job} does not exist or");
+                if (!read.Found)
+                    missing.Add(job);
+                else if (!caller.MayUse(JobAccess.ViewOf(read).Queue))
+                    throw caller.Outside($"The dependency {job}");
                 consistency = ReadConsistency.Stale; // the first read has brought the shard up to date
             }
         }

@@ -26,7 +26,10 @@ public sealed class JobsService(Node node)
         if (jobs.HasDeadJobs)
             caller.Require(Roles.Admin, "Enqueuing a dead job");
         List<(int Job, JobId Id)>? missing = null;
-        if (jobs.DependenciesOutside(shard) is { Count: > 0 } others)
+        // The command does not require that the dependencies of a duplicate exist. If the duplicate's key is freed and the job is
+        // created after all, it could receive the retained result of a removed job, whose queue is no longer known.
+        bool checksAll = caller.IsRestricted && jobs.MayFreeKeys;
+        if ((checksAll ? jobs.Dependencies : jobs.DependenciesOutside(shard)) is { Count: > 0 } others)
         {
             // An enqueue command can check only its own shard, so the other shards first retain the outcomes of their jobs. Even
             // if the outcome of that step is unknown, the enqueue itself has not been submitted and is therefore not applied.

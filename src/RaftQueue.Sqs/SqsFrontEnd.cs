@@ -94,7 +94,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         {
             if (action.Policy.IsAudited)
             {
-                var audited = new AuditedRequest("SQS", context.Request.Worker, action.Name, context.DescribeTarget());
+                var audited = new AuditedRequest("SQS", context.Request.Worker, action.Name, context.DescribeTarget(action.Name));
                 await requests.Services.Audit.RecordAsync(context.Caller, action.Policy, audited, outcome);
             }
         }

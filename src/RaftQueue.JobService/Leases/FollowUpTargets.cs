@@ -11,6 +11,9 @@ internal sealed class FollowUpTargets
 
     public List<JobId> Dependencies { get; } = [];
 
+    /// <summary>The <see cref="Dependencies"/> that were looked up and do not exist.</summary>
+    public HashSet<JobId> Missing { get; } = [];
+
     public void Add(ReadOnlySpan<byte> followUps)
     {
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )

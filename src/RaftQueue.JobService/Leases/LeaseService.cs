@@ -22,7 +22,7 @@ public sealed class LeaseService(Node node)
         List<LeaseSegment> segments = request.Segments(caller, node.Shards.Count, _selector);
         if (request.Finish.Count == 0)
         {
-            CommandOutcome only = await node.LeaseAsync(segments, request.WaitMs, aborted).ConfigureAwait(false);
+            CommandOutcome only = await node.LeaseAsync(segments, WaitMsOf(caller, request), aborted).ConfigureAwait(false);
             return new LeaseOutcome(caller.ThrowIfDenied(only), []) { HasKey = request.Key is not null };
         }
 
@@ -39,7 +39,7 @@ public sealed class LeaseService(Node node)
         LeaseVerbResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
         {
-            long waitMs = finished.All(static result => result.AreOk) ? request.WaitMs : 0;
+            long waitMs = finished.All(static result => result.AreOk) ? WaitMsOf(caller, request) : 0;
             leased = await node.LeaseAsync(segments, waitMs, aborted).ConfigureAwait(false);
         }
 
@@ -74,6 +74,23 @@ public sealed class LeaseService(Node node)
         return results;
     }
 
+    /// <summary>
+    /// Reads a job without its payload and result, so that a worker can find out what became of its lease. Unlike
+    /// <see cref="JobsService.GetAsync"/>, this needs only the <c>work</c> role.
+    /// </summary>
+    public async ValueTask<ReadOutcome> ReadJobAsync(Caller caller, JobId id, CancellationToken aborted)
+    {
+        ReadOutcome read = await node.ReadJobAsync(id, withPayload: false, waitMs: 0, ReadConsistency.Linearizable, aborted)
+            .ConfigureAwait(false);
+        return !read.Found || caller.MayUse(JobAccess.ViewOf(read).Queue) ? read : throw caller.Outside("The job");
+    }
+
+    /// <summary>Ends the wait when the caller's token expires, because the state machine checks only for revocations.</summary>
+    private long WaitMsOf(Caller caller, LeaseParameters request) =>
+        caller.Token?.ExpiresAtMs is { } expiresAtMs
+            ? Math.Clamp(expiresAtMs - node.Clock.WallUnixMs, 0, request.WaitMs)
+            : request.WaitMs;
+
     /// <summary>Authorizes the follow-up jobs of the batches. Returns false if that needs a leader and there is none.</summary>
     private async ValueTask<bool> TryAuthorizeAsync(Caller caller, IReadOnlyList<LeaseVerbBatch> batches)
     {
@@ -82,7 +99,7 @@ public sealed class LeaseService(Node node)
             batch.FollowUps?.Authorize(caller);
             if (!caller.IsRestricted || batch.FollowUps is not { Dependencies.Count: > 0 } followUps)
                 continue;
-            if (!await _dependencies.TryRequireAllAsync(caller, followUps.Dependencies).ConfigureAwait(false))
+            if (!await _dependencies.TryRequireAllAsync(caller, followUps.Dependencies, followUps.Missing).ConfigureAwait(false))
                 return false;
         }
 
@@ -99,11 +116,17 @@ public sealed class LeaseService(Node node)
     {
         var sent = new List<Task<CommandOutcome>>(commands.Count);
         foreach ((ShardId shard, ReadOnlyMemory<byte> body) in commands)
+        {
+            ReadOnlyMemory<byte> command = batch.FollowUps is { Missing: { Count: > 0 } missing }
+                ? MissingDependencies.ReplaceInFollowUps(batch.Verb, body.Span, missing)
+                : body;
             sent.Add(
                 maySubmit
-                    ? node.SubmitOwnedAsync(shard, batch.Verb.ToCommand(), caller.AddTo(body)).AsTask()
+                    ? node.SubmitOwnedAsync(shard, batch.Verb.ToCommand(), caller.AddTo(command)).AsTask()
                     : Task.FromResult(CommandOutcome.NotApplied(shard, NotAppliedReason.NoLeader))
             );
+        }
+
         return new LeaseVerbResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
     }
 }

@@ -17,6 +17,7 @@ public ref struct EnqueueBuilder
     private List<(int Job, JobId Id)>? _dependencies;
     private int _count;
     private bool _hasDeadJobs;
+    private bool _hasReplacements;
 
     /// <summary>Starts a request in an empty buffer.</summary>
     /// <param name="queue">A valid queue name.</param>
@@ -46,12 +47,17 @@ public ref struct EnqueueBuilder
 
         _count++;
         _hasDeadJobs |= job.IsDead;
+        _hasReplacements |= job.OnConflict == ConflictChoice.Replace;
     }
 
     public readonly NewJobs Finish()
     {
         if (!_isSingle)
             MessagePackPatching.SetCount(_buffer, _header, _count);
-        return new NewJobs(_buffer, _queue, _isSingle, _dependencies) { HasDeadJobs = _hasDeadJobs };
+        return new NewJobs(_buffer, _queue, _isSingle, _dependencies)
+        {
+            HasDeadJobs = _hasDeadJobs,
+            MayFreeKeys = _hasReplacements && _count > 1,
+        };
     }
 }

@@ -5,7 +5,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Marks the dependencies of an enqueue command that are known not to exist in their shards.</summary>
+/// <summary>Marks the dependencies of a command that are known not to exist in their shards.</summary>
 internal static class MissingDependencies
 {
     /// <summary>
@@ -35,22 +35,68 @@ internal static class MissingDependencies
         if (!EnqueueCommand.TryRead(body, out EnqueueCommand command))
             return body.ToArray();
         using var copy = new PooledBuffer();
-        var writer = new MessagePackWriter(copy);
-        int copied = 0;
+        var rewriter = new Rewriter(body, copy, missing, keepsShards: false);
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref command.Jobs, out JobSpec job), "the jobs of a valid command can be read");
-            if (!body.Overlaps(job.DependsOn, out int start))
-                continue;
-            copy.Write(body[copied..start]);
-            copied = start + job.DependsOn.Length;
-            var list = new DependencyList(job.DependsOn);
-            DependencyList.WriteStart(writer, list.Count, list.RunsAfterFailure);
-            while (list.MoveNext())
-                (IdOf(list.Current) is { } id && missing.Contains(id) ? Placeholder : list.Current).Write(writer);
+            rewriter.Replace(job.DependsOn);
         }
 
-        copy.Write(body[copied..]);
-        return copy.Detach();
+        return rewriter.Finish();
+    }
+
+    /// <summary>
+    /// Like <see cref="Replace"/>, for the follow-up jobs of an ack, nack or reschedule command. A placeholder keeps the shard of
+    /// its dependency, which determines whether the follow-up is rejected or dies.
+    /// </summary>
+    public static ReadOnlyMemory<byte> ReplaceInFollowUps(LeaseVerb verb, ReadOnlySpan<byte> body, HashSet<JobId> missing)
+    {
+        if (!LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command))
+            return body.ToArray();
+        using var copy = new PooledBuffer();
+        var rewriter = new Rewriter(body, copy, missing, keepsShards: true);
+        for (int i = 0; i < command.Count; i++)
+        {
+            ReadOnlySpan<byte> followUps = verb switch
+            {
+                LeaseVerb.Ack when AckItem.TryRead(ref command.Items, out AckItem item) => item.FollowUps,
+                LeaseVerb.Nack when NackItem.TryRead(ref command.Items, out NackItem item) => item.FollowUps,
+                LeaseVerb.Reschedule when RescheduleItem.TryRead(ref command.Items, out RescheduleItem item) => item.FollowUps,
+                _ => default, // The state machine rejects a command with an unreadable item as a whole.
+            };
+            for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
+                rewriter.Replace(each.Current.Job.DependsOn);
+        }
+
+        return rewriter.Finish();
+    }
+
+    /// <summary>Copies a command while its dependency lists are replaced in the order in which they appear.</summary>
+    private ref struct Rewriter(ReadOnlySpan<byte> body, PooledBuffer copy, HashSet<JobId> missing, bool keepsShards)
+    {
+        private ReadOnlySpan<byte> _rest = body;
+
+        public void Replace(scoped ReadOnlySpan<byte> dependsOn)
+        {
+            if (dependsOn.IsEmpty)
+                return;
+            Invariant.That(_rest.Overlaps(dependsOn, out int start), "a dependency list is part of its command");
+            copy.Write(_rest[..start]);
+            _rest = _rest[(start + dependsOn.Length)..];
+            var writer = new MessagePackWriter(copy);
+            var list = new DependencyList(dependsOn);
+            DependencyList.WriteStart(writer, list.Count, list.RunsAfterFailure);
+            while (list.MoveNext())
+            {
+                Dependency placeholder = keepsShards ? Placeholder with { Shard = list.Current.Shard } : Placeholder;
+                (IdOf(list.Current) is { } id && missing.Contains(id) ? placeholder : list.Current).Write(writer);
+            }
+        }
+
+        public readonly ReadOnlyMemory<byte> Finish()
+        {
+            copy.Write(_rest);
+            return copy.Detach();
+        }
     }
 }

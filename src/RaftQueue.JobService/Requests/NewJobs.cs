@@ -18,6 +18,12 @@ public sealed class NewJobs : EncodedRequest
 
     internal bool HasDeadJobs { get; init; }
 
+    /// <summary>Whether a job may end the holder of a unique key by replacing it, which frees the key for a later job.</summary>
+    internal bool MayFreeKeys { get; init; }
+
+    /// <summary>All dependencies on existing jobs, each with the index of the dependent job. Null if there are none.</summary>
+    internal List<(int Job, JobId Id)>? Dependencies => _dependencies;
+
     /// <summary>
     /// Returns the dependencies in other shards, each with the index of the dependent job. Null if there are no dependencies.
     /// </summary>

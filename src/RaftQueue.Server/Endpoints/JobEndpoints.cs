@@ -68,6 +68,10 @@ internal static class JobEndpoints
         // If the node is stopping, respond with the job's current state.
         if (cancellation.IsCancellationRequested && !read.Decided)
             read = await context.Services.Jobs.GetAsync(context.Caller, id, 0, consistency, CancellationToken.None);
+        // The token may have expired or been revoked during the wait.
+        AccessPolicy policy = consistency == ReadConsistency.Stale ? ReadJob with { Check = RevocationCheck.Local } : ReadJob;
+        if (waitMs > 0 && !await context.Services.Access.TryAdmitAsync(context.Caller, policy))
+            return Authentication.Unconfirmed;
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)

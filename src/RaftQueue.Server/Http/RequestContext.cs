@@ -29,7 +29,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
 
     public NodeServices Services => server.Services;
 
-    /// <summary>Gets or sets the client that sent the request. It is anonymous only if the route or node needs no token.</summary>
+    /// <summary>Gets or sets the request's client. It is anonymous only if the route or node needs no token.</summary>
     public Caller Caller { get; set; } = Caller.Anonymous;
 
     /// <summary>Gets or sets the request's audit entry, which is null if the request is not audited.</summary>
@@ -119,7 +119,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         Problem? problem = BodyParsing.Run(request, Scratch, BodyFormat);
         // An invalid body could contain anything, including a secret.
         if (Audit is not null && problem is null && request.IsShownInAudit)
-            Audit.Detail = JsonReply.Compact(Scratch.Body.WrittenMemory);
+            Audit.Detail = JsonReply.Compact(Scratch.Body.WrittenSpan, AuditEntry.MaxTextLength);
         return problem;
     }
 

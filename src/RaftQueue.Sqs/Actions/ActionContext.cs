@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.JobService;
 using RaftQueue.Sqs.Protocol;
 using RaftQueue.Sqs.Queues;
@@ -16,8 +17,6 @@ internal sealed record ActionContext(
     CancellationToken CallerGone
 )
 {
-    private static readonly string[] TargetFields = ["QueueUrl", "QueueName", "SourceArn", "DestinationArn", "TaskHandle"];
-
     public Caller Caller => Request.Caller;
 
     /// <summary>Returns the name of the target queue. Some clients specify it only in the request URL.</summary>
@@ -26,17 +25,27 @@ internal sealed record ActionContext(
         : Request.Queue is { } queue ? QueueAddress.Checked(queue)
         : throw new SqsException(SqsError.Missing("QueueUrl"));
 
-    /// <summary>Lists the queues or the task that the request names, for the audit log.</summary>
-    public string DescribeTarget()
+    /// <summary>
+    /// Names the queues or the task on which an action works, for the audit log. Fields that the action ignores and the prefixes
+    /// of URLs and ARNs are omitted, because a client could use them to disguise the target.
+    /// </summary>
+    public string DescribeTarget(string action)
     {
         try
         {
-            string[] named = [.. TargetFields.Select(Fields.Text).OfType<string>()];
-            return named.Length > 0 ? string.Join(' ', named) : Request.Queue ?? "";
+            return action switch
+            {
+                "CreateQueue" => Fields.Required("QueueName"),
+                "StartMessageMoveTask" => $"{NameInArn("SourceArn")} {NameInArn("DestinationArn")}".TrimEnd(),
+                "CancelMessageMoveTask" => Fields.Required("TaskHandle"),
+                _ => Encoding.ASCII.GetString(Queue()),
+            };
         }
         catch (SqsException exception)
         {
             return exception.Error.Message;
         }
     }
+
+    private string NameInArn(string field) => QueueAddress.NameInArn(Fields.Text(field) ?? "");
 }

@@ -127,14 +127,7 @@ internal static class Finishing
 
     private static Task<ReadOutcome> ReadJobAsync(ActionContext context, JobId job) =>
         context.Cluster.Requests.ReadAsync(
-            () =>
-                context.Cluster.Services.Jobs.GetAsync(
-                    context.Caller,
-                    job,
-                    waitMs: 0,
-                    ReadConsistency.Linearizable,
-                    context.CallerGone
-                ),
+            () => context.Cluster.Services.Leases.ReadJobAsync(context.Caller, job, context.CallerGone),
             context.CallerGone
         );
 
@@ -172,11 +165,23 @@ internal static class Finishing
         )
         {
             int[] indexes = [.. verb];
-            IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
-                context.Caller,
-                () => BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs),
-                context.CallerGone
-            );
+            IReadOnlyList<LeaseVerbResult> results;
+            try
+            {
+                results = await context.Cluster.Requests.FinishAsync(
+                    context.Caller,
+                    () =>
+                        BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs),
+                    context.CallerGone
+                );
+            }
+            catch (AccessDeniedException denied) when (indexes[0] > 0)
+            {
+                // The first group of changes has been applied, so the request must not fail as a whole.
+                Array.ForEach(indexes, i => errors[i] = SqsError.AccessDenied(denied.Message));
+                continue;
+            }
+
             for (int i = 0; i < indexes.Length; i++)
             {
                 errors[indexes[i]] =

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -19,14 +18,15 @@ internal static class JsonReply
         return Encoding.UTF8.GetBytes(reply.ToJsonString(Options));
     }
 
-    /// <summary>Returns valid JSON without white space, so that padding cannot push a member out of a shortened copy.</summary>
-    public static string Compact(ReadOnlyMemory<byte> json)
+    /// <summary>
+    /// Returns valid JSON without white space. If it exceeds <paramref name="maxLength"/>, the shortest members come first,
+    /// so that padding cannot push a member out of a shortened copy.
+    /// </summary>
+    public static string Compact(ReadOnlySpan<byte> json, int maxLength)
     {
-        using JsonDocument document = JsonDocument.Parse(json);
-        var output = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(output, new JsonWriterOptions { Encoder = Options.Encoder }))
-            document.WriteTo(writer);
-        return Encoding.UTF8.GetString(output.WrittenSpan);
+        JsonNode root = JsonNode.Parse(json)!;
+        string text = root.ToJsonString(Options);
+        return text.Length <= maxLength ? text : ShortestFirst(root)!.ToJsonString(Options);
     }
 
     /// <summary>Formats Unix milliseconds as an RFC 3339 time in UTC.</summary>
@@ -36,4 +36,13 @@ internal static class JsonReply
         Rfc3339.Format(unixMs, text);
         return Encoding.ASCII.GetString(text);
     }
+
+    private static JsonNode? ShortestFirst(JsonNode? node) =>
+        node is JsonObject members
+            ? new JsonObject(
+                members
+                    .Select(static member => KeyValuePair.Create(member.Key, ShortestFirst(member.Value)))
+                    .OrderBy(static member => member.Value?.ToJsonString(Options).Length ?? 0)
+            )
+            : node?.DeepClone();
 }

@@ -35,7 +35,8 @@ internal sealed class RequestAudit
             return Task.CompletedTask;
         _isRecorded = true;
         HttpContext http = _context.Http;
-        string action = $"{http.Request.Method} {http.Request.Path.Value}{http.Request.QueryString.Value}";
+        // The query is rebuilt from its parameters, so that padding cannot push one out of the shortened entry.
+        string action = $"{http.Request.Method} {http.Request.Path.Value}{QueryString.Create(http.Request.Query).Value}";
         int status = http.Response.StatusCode;
         return _context.Services.Audit.RecordAsync(
             _context.Caller,

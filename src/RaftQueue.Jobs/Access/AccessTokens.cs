@@ -41,7 +41,7 @@ internal sealed class AccessTokens(ShardState state, int header, BlobStore blobs
         Publish();
     }
 
-    /// <summary>Replaces <see cref="Published"/>. The salt is a hash of the shard's seed, which itself must stay secret.</summary>
+    /// <summary>Replaces <see cref="Published"/>. The salt is a hash of the shard's secret seed.</summary>
     public void Publish()
     {
         ulong seed = state.Root.HashSeed;
@@ -105,7 +105,7 @@ internal sealed class AccessTokens(ShardState state, int header, BlobStore blobs
         return ResultCode.Ok;
     }
 
-    /// <summary>Writes each <see cref="AccessToken"/> followed by the Unix ms of its last use, or 0, in the order of ids.</summary>
+    /// <summary>Writes each <see cref="AccessToken"/> and the Unix ms of its last use, or 0, ordered by id.</summary>
     public void Write(in MessagePackWriter writer)
     {
         foreach ((AccessToken token, long slot) in _byId.Values)

@@ -4,7 +4,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// One use of the <c>operate</c> or <c>admin</c> role: <c>[ id, at, token, role, address, protocol, action, detail, outcome ]</c>.
+/// One use of the <c>operate</c> or <c>admin</c> role:
+/// <c>[ id, at, token, role, address, protocol, action, detail, outcome ]</c>.
 /// Each text has at most <see cref="MaxTextLength"/> printable ASCII characters.
 /// </summary>
 /// <param name="Token">The name of the caller's token.</param>

@@ -36,7 +36,7 @@ public ref struct CommandEnvelope
         return command;
     }
 
-    /// <summary>Returns a copy of a well-formed command body that runs on behalf of an encoded <see cref="CommandCaller"/>.</summary>
+    /// <summary>Returns a copy of a well-formed command body with an encoded <see cref="CommandCaller"/>.</summary>
     public static byte[] WithCaller(ReadOnlySpan<byte> body, ReadOnlySpan<byte> caller)
     {
         var reader = new MessagePackReader(body);

@@ -10,8 +10,9 @@ namespace RaftQueue.Jobs.Views;
 /// <remarks>
 /// For a successful command, the body is a <see cref="SingleEnqueueView"/> (single enqueue), a <see cref="JobView"/> (cancel),
 /// <c>[ created, QueueView ]</c> (PutQueue), or rows of <see cref="EnqueueRow"/> (batch enqueue), <see cref="GrantView"/>
-/// (lease), <see cref="LeaseVerbRow"/> (ack, nack, release and reschedule) or <see cref="ExtendRow"/> (extend). For UniqueConflict,
-/// it has rows of <see cref="RejectionRow"/>. Other commands define their own bodies, and a result without a body has nil.
+/// (lease), <see cref="LeaseVerbRow"/> (ack, nack, release and reschedule) or <see cref="ExtendRow"/> (extend).
+/// For UniqueConflict, it has rows of <see cref="RejectionRow"/>.
+/// Other commands define their own bodies, and a result without a body has nil.
 /// </remarks>
 public ref struct CommandResultReader
 {

@@ -55,10 +55,10 @@ internal ref struct RareFields
     /// <summary>The job's named limits, in the encoding of <see cref="Commands.LimitNames"/>.</summary>
     public ReadOnlySpan<byte> Limits;
 
-    /// <summary>Identifies the access token that enqueued the job (see <see cref="Commands.CommandCaller.Owner"/>), or 0.</summary>
+    /// <summary>The <see cref="Commands.CommandCaller.Owner"/> that enqueued the job or replaced it last, or 0.</summary>
     public ulong Owner;
 
-    /// <summary>Returns the fields that a producer specifies. <paramref name="uniqueKey"/> may be derived from the payload.</summary>
+    /// <summary>Returns the fields that a producer specifies. The unique key may be derived from the payload.</summary>
     public static RareFields Of(scoped in JobSpec spec, ReadOnlySpan<byte> uniqueKey) =>
         new()
         {

@@ -15,7 +15,7 @@ public sealed class ProblemTests
             403 forbidden
             404 job_not_found not_found operation_not_found queue_not_found schedule_not_found
             405 method_not_allowed
-            409 idempotency_conflict unique_conflict wrong_state
+            409 idempotency_conflict unique_conflict upgrade_required wrong_state
             412 version_mismatch
             413 payload_too_large
             415 unsupported_media_type

@@ -91,17 +91,6 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Theory]
-    [InlineData("GET", "/v1/tokens")]
-    [InlineData("POST", "/v1/tokens")]
-    [InlineData("DELETE", "/v1/tokens/t")]
-    public async Task APlannedEndpointReturnsNotImplemented(string method, string path)
-    {
-        Reply reply = await node.Http.SendAsync(new HttpMethod(method), path, null, null);
-        Assert.Equal((501, "not_implemented"), (reply.Status, reply.Code));
-        Assert.Contains("not available yet", reply.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
-    }
-
-    [Theory]
     [InlineData("PATCH /v1/queues/later", """{"defaults":{"onDependencyFailure":"run"}}""")]
     public async Task APlannedFieldReturnsNotImplementedAndHasNoEffect(string address, string body)
     {

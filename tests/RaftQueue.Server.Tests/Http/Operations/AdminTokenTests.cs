@@ -72,7 +72,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         );
         Assert.Equal((401, "unauthorized"), (wrong.Status, wrong.Code));
         Assert.Contains(
-            "does not match this node's AdminToken",
+            "neither a valid access token nor this node's AdminToken",
             wrong.Json["detail"]!.GetValue<string>(),
             StringComparison.Ordinal
         );

@@ -53,10 +53,10 @@ public sealed class BrowserSessionTests(AdminTokenTests.LockedNode locked) : ICl
     public async Task OnlyARequestWithTheCookieIsSignedIn()
     {
         Assert.Equal(
-            """{"signedIn":true}""",
-            (await SendAsync(HttpMethod.Get, ("Cookie", await SignInAsync()))).Json.ToJsonString()
+            """{"signedIn":true,"token":"AdminToken","roles":["admin"],"queues":["*"],"payloads":true}""",
+            (await SendAsync(HttpMethod.Get, ("Cookie", await SignInAsync()))).Text
         );
-        Assert.Equal("""{"signedIn":false}""", (await SendAsync(HttpMethod.Get, ("Authorization", Bearer))).Json.ToJsonString());
+        Assert.False((bool)(await SendAsync(HttpMethod.Get, ("Authorization", Bearer))).Json["signedIn"]!);
     }
 
     private async Task<string> SignInAsync() =>

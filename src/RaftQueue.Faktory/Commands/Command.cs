@@ -47,6 +47,8 @@ internal sealed record Command(
         ),
     };
 
+    public static IEnumerable<string> Names => All.Keys;
+
     public static Command? Find(string name) => All.GetValueOrDefault(name);
 
     /// <summary>Returns the policy for these arguments. QUEUE LATENCY is the only subcommand of QUEUE that changes nothing.</summary>

@@ -78,6 +78,7 @@ internal static class NodeStartup
             Join = options.Join,
             Members = [.. options.Members.Select(member => new MemberOptions(new NodeId(member.Id), member.Peer, member.Http))],
             Shards = options.Shards,
+            MaxClusterVersion = options.MaxClusterVersion,
             HeartbeatMs = options.HeartbeatMs,
             ElectionTimeoutMs = options.ElectionTimeoutMs,
             Durability = options.QuorumMemory ? Durability.QuorumMemory : Durability.QuorumFsync,

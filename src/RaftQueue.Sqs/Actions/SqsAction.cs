@@ -49,6 +49,8 @@ internal sealed record SqsAction(
         new("ListQueueTags", Inspect, QueueTags.ListAsync),
     }.ToDictionary(static action => action.Name, StringComparer.Ordinal);
 
+    public static IEnumerable<string> Names => All.Keys;
+
     public static SqsAction? Named(string name) => All.GetValueOrDefault(name);
 
     /// <summary>Writes the response of an action that returns no data.</summary>

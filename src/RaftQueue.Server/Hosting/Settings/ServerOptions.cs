@@ -1,6 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using System.Net;
 using RaftQueue.Faktory;
+using RaftQueue.Primitives;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
 using RaftQueue.Transport;
@@ -134,4 +135,7 @@ public sealed record ServerOptions
 
     [Range(100, 12 * 3_600_000)]
     public long DefaultLeaseMs { get; init; } = 30_000;
+
+    /// <summary>The newest cluster version that the node supports. It is not a setting; tests lower it.</summary>
+    internal byte MaxClusterVersion { get; init; } = ClusterVersions.Newest;
 }

@@ -1,0 +1,144 @@
+using System.Text.Json.Nodes;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.JobService;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+using RaftQueue.Server.Tests.Support;
+
+namespace RaftQueue.Server.Tests.Access;
+
+/// <summary>Tests tokens and the audit log across restarts, restores, upgrades and interrupted requests.</summary>
+public sealed class TokenDurabilityTests : IAsyncLifetime
+{
+    private readonly SecuredCluster _cluster = new();
+
+    private ApiClient Admin => _cluster.Admin;
+
+    private NodeServices Services => _cluster.HostOf(1).Server.Services;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task TokensRevocationsAndTheAuditLogSurviveARestartACheckpointAndARestore()
+    {
+        await _cluster.InitializeAsync();
+        ApiClient kept = await Admin.CreateTokenAsync("kept", "enqueue", "q-*");
+        ApiClient revoked = await Admin.CreateTokenAsync("revoked", "admin");
+        Caller revokedCaller = Services.Access.FindBySecret(revoked.Token)!;
+        string cookie = await kept.SignInAsync();
+        await Admin.OkAsync("DELETE /v1/tokens/revoked");
+        string[] audit = await ReadAuditAsync();
+        Assert.Equal(3, audit.Length);
+
+        await _cluster.RestartAsync();
+        await AssertUnchangedAsync();
+        await Admin.OkAsync("POST /v1/cluster/checkpoint");
+        await _cluster.RestartAsync();
+        await AssertUnchangedAsync();
+        await _cluster.RestoreAsync((await Admin.SendAsync("GET /v1/cluster/backup")).Body, clusterId: "restored");
+        await AssertUnchangedAsync();
+
+        ApiClient added = await Admin.CreateTokenAsync("added", "admin");
+        Caller addedCaller = Services.Access.FindBySecret(added.Token)!;
+        Assert.False(await IsRevokedInSecondShardAsync(addedCaller));
+        await Admin.OkAsync("DELETE /v1/tokens/added");
+        Assert.True(await IsRevokedInSecondShardAsync(addedCaller));
+
+        async Task AssertUnchangedAsync()
+        {
+            Assert.Equal(audit, (await ReadAuditAsync())[..audit.Length]);
+            Assert.Equal("kept", (string?)Assert.Single(await Admin.ListAsync("/v1/tokens", "tokens"))["name"]);
+            Assert.Equal("ok", await Admin.As(kept.Token).OutcomeAsync($"POST /v1/queues/{_cluster.NewQueue(1)}/jobs", "{}"));
+            Assert.Equal("forbidden", await Admin.As(kept.Token).OutcomeAsync("POST /v1/queues/other/jobs", "{}"));
+            Assert.Equal("+OK", await Admin.As(kept.Token).HelloAsync());
+            Assert.Equal("ok", await Admin.As(null).OutcomeAsync("GET /v1/session", null, ("Cookie", cookie)));
+            Assert.Equal("unauthorized", await Admin.As(revoked.Token).OutcomeAsync("GET /v1/queues"));
+            Assert.Equal("-ERR Invalid password", await Admin.As(revoked.Token).HelloAsync());
+            Assert.True(await IsRevokedInSecondShardAsync(revokedCaller));
+        }
+
+        async Task<string[]> ReadAuditAsync() =>
+            [.. (await Admin.AuditOfAsync("AdminToken")).Select(static entry => entry.ToJsonString())];
+    }
+
+    [Theory]
+    [InlineData(SecretChoice.All, "", "not_found")]
+    [InlineData(SecretChoice.Older, "?older=true", "wrong_state")]
+    public async Task RepeatingAnInterruptedRevocationCompletesIt(SecretChoice choice, string query, string outcome)
+    {
+        await _cluster.InitializeAsync();
+        Caller older = Services.Access.FindBySecret((await Admin.CreateTokenAsync("t", "admin")).Token)!;
+        Caller newer = Services.Access.FindBySecret((await Admin.CreateTokenAsync("t", "admin")).Token)!;
+
+        // This is the state after a node has deleted the secret and crashed before it could inform the other shards.
+        using var body = new PooledBuffer();
+        DeleteTokenCommand.Write(new MessagePackWriter(body), "t"u8, choice);
+        CommandOutcome deleted = await _cluster.HostOf(1).Node.SubmitAsync(default(ShardId), CommandType.DeleteToken, body);
+        Assert.Equal((OutcomeKind.Applied, ResultCode.Ok), (deleted.Kind, deleted.Code));
+        Assert.False(await IsRevokedInSecondShardAsync(older));
+
+        Assert.Equal(outcome, await Admin.OutcomeAsync($"DELETE /v1/tokens/t{query}"));
+        Assert.True(await IsRevokedInSecondShardAsync(older));
+        Assert.Equal(choice == SecretChoice.All, await IsRevokedInSecondShardAsync(newer));
+    }
+
+    [Fact]
+    public async Task NothingOfTheSecondClusterVersionIsWrittenBeforeTheUpgrade()
+    {
+        _cluster.MaxClusterVersion = 1;
+        await _cluster.InitializeAsync();
+        _cluster.MaxClusterVersion = ClusterVersions.AccessTokens;
+        await _cluster.RestartAsync();
+
+        long before = await FirstShardIndexAsync();
+        Reply refused = await Admin.SendAsync("POST /v1/tokens", ApiClient.TokenBody("early", "read"));
+        Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
+        Assert.Equal("upgrade_required", await Admin.OutcomeAsync("DELETE /v1/tokens/early"));
+        await Admin.OkAsync($"PUT /v1/queues/{_cluster.NewQueue(shard: 1)}", "{}");
+        Assert.Equal(before, await FirstShardIndexAsync());
+        Assert.Empty(await Admin.ListAsync("/v1/audit", "entries"));
+        Assert.Empty(await Admin.ListAsync("/v1/tokens", "tokens"));
+        Assert.Contains(_cluster.Log.Lines, static line => line.Contains("PUT /v1/queues/", StringComparison.Ordinal));
+        Assert.Equal("+OK", await Admin.HelloAsync());
+        string queue = _cluster.NewQueue();
+        JsonNode job = await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", "{}", ("Idempotency-Key", "k"));
+
+        _cluster.MaxClusterVersion = 1;
+        await _cluster.RestartAsync();
+        await Admin.OkAsync($"GET /v1/jobs/{job["id"]}");
+
+        _cluster.MaxClusterVersion = ClusterVersions.AccessTokens;
+        await _cluster.RestartAsync();
+        await Admin.OkAsync("POST /v1/cluster/upgrade");
+        ApiClient reader = await Admin.CreateTokenAsync("reader", "read");
+        Assert.Equal("+OK", await reader.HelloAsync());
+        Assert.Equal(
+            ["POST /v1/cluster/upgrade", "POST /v1/tokens"],
+            (await reader.AuditOfAsync("AdminToken")).Select(static entry => (string?)entry["action"])
+        );
+        JsonNode repeated = await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", "{}", ("Idempotency-Key", "k"));
+        Assert.Equal((string?)job["id"], (string?)repeated["id"]);
+    }
+
+    /// <summary>Returns the index of the first shard's last applied entry.</summary>
+    private async Task<long> FirstShardIndexAsync() =>
+        long.Parse((await Admin.SendAsync("GET /v1/audit")).Header("RaftQueue-Index")!.Split(':')[1], provider: null);
+
+    /// <summary>Submits a command as a node would that has not applied the first shard's deletion yet.</summary>
+    private async Task<bool> IsRevokedInSecondShardAsync(Caller caller)
+    {
+        try
+        {
+            await Services.Queues.PauseAsync(caller, Encoding.ASCII.GetBytes(_cluster.NewQueue(shard: 1)), key: null);
+            return false;
+        }
+        catch (AccessDeniedException denied) when (denied.IsRevoked)
+        {
+            return true;
+        }
+    }
+}

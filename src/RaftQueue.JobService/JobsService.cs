@@ -72,6 +72,17 @@ public sealed class JobsService(Node node)
         return read;
     }
 
+    /// <summary>
+    /// Reads a job linearizably and without its payload, so that a protocol can examine its current lease. Unlike
+    /// <see cref="GetAsync"/>, this does not require the <c>read</c> role, so the job must not be sent to the client.
+    /// </summary>
+    public async ValueTask<ReadOutcome> ReadLeaseAsync(Caller caller, JobId id, CancellationToken aborted)
+    {
+        ReadOutcome read = await node.ReadJobAsync(id, withPayload: false, waitMs: 0, ReadConsistency.Linearizable, aborted)
+            .ConfigureAwait(false);
+        return !read.Found || caller.MayUse(JobAccess.ViewOf(read).Queue) ? read : throw caller.Outside("The job");
+    }
+
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
     public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion) =>
         CancelOrRetryAsync(caller, CommandType.Cancel, id, ifVersion, key: null);

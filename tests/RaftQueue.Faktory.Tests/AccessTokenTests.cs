@@ -50,7 +50,13 @@ public sealed class AccessTokenTests : IAsyncLifetime
     public async Task APushThatNamesAnotherQueueIsRefusedAsAWhole()
     {
         FaktoryClient producer = await ConnectAsync("enqueue", "my-*");
-        foreach (string line in new[] { $"PUSH {Job("push-0001", "their-q")}", $"PUSHB [{Job("push-0002", "my-q")},{Job("push-0003", "their-q")}]" })
+        foreach (
+            string line in new[]
+            {
+                $"PUSH {Job("push-0001", "their-q")}",
+                $"PUSHB [{Job("push-0002", "my-q")},{Job("push-0003", "their-q")}]",
+            }
+        )
             Assert.Matches($"^-ERR .*{Outside}", await producer.RequestAsync(line));
         Assert.Empty((await _node.Http.GetReplyAsync("/v1/jobs")).Json["jobs"]!.AsArray());
         await producer.PushAsync(Job("push-0004", "my-q"));
@@ -71,7 +77,11 @@ public sealed class AccessTokenTests : IAsyncLifetime
 
         FaktoryClient operate = await ConnectAsync("operate", "my-*");
         Assert.Contains(Outside, await operate.RequestAsync("QUEUE REMOVE my-q their-q"), StringComparison.Ordinal);
-        Assert.Contains(Outside, await operate.RequestAsync("""MUTATE {"cmd":"clear","target":"dead"}"""), StringComparison.Ordinal);
+        Assert.Contains(
+            Outside,
+            await operate.RequestAsync("""MUTATE {"cmd":"clear","target":"dead"}"""),
+            StringComparison.Ordinal
+        );
         Assert.Equal("ready", await StateOfAsync("my-q"));
         Assert.Equal("+OK", await operate.RequestAsync("QUEUE REMOVE *"));
         await Eventually.TrueAsync(async () => await StateOfAsync("my-q") == "cancelled");

@@ -21,7 +21,10 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     public async Task ALateDeleteInAFifoQueueNeedsOnlyTheWorkRole()
     {
         await _operator.CreateQueueAsync("my-late.fifo", new { ContentBasedDeduplication = "true" });
-        Reply sent = await _producer.JsonAsync("SendMessage", """{"QueueUrl":"my-late.fifo","MessageBody":"m","MessageGroupId":"g"}""");
+        Reply sent = await _producer.JsonAsync(
+            "SendMessage",
+            """{"QueueUrl":"my-late.fifo","MessageBody":"m","MessageGroupId":"g"}"""
+        );
         JsonNode late = await _worker.NextAsync("my-late.fifo", visibilitySeconds: 0);
         await _worker.NextAsync("my-late.fifo");
         Assert.Null(await DeleteAsync("my-late.fifo", late).ErrorAsync());
@@ -96,8 +99,14 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     [InlineData("ListQueueTags", """{"QueueUrl":"their-queue"}""")]
     [InlineData("ListDeadLetterSourceQueues", """{"QueueUrl":"their-queue"}""")]
     [InlineData("ListMessageMoveTasks", """{"SourceArn":"arn:aws:sqs:r:1:their-queue"}""")]
-    [InlineData("StartMessageMoveTask", """{"SourceArn":"arn:aws:sqs:r:1:their-queue","DestinationArn":"arn:aws:sqs:r:1:my-q"}""")]
-    [InlineData("StartMessageMoveTask", """{"SourceArn":"arn:aws:sqs:r:1:my-q","DestinationArn":"arn:aws:sqs:r:1:their-queue"}""")]
+    [InlineData(
+        "StartMessageMoveTask",
+        """{"SourceArn":"arn:aws:sqs:r:1:their-queue","DestinationArn":"arn:aws:sqs:r:1:my-q"}"""
+    )]
+    [InlineData(
+        "StartMessageMoveTask",
+        """{"SourceArn":"arn:aws:sqs:r:1:my-q","DestinationArn":"arn:aws:sqs:r:1:their-queue"}"""
+    )]
     public async Task ARequestThatNamesAnotherQueueIsDenied(string action, string request)
     {
         await _admin.CreateQueueAsync("their-queue");
@@ -124,12 +133,13 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
         string[] ids = [await _producer.SendTextAsync("my-batch", "m"), await _admin.SendTextAsync(theirs, "m")];
         JsonNode[] messages = [await _worker.NextAsync("my-batch"), await _admin.NextAsync(theirs)];
         Assert.Equal(Denied, await DeleteAsync("my-batch", messages[1]).ErrorAsync());
-        var entries = messages.Select(static (message, i) =>
-            new { ReceiptHandle = (string?)message["ReceiptHandle"], VisibilityTimeout = i == 0 ? 600 : 0 }
+        var entries = messages.Select(
+            static (message, i) => new { ReceiptHandle = (string?)message["ReceiptHandle"], VisibilityTimeout = i == 0 ? 600 : 0 }
         );
         Reply reply = await _worker.CallAsync(action, new { QueueUrl = "my-batch", Entries = entries });
         Assert.True(reply.Status == 200, reply.Text);
-        Dictionary<string, string?> failed = reply.Json["Failed"]!.AsArray()
+        Dictionary<string, string?> failed = reply.Json["Failed"]!
+            .AsArray()
             .ToDictionary(static entry => (string)entry!["Id"]!, static entry => (string?)entry!["Code"]);
         Assert.Equal((Denied, "leased"), (failed["1"], await _admin.StateOfAsync(ids[1])));
         bool isDeleted = action == "DeleteMessageBatch" && !failed.ContainsKey("0");
@@ -140,7 +150,12 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     public async Task ARedrivePolicyWithAnotherQueueIsDeniedWithoutAnyEffect()
     {
         var attributes = new { RedrivePolicy = RedriveTo(ArnOf("their-dead")) };
-        var request = new { QueueName = "my-redriven", Attributes = attributes, tags = new { team = "mine" } };
+        var request = new
+        {
+            QueueName = "my-redriven",
+            Attributes = attributes,
+            tags = new { team = "mine" },
+        };
         Assert.Equal(Denied, await _operator.CallAsync("CreateQueue", request).ErrorAsync());
         Assert.Equal(404, (await _admin.GetReplyAsync("/v1/queues/my-redriven")).Status);
         await _admin.CreateQueueAsync("my-redriven", attributes);
@@ -159,7 +174,9 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
             await _admin.FailNextAsync(source);
         }
 
-        await Eventually.TrueAsync(async () => await _reader.AttributeAsync("my-shared-dead", "ApproximateNumberOfMessages") == "2");
+        await Eventually.TrueAsync(async () =>
+            await _reader.AttributeAsync("my-shared-dead", "ApproximateNumberOfMessages") == "2"
+        );
         Reply sources = await _reader.CallAsync("ListDeadLetterSourceQueues", new { QueueUrl = "my-shared-dead" });
         Assert.Equal(_reader.AddressOf("my-source"), (string?)Assert.Single(sources.Json["queueUrls"]!.AsArray()));
 
@@ -207,7 +224,11 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     {
         string queue = $"my-implicit-{action}";
         await _producer.SendTextAsync(queue, "m");
-        Assert.Contains(queue, (await _reader.JsonAsync(action, $$"""{"{{field}}":"{{queue}}"}""")).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            queue,
+            (await _reader.JsonAsync(action, $$"""{"{{field}}":"{{queue}}"}""")).Text,
+            StringComparison.Ordinal
+        );
         Assert.Empty((await _admin.GetReplyAsync($"/v1/queues/{queue}")).Json["settings"]?.AsObject() ?? []);
     }
 
@@ -229,8 +250,15 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
             HttpClient admin = Clients["admin"] = ClientWith(AdminToken);
             foreach (string roles in new[] { "read", "enqueue", "work", "operate", "read enqueue work operate" })
             {
-                var token = new { name = roles.Replace(' ', '-'), roles = roles.Split(' '), queues = new[] { "my-*" } };
-                Clients[roles] = ClientWith((string)(await admin.PostAsync("/v1/tokens", JsonSerializer.Serialize(token))).Json["token"]!);
+                var token = new
+                {
+                    name = roles.Replace(' ', '-'),
+                    roles = roles.Split(' '),
+                    queues = new[] { "my-*" },
+                };
+                Clients[roles] = ClientWith(
+                    (string)(await admin.PostAsync("/v1/tokens", JsonSerializer.Serialize(token))).Json["token"]!
+                );
             }
         }
 

@@ -9,6 +9,9 @@ namespace RaftQueue.JobService;
 /// <summary>Records and lists the uses of the <c>operate</c> and <c>admin</c> roles. Thread-safe.</summary>
 public sealed class AuditService(Node node)
 {
+    /// <summary>Enough of a text to fill an entry even if it consists of secrets, each of which shrinks to an eighth.</summary>
+    private const int MaxExaminedLength = 16 * AuditEntry.MaxTextLength;
+
     /// <summary>
     /// How long a response waits for its entry. An operator must be able to repair a cluster whose first shard is unavailable.
     /// </summary>
@@ -66,10 +69,15 @@ public sealed class AuditService(Node node)
         return (read, entries);
     }
 
-    /// <summary>Shortens a client's text and replaces the characters with which it could forge a line of the log.</summary>
+    /// <summary>
+    /// Shortens a client's text, and replaces the characters with which it could forge a line of the log. A secret that was sent
+    /// by mistake, such as in place of a token's name, is removed, also if it crosses the length limit.
+    /// </summary>
     private static string Printable(string text) =>
         new([
-            .. text.Take(AuditEntry.MaxTextLength)
+            .. TokenSecret
+                .Redact(text[..Math.Min(text.Length, MaxExaminedLength)])
+                .Take(AuditEntry.MaxTextLength)
                 .Select(static letter =>
                     letter is > ' ' and <= '~' ? letter
                     : char.IsWhiteSpace(letter) ? ' '

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
@@ -19,6 +20,10 @@ public static class TokenSecret
     private const string Prefix = "rq_";
     private const int RandomBytes = 32;
 
+    private static readonly SearchValues<char> Alphabet = SearchValues.Create(
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+    );
+
     /// <summary>Returns whether the text has the form of a secret.</summary>
     public static bool IsWellFormed(ReadOnlySpan<char> text) =>
         text.Length == Length && text.StartsWith(Prefix, StringComparison.Ordinal) && Ascii.IsValid(text);
@@ -36,4 +41,16 @@ public static class TokenSecret
     }
 
     internal static string Generate() => Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(RandomBytes));
+
+    /// <summary>Replaces everything in the text that has the form of a secret.</summary>
+    internal static string Redact(string text)
+    {
+        for (int at = 0; (at = text.IndexOf(Prefix, at, StringComparison.Ordinal)) >= 0; at += Prefix.Length)
+        {
+            if (text.Length - at >= Length && !text.AsSpan(at, Length).ContainsAnyExcept(Alphabet))
+                text = $"{text[..at]}{Prefix}***{text[(at + Length)..]}";
+        }
+
+        return text;
+    }
 }

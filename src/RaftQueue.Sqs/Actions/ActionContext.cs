@@ -21,10 +21,16 @@ internal sealed record ActionContext(
     public Caller Caller => Request.Caller;
 
     /// <summary>Returns the name of the target queue. Some clients specify it only in the request URL.</summary>
-    public byte[] Queue() =>
-        Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)
-        : Request.Queue is { } queue ? QueueAddress.Checked(queue)
-        : throw new SqsException(SqsError.Missing("QueueUrl"));
+    /// <exception cref="AccessDeniedException">The caller may not use the queue.</exception>
+    public byte[] Queue()
+    {
+        byte[] name =
+            Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)
+            : Request.Queue is { } queue ? QueueAddress.Checked(queue)
+            : throw new SqsException(SqsError.Missing("QueueUrl"));
+        Caller.RequireQueue(name);
+        return name;
+    }
 
     /// <summary>Lists the queues or the task that the request names, for the audit log.</summary>
     public string DescribeTarget()

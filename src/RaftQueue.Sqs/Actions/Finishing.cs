@@ -18,6 +18,10 @@ internal static class Finishing
         "The input receipt handle is invalid, or the message has since been received again."
     );
 
+    private static readonly SqsError ForeignHandle = SqsError.AccessDenied(
+        "A receipt handle in this request belongs to a message outside the token's queues."
+    );
+
     private static readonly SqsError NoLeader = SqsError.Unavailable("The cluster currently has no leader. Retry the request.");
 
     private static readonly SqsError NotInFlight = new(400, "MessageNotInflight", "The message is not in flight.");
@@ -71,11 +75,7 @@ internal static class Finishing
     /// </summary>
     private static async Task<IReadOnlyList<SqsError?>> DeleteAsync(ActionContext context, IReadOnlyList<string> handles)
     {
-        IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
-            context.Caller,
-            () => BatchOf(context, LeaseVerb.Ack, handles, static _ => default),
-            context.CallerGone
-        );
+        IReadOnlyList<LeaseVerbResult> results = await SubmitAsync(context, LeaseVerb.Ack, handles, static _ => default);
         bool isFifo = QueueState.IsFifoName(context.Queue());
         var errors = new SqsError?[handles.Count];
         for (int i = 0; i < errors.Length; i++)
@@ -105,10 +105,8 @@ internal static class Finishing
             return NoLeader;
         if (LaterLeaseOf(read, late, context.Queue()) is not { } current)
             return null;
-        IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
-            context.Caller,
-            () => BatchOf(context, LeaseVerb.Ack, [current.ToString()], static _ => default),
-            context.CallerGone
+        IReadOnlyList<LeaseVerbResult> results = await SubmitAsync(context, LeaseVerb.Ack, [current.ToString()], static _ =>
+            default
         );
         return results[0].State == LeaseVerbState.LeaseLost ? null : ErrorOf(results[0]);
     }
@@ -127,14 +125,7 @@ internal static class Finishing
 
     private static Task<ReadOutcome> ReadJobAsync(ActionContext context, JobId job) =>
         context.Cluster.Requests.ReadAsync(
-            () =>
-                context.Cluster.Services.Jobs.GetAsync(
-                    context.Caller,
-                    job,
-                    waitMs: 0,
-                    ReadConsistency.Linearizable,
-                    context.CallerGone
-                ),
+            () => context.Cluster.Services.Jobs.ReadLeaseAsync(context.Caller, job, context.CallerGone),
             context.CallerGone
         );
 
@@ -172,10 +163,11 @@ internal static class Finishing
         )
         {
             int[] indexes = [.. verb];
-            IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
-                context.Caller,
-                () => BatchOf(context, verb.Key, [.. indexes.Select(i => changes[i].Handle)], i => changes[indexes[i]].LeaseMs),
-                context.CallerGone
+            IReadOnlyList<LeaseVerbResult> results = await SubmitAsync(
+                context,
+                verb.Key,
+                [.. indexes.Select(i => changes[i].Handle)],
+                i => changes[indexes[i]].LeaseMs
             );
             for (int i = 0; i < indexes.Length; i++)
             {
@@ -187,6 +179,28 @@ internal static class Finishing
         }
 
         return errors;
+    }
+
+    /// <summary>Reports a denial for each handle, because another part of the same request may have been applied.</summary>
+    private static async Task<IReadOnlyList<LeaseVerbResult>> SubmitAsync(
+        ActionContext context,
+        LeaseVerb verb,
+        IReadOnlyList<string> handles,
+        Func<int, long> leaseMs
+    )
+    {
+        try
+        {
+            return await context.Cluster.Requests.FinishAsync(
+                context.Caller,
+                () => BatchOf(context, verb, handles, leaseMs),
+                context.CallerGone
+            );
+        }
+        catch (AccessDeniedException denied) when (!denied.IsRevoked)
+        {
+            return [.. handles.Select(static _ => new LeaseVerbResult(LeaseVerbState.Invalid, ResultCode.Forbidden))];
+        }
     }
 
     private static LeaseVerbBatch BatchOf(
@@ -217,7 +231,7 @@ internal static class Finishing
         {
             LeaseVerbState.Ok => null,
             LeaseVerbState.NotApplied or LeaseVerbState.Unknown => NoLeader,
-            _ => BadHandle,
+            _ => result.Refusal == ResultCode.Forbidden ? ForeignHandle : BadHandle,
         };
 
     /// <summary>A change of one message's visibility timeout.</summary>

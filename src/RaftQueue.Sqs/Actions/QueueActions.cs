@@ -58,7 +58,7 @@ internal static class QueueActions
 
     /// <summary>Rejects AddPermission and RemovePermission, because queue policies are not enforced.</summary>
     public static Task<Action<ReplyWriter>> RejectPermissionAsync(ActionContext context) =>
-        throw new SqsException(SqsError.Unsupported("Queue permissions are not supported. The cluster's token controls access."));
+        throw new SqsException(SqsError.Unsupported("Queue permissions are not supported. Use access tokens instead."));
 
     /// <summary>Deletes the queue with all its messages, including those in flight.</summary>
     public static async Task<Action<ReplyWriter>> DeleteAsync(ActionContext context)
@@ -137,9 +137,12 @@ internal static class QueueActions
             : await RequireAsync(context, queue, ReadConsistency.Linearizable);
     }
 
-    /// <summary>Prevents the automatic removal of a queue. <paramref name="queue"/> must come from a linearizable read.</summary>
+    /// <summary>
+    /// Prevents the automatic removal of a queue, unless the caller may only read. <paramref name="queue"/> must come from a
+    /// linearizable read.
+    /// </summary>
     public static Task MakePermanentAsync(ActionContext context, QueueState queue) =>
-        queue.IsPermanent
+        queue.IsPermanent || !context.Caller.Has(Roles.Enqueue | Roles.Work | Roles.Operate)
             ? Task.CompletedTask
             : context.Cluster.ConfigureQueueAsync(
                 context.Caller,
@@ -164,10 +167,13 @@ internal static class QueueActions
         SettingsPatch patch
     )
     {
-        await ChangeAsync(context, queue, patch);
         string? redrive = attributes.LastOrDefault(static one => one.Key == "RedrivePolicy").Value;
-        if (!string.IsNullOrEmpty(redrive))
-            await ConfigureDeadLetterQueueAsync(context, RedrivePolicy.Parse(redrive).DeadLetterQueue);
+        byte[]? deadLetterQueue = string.IsNullOrEmpty(redrive) ? null : RedrivePolicy.Parse(redrive).DeadLetterQueue;
+        if (deadLetterQueue is not null)
+            context.Caller.RequireQueue(deadLetterQueue);
+        await ChangeAsync(context, queue, patch);
+        if (deadLetterQueue is not null)
+            await ConfigureDeadLetterQueueAsync(context, deadLetterQueue);
     }
 
     /// <summary>

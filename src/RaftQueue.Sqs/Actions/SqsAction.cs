@@ -17,8 +17,8 @@ internal sealed record SqsAction(
     bool IsFinishing = false
 )
 {
-    /// <summary>Producers and consumers look up their queues before they use them.</summary>
-    private static readonly AccessPolicy Discover = new(Roles.Any);
+    /// <summary>Producers and consumers look up their queues at startup, and some exit if that fails during an outage.</summary>
+    private static readonly AccessPolicy Discover = new(Roles.Any, RevocationCheck.LeaderIfAvailable);
 
     private static readonly AccessPolicy Inspect = new(Roles.Read | Roles.Operate);
 

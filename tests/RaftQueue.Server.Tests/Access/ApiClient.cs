@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftQueue.Faktory.Tests.Support;
+using RaftQueue.Jobs;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Access;
@@ -110,9 +111,19 @@ internal sealed record ApiClient(HttpClient Http, string FaktoryAddress, string?
     public async Task<JsonNode?> FindTokenAsync(string name) =>
         (await ListAsync("/v1/tokens", "tokens")).Find(token => (string?)token["name"] == name);
 
+    /// <summary>Returns all audit entries, newest first.</summary>
+    public async Task<List<JsonNode>> AuditAsync(int pageSize = 1000)
+    {
+        // A response does not wait for its entry if the disk is slow. This lost lease of the first shard is applied after it.
+        string ack = $$"""{"acks":[{"token":"{{new LeaseToken(new JobId(1, default, 1), ulong.MaxValue >> 12)}}"}]}""";
+        Reply applied = await As(SecuredCluster.AdminToken).SendAsync("POST /v1/leases/ack", ack);
+        Assert.StartsWith("0:", applied.Header("RaftQueue-Index"), StringComparison.Ordinal);
+        return await ListAsync("/v1/audit", "entries", pageSize);
+    }
+
     /// <summary>Returns the audit entries of one token, oldest first.</summary>
     public async Task<JsonNode[]> AuditOfAsync(string token) =>
-        [.. (await ListAsync("/v1/audit", "entries")).Where(entry => (string?)entry["token"] == token).Reverse()];
+        [.. (await AuditAsync()).Where(entry => (string?)entry["token"] == token).Reverse()];
 
     /// <summary>Starts a browser session and returns its cookie as <c>name=value</c>.</summary>
     public async Task<string> SignInAsync() => (await SendAsync("POST /v1/session")).Header("Set-Cookie")!.Split(';')[0];

@@ -45,10 +45,10 @@ public sealed class AuditTests(SecuredCluster cluster) : IClassFixture<SecuredCl
     [Fact]
     public async Task ARequestWithoutAValidTokenLeavesNoEntry()
     {
-        int before = (await _admin.ListAsync("/v1/audit", "entries")).Count;
+        int before = (await _admin.AuditAsync()).Count;
         foreach (string? token in new[] { null, "wrong", "rq_" + new string('A', 43) })
             Assert.Equal("unauthorized", await _admin.As(token).OutcomeAsync("POST /v1/queues/q/purge"));
-        Assert.Equal(before, (await _admin.ListAsync("/v1/audit", "entries")).Count);
+        Assert.Equal(before, (await _admin.AuditAsync()).Count);
     }
 
     [Fact]
@@ -84,9 +84,8 @@ public sealed class AuditTests(SecuredCluster cluster) : IClassFixture<SecuredCl
         await client.OkAsync("PUT /v1/queues/q", $$"""{"defaults":{"headers":{"Authorization":"Bearer {{secret}}"} } }""");
         JsonNode[] entries = await _admin.AuditOfAsync("hasty");
         Assert.Equal(4, entries.Length);
-        Assert.DoesNotContain(
-            entries.Select(static entry => entry.ToJsonString()).Concat(cluster.Log.Lines),
-            text => text.Contains(secret[3..], StringComparison.Ordinal)
+        Assert.DoesNotContain(entries.Select(static entry => entry.ToJsonString()).Concat(cluster.Log.Lines), text =>
+            text.Contains(secret[3..], StringComparison.Ordinal)
         );
     }
 
@@ -105,11 +104,11 @@ public sealed class AuditTests(SecuredCluster cluster) : IClassFixture<SecuredCl
         ApiClient narrow = await _admin.CreateTokenAsync("narrow", "read", "q*");
         ApiClient reader = await _admin.CreateTokenAsync("auditor", "read");
         await _admin.OkAsync("PUT /v1/queues/newest", "{}");
-        List<JsonNode> all = await reader.ListAsync("/v1/audit", "entries");
+        List<JsonNode> all = await reader.AuditAsync();
         Assert.Equal("PUT /v1/queues/newest", (string?)all[0]["action"]);
         Assert.Equal(
             all.Select(static entry => (string?)entry["id"]).Distinct(),
-            (await reader.ListAsync("/v1/audit", "entries", pageSize: 2)).Select(static entry => (string?)entry["id"])
+            (await reader.AuditAsync(pageSize: 2)).Select(static entry => (string?)entry["id"])
         );
         Assert.Equal(["?cursor"], (await reader.SendAsync("GET /v1/audit?cursor=x")).Pointers);
         Assert.Equal("forbidden", await narrow.OutcomeAsync("GET /v1/audit"));
@@ -137,6 +136,6 @@ public sealed class AuditTests(SecuredCluster cluster) : IClassFixture<SecuredCl
     private static async Task<string?> RecordedAddressAsync(ApiClient client, string forwardedFor)
     {
         await client.OkAsync("PUT /v1/queues/forwarded", "{}", ("X-Forwarded-For", forwardedFor));
-        return (string?)(await client.OkAsync("GET /v1/audit?limit=1"))["entries"]![0]!["address"];
+        return (string?)(await client.AuditAsync())[0]["address"];
     }
 }

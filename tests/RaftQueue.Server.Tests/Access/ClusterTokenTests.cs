@@ -26,7 +26,9 @@ public sealed class ClusterTokenTests(ClusterTokenTests.ThreeNodes cluster) : IC
     [Fact]
     public async Task ALaggingNodeAcceptsANewTokenAndRefusesARevokedOne()
     {
-        await Eventually.TrueAsync(async () => await cluster.Admin.OutcomeAsync("POST /v1/cluster/leader", """{"to":1}""") == "ok");
+        await Eventually.TrueAsync(async () =>
+            await cluster.Admin.OutcomeAsync("POST /v1/cluster/leader", """{"to":1}""") == "ok"
+        );
         RaftQueueHost lagging = cluster.HostOf(3);
         TaskCompletionSource resume = await PauseApplyAsync(lagging);
         try
@@ -48,11 +50,12 @@ public sealed class ClusterTokenTests(ClusterTokenTests.ThreeNodes cluster) : IC
             resume.TrySetResult();
         }
 
-        // The node catches up only once half of the requests are waiting in it, or the probes have failed.
+        // The node catches up once many requests are waiting in it. After a long pause, it may reject them instead.
         async Task ExpectAsync(TokenProbes probes, string expected)
         {
             Task round = probes.ExpectAsync(expected);
-            await Eventually.TrueAsync(() => round.IsCompleted || lagging.RequestsInFlight >= probes.All.Count / 2);
+            Task longPause = Task.Delay(TimeSpan.FromSeconds(2));
+            await Eventually.TrueAsync(() => longPause.IsCompleted || lagging.RequestsInFlight >= probes.All.Count / 2);
             resume.SetResult();
             await round;
         }
@@ -136,7 +139,11 @@ public sealed class ClusterTokenTests(ClusterTokenTests.ThreeNodes cluster) : IC
         Task<Reply> listing = client.SqsAsync("ListQueues", "{}");
         Assert.Equal("no_leader", await client.As(unknown).OutcomeAsync("GET /v1/queues"));
         Assert.All(
-            await Task.WhenAll(probes.All.Where(static probe => probe.Name.StartsWith("HTTP", StringComparison.Ordinal)).Select(static probe => probe.Send())),
+            await Task.WhenAll(
+                probes
+                    .All.Where(static probe => probe.Name.StartsWith("HTTP", StringComparison.Ordinal))
+                    .Select(static probe => probe.Send())
+            ),
             static outcome => Assert.Equal(TokenProbes.Unavailable, outcome)
         );
         Assert.Contains(queue, (await listing).Text, StringComparison.Ordinal);
@@ -178,7 +185,10 @@ public sealed class ClusterTokenTests(ClusterTokenTests.ThreeNodes cluster) : IC
             Reply reply = null!;
             await Eventually.TrueAsync(async () =>
             {
-                reply = await Admin.SendAsync("POST /v1/tokens", ApiClient.TokenBody($"t{Guid.NewGuid():N}", "read enqueue work operate"));
+                reply = await Admin.SendAsync(
+                    "POST /v1/tokens",
+                    ApiClient.TokenBody($"t{Guid.NewGuid():N}", "read enqueue work operate")
+                );
                 return reply.Status is not (503 or 504);
             });
             Assert.True(reply.Status == 201, reply.Text);

@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Access;
 
-/// <summary>Creates the resources that the requests of <see cref="RoleMatrix"/> name. All their queues match <c>q-*</c>.</summary>
+/// <summary>Creates the resources for the requests of <see cref="RoleMatrix"/>. Their queues match <c>q-*</c>.</summary>
 /// <param name="producer">Enqueues all jobs, so that its token may read them.</param>
 internal sealed class MatrixResources(SecuredCluster cluster, ApiClient producer)
 {

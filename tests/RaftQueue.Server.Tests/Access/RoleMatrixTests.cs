@@ -24,6 +24,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
     /// in <see cref="RoleMatrix"/>.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task EveryRequestNeedsItsRoleAndOnlyOperateAndAdminActionsAreAudited()
     {
         string[] routes =
@@ -38,9 +39,9 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
         Row[] http =
         [
             .. RoleMatrix.Http.SelectMany(WithHead),
-            .. routes.Where(static route => Regex.IsMatch(route, "^(GET|HEAD) /assets/")).Select(static route =>
-                new Row(route, RoleMatrix.Public)
-            ),
+            .. routes
+                .Where(static route => Regex.IsMatch(route, "^(GET|HEAD) /assets/"))
+                .Select(static route => new Row(route, RoleMatrix.Public)),
         ];
         AssertComplete(routes.Except([SqsRoute]), http);
         AssertComplete(Sqs.Actions.SqsAction.Names, RoleMatrix.Sqs);
@@ -61,7 +62,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
             await WalkAsync(row, resources, new Protocol("HTTP", SendHttpAsync, "unauthorized", "forbidden"));
         Assert.True(_violations.Count == 0, string.Join('\n', _violations));
 
-        IEnumerable<string> audit = (await cluster.Admin.ListAsync("/v1/audit", "entries"))
+        IEnumerable<string> audit = (await cluster.Admin.AuditAsync())
             .Where(static entry => (string?)entry["token"] != "AdminToken")
             .Select(static entry => $"{entry["token"]} {entry["role"]} {entry["protocol"]} {entry["action"]} {entry["outcome"]}");
         Assert.Equal(_expectedAudit, audit.Reverse());
@@ -87,7 +88,11 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
                 row.Body is null ? null : await resources.ExpandAsync(row.Body)
             );
             string? token = row.NeedsAllQueues && role is not null ? $"{role}-all" : role;
-            (string outcome, string text) = await protocol.Send(token is null ? cluster.Admin.As(null) : _clients[token], action, body);
+            (string outcome, string text) = await protocol.Send(
+                token is null ? cluster.Admin.As(null) : _clients[token],
+                action,
+                body
+            );
             string expected =
                 row.Allows(role) ? row.Outcome
                 : role is null ? protocol.Unauthorized

@@ -139,6 +139,8 @@ public class SecuredCluster : IAsyncLifetime, IAsyncDisposable
             settings[$"Members:{i}:Http"] = $"http://127.0.0.1:{80 + i}";
         }
 
-        return settings.Select(static setting => KeyValuePair.Create($"RaftQueue:{setting.Key}", setting.Value));
+        return settings
+            .Where(static setting => setting.Value is not null)
+            .Select(static setting => KeyValuePair.Create($"RaftQueue:{setting.Key}", setting.Value));
     }
 }

@@ -23,6 +23,7 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
     public Task DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TokensRevocationsAndTheAuditLogSurviveARestartACheckpointAndARestore()
     {
         await _cluster.InitializeAsync();

@@ -37,7 +37,9 @@ internal sealed class TokenProbes(SecuredCluster cluster, int node, string secre
             AddHttp($"POST /v1/queues/{queue}/jobs", "{}");
             AddHttp("POST /v1/leases", lease);
             AddHttp("POST /v1/leases", $$"""{"queues":["{{empty}}"]}""");
-            AddHttp("POST /v1/leases/ack", $$"""{"acks":[{"token":"{{job["lease"]!["token"]}}"}]}""");
+            string acks = $$"""{"acks":[{"token":"{{job["lease"]!["token"]}}"}]}""";
+            AddHttp("POST /v1/leases/ack", acks);
+            AddHttp("POST /v1/leases", $$"""{"queues":["{{empty}}"],"finish":{{acks}}}""");
             AddHttp($"GET /v1/jobs/{job["id"]}");
             AddHttp($"GET /v1/jobs?queue={queue}");
             AddHttp($"GET /v1/queues/{queue}");
@@ -51,7 +53,7 @@ internal sealed class TokenProbes(SecuredCluster cluster, int node, string secre
         }
     }
 
-    /// <summary>Starts all probes. Each is repeated only while it is <see cref="Unavailable"/>, and must then end as expected.</summary>
+    /// <summary>Starts all probes, repeats each while it is <see cref="Unavailable"/>, and checks its outcome.</summary>
     public Task ExpectAsync(string expected) =>
         Task.WhenAll(
             _probes.Select(async probe =>
@@ -69,40 +71,28 @@ internal sealed class TokenProbes(SecuredCluster cluster, int node, string secre
     }
 
     private void AddHttp(string request, string? body = null) =>
-        _probes.Add(
-            (
-                $"HTTP {request} {body}",
-                async () =>
-                    await Client.OutcomeAsync(request, body) switch
-                    {
-                        "ok" => Accepted,
-                        "unauthorized" => Refused,
-                        "no_leader" or "outcome_unknown" or "overloaded" => Unavailable,
-                        var other => other,
-                    }
-            )
-        );
+        _probes.Add(($"HTTP {request} {body}", async () => await Client.OutcomeAsync(request, body) switch
+                {
+                    "ok" => Accepted,
+                    "unauthorized" => Refused,
+                    "no_leader" or "outcome_unknown" or "overloaded" => Unavailable,
+                    var other => other,
+                }));
 
     /// <summary>A receive responds to an outage with no messages, although the queue has some.</summary>
-    private void AddSqs(string action, string body) =>
-        _probes.Add(
-            (
-                $"SQS {action} {body}",
-                async () =>
+    private void AddSqs(string action, string body) => _probes.Add(($"SQS {action} {body}", async () =>
+            {
+                Reply reply = await Client.SqsAsync(action, body);
+                return ApiClient.SqsOutcomeOf(reply) switch
                 {
-                    Reply reply = await Client.SqsAsync(action, body);
-                    return ApiClient.SqsOutcomeOf(reply) switch
-                    {
-                        "ok" => action == "ReceiveMessage" && reply.Json["Messages"] is not JsonArray { Count: > 0 }
-                            ? Unavailable
-                            : Accepted,
-                        "InvalidClientTokenId" => Refused,
-                        "ServiceUnavailable" => Unavailable,
-                        var other => other,
-                    };
-                }
-            )
-        );
+                    "ok" => action == "ReceiveMessage" && reply.Json["Messages"] is not JsonArray { Count: > 0 }
+                        ? Unavailable
+                        : Accepted,
+                    "InvalidClientTokenId" => Refused,
+                    "ServiceUnavailable" => Unavailable,
+                    var other => other,
+                };
+            }));
 
     private void AddFaktory(int shard, string command, string arguments) =>
         _probes.Add(($"Faktory {command} {arguments}", () => SendFaktoryAsync($"{command} {shard}", $"{command} {arguments}")));

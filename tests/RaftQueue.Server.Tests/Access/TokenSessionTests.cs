@@ -40,7 +40,10 @@ public sealed class TokenSessionTests(SecuredCluster cluster) : IClassFixture<Se
         foreach (string token in new[] { SecuredCluster.AdminToken, reader, SecuredCluster.AdminToken, reader })
         {
             await browser.As(token).OkAsync("POST /v1/session");
-            Assert.Equal(token == reader ? "replacing" : "AdminToken", (string?)(await browser.OkAsync("GET /v1/session"))["token"]);
+            Assert.Equal(
+                token == reader ? "replacing" : "AdminToken",
+                (string?)(await browser.OkAsync("GET /v1/session"))["token"]
+            );
         }
 
         await browser.OkAsync("DELETE /v1/session");
@@ -63,7 +66,8 @@ public sealed class TokenSessionTests(SecuredCluster cluster) : IClassFixture<Se
         Assert.False(IsValid(cookie));
         Assert.False(IsValid(cookie.Replace("=", "=9", StringComparison.Ordinal)));
 
-        bool IsValid(string sent) => sessions.Find(new DefaultHttpContext { Request = { Headers = { Cookie = sent } } }.Request) is not null;
+        bool IsValid(string sent) =>
+            sessions.Find(new DefaultHttpContext { Request = { Headers = { Cookie = sent } } }.Request) is not null;
     }
 
     [Theory]
@@ -108,14 +112,19 @@ public sealed class TokenSessionTests(SecuredCluster cluster) : IClassFixture<Se
         string[] cookie = (await (await _admin.CreateTokenAsync("hashed", "admin")).SignInAsync()).Split('=', '.');
         AccessToken stored = cluster.HostOf(1).Node.AccessTokens.Tokens.Single(static token => token.Name == "hashed");
         // The signature can be computed from the state, so only the proof protects the cookie.
-        string signature = Convert.ToHexStringLower(HMACSHA256.HashData(stored.BearerHash.Span, Encoding.ASCII.GetBytes(cookie[1])));
+        string signature = Convert.ToHexStringLower(
+            HMACSHA256.HashData(stored.BearerHash.Span, Encoding.ASCII.GetBytes(cookie[1]))
+        );
         Assert.Equal("ok", await UseCookieAsync(cookie[2]));
         foreach (byte[] hash in new[] { stored.BearerHash.ToArray(), stored.SessionHash.ToArray(), stored.FaktoryHash.ToArray() })
         {
             foreach (byte[] guess in new[] { hash, SHA256.HashData(hash) })
             {
                 Assert.Equal("unauthorized", await UseCookieAsync(Base64Url.EncodeToString(guess)));
-                Assert.Equal("unauthorized", await _admin.As($"rq_{Base64Url.EncodeToString(guess)}").OutcomeAsync("GET /v1/queues"));
+                Assert.Equal(
+                    "unauthorized",
+                    await _admin.As($"rq_{Base64Url.EncodeToString(guess)}").OutcomeAsync("GET /v1/queues")
+                );
                 Assert.Equal("-ERR Invalid password", await HelloAsync(guess));
             }
         }

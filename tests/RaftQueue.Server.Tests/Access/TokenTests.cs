@@ -59,7 +59,10 @@ public sealed class TokenTests(SecuredCluster cluster) : IClassFixture<SecuredCl
     public async Task ATokenHasAtMost32PatternsOfAnyValidLength()
     {
         string[] queues = [.. Enumerable.Range(0, 33).Select(static i => $"{i}".PadLeft(128, 'q'))];
-        Reply tooMany = await _admin.SendAsync("POST /v1/tokens", ApiClient.TokenBody("many", "enqueue", string.Join(' ', queues)));
+        Reply tooMany = await _admin.SendAsync(
+            "POST /v1/tokens",
+            ApiClient.TokenBody("many", "enqueue", string.Join(' ', queues))
+        );
         Assert.Equal(["/queues"], tooMany.Pointers);
         ApiClient client = await _admin.CreateTokenAsync("many", "enqueue", string.Join(' ', queues[..32]));
         Assert.Equal("ok", await client.OutcomeAsync($"POST /v1/queues/{queues[31]}/jobs", "{}"));
@@ -141,7 +144,9 @@ public sealed class TokenTests(SecuredCluster cluster) : IClassFixture<SecuredCl
         for (int lifetimeMs = 50; (created = await CreateAsync(TimeSpan.FromMilliseconds(lifetimeMs))).Status == 400; )
             lifetimeMs *= 2;
         ApiClient expired = _admin.As((string)created.Json["token"]!);
-        await Eventually.TrueAsync(() => DateTimeOffset.UtcNow > ((DateTimeOffset)created.Json["expiresAt"]!).AddMilliseconds(50));
+        await Eventually.TrueAsync(() =>
+            DateTimeOffset.UtcNow > ((DateTimeOffset)created.Json["expiresAt"]!).AddMilliseconds(50)
+        );
         Assert.Equal("unauthorized", await EnqueueAsync(expired, "q"));
         Assert.Equal("InvalidClientTokenId", ApiClient.SqsOutcomeOf(await expired.SqsAsync("ListQueues", "{}")));
         Assert.Equal("-ERR Invalid password", await expired.HelloAsync());

@@ -19,7 +19,7 @@ internal sealed class MatrixResources(SecuredCluster cluster, ApiClient producer
     /// <summary>Replaces each <c>$name</c> in the text with the name or id of a new resource.</summary>
     public async Task<string> ExpandAsync(string text)
     {
-        foreach (Match match in Regex.Matches(text, @"\$\w+").Reverse())
+        foreach (Match match in Regex.Matches(text, @"\$\w+", RegexOptions.NonBacktracking).Reverse())
             text = text[..match.Index] + await CreateAsync(match.Value) + text[(match.Index + match.Length)..];
         return text;
     }

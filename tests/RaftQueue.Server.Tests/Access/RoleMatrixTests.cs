@@ -40,7 +40,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
         [
             .. RoleMatrix.Http.SelectMany(WithHead),
             .. routes
-                .Where(static route => Regex.IsMatch(route, "^(GET|HEAD) /assets/"))
+                .Where(static route => Regex.IsMatch(route, "^(?:GET|HEAD) /assets/", RegexOptions.NonBacktracking))
                 .Select(static route => new Row(route, RoleMatrix.Public)),
         ];
         AssertComplete(routes.Except([SqsRoute]), http);
@@ -84,7 +84,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
         foreach (string? role in Roles.Prepend(null).OrderBy(row.Allows))
         {
             (string action, string? body) = request ??= (
-                await resources.ExpandAsync(Regex.Replace(row.Name, "{\\w+}", _ => row.Parameter)),
+                await resources.ExpandAsync(Regex.Replace(row.Name, "{\\w+}", _ => row.Parameter, RegexOptions.NonBacktracking)),
                 row.Body is null ? null : await resources.ExpandAsync(row.Body)
             );
             string? token = row.NeedsAllQueues && role is not null ? $"{role}-all" : role;

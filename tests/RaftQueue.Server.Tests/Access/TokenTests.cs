@@ -199,7 +199,7 @@ public sealed class TokenTests(SecuredCluster cluster) : IClassFixture<SecuredCl
         await full.Admin.OkAsync("DELETE /v1/tokens/last");
         await full.Admin.CreateTokenAsync("extra", "read");
 
-        Task SubmitAsync(int number)
+        async Task SubmitAsync(int number)
         {
             byte[] hash = new byte[AccessToken.HashBytes];
             var token = new AccessToken
@@ -213,7 +213,7 @@ public sealed class TokenTests(SecuredCluster cluster) : IClassFixture<SecuredCl
             };
             using var body = new PooledBuffer();
             CreateTokenCommand.Write(new MessagePackWriter(body), token);
-            return full.HostOf(1).Node.SubmitAsync(default(ShardId), CommandType.CreateToken, body).AsTask();
+            await full.HostOf(1).Node.SubmitAsync(default(ShardId), CommandType.CreateToken, body);
         }
     }
 

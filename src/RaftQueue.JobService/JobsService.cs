@@ -26,7 +26,10 @@ public sealed class JobsService(Node node)
         if (jobs.HasDeadJobs)
             caller.Require(Roles.Admin, "Enqueuing a dead job");
         List<(int Job, JobId Id)>? missing = null;
-        if (jobs.DependenciesOutside(shard) is { Count: > 0 } others)
+        // The command does not require that the dependencies of a duplicate exist. If the duplicate's key is freed and the job is
+        // created after all, it could receive the retained result of a removed job, whose queue is no longer known.
+        bool checksAll = caller.IsRestricted && jobs.MayFreeKeys;
+        if ((checksAll ? jobs.Dependencies : jobs.DependenciesOutside(shard)) is { Count: > 0 } others)
         {
             // An enqueue command can check only its own shard, so the other shards first retain the outcomes of their jobs. Even
             // if the outcome of that step is unknown, the enqueue itself has not been submitted and is therefore not applied.
@@ -70,17 +73,6 @@ public sealed class JobsService(Node node)
         ReadOutcome read = await node.ReadJobAsync(id, withPayload: true, waitMs, consistency, aborted).ConfigureAwait(false);
         JobAccess.RequireRead(caller, read);
         return read;
-    }
-
-    /// <summary>
-    /// Reads a job linearizably and without its payload, so that a protocol can examine its current lease. Unlike
-    /// <see cref="GetAsync"/>, this does not require the <c>read</c> role, so the job must not be sent to the client.
-    /// </summary>
-    public async ValueTask<ReadOutcome> ReadLeaseAsync(Caller caller, JobId id, CancellationToken aborted)
-    {
-        ReadOutcome read = await node.ReadJobAsync(id, withPayload: false, waitMs: 0, ReadConsistency.Linearizable, aborted)
-            .ConfigureAwait(false);
-        return !read.Found || caller.MayUse(JobAccess.ViewOf(read).Queue) ? read : throw caller.Outside("The job");
     }
 
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>

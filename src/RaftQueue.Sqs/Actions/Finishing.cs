@@ -125,7 +125,7 @@ internal static class Finishing
 
     private static Task<ReadOutcome> ReadJobAsync(ActionContext context, JobId job) =>
         context.Cluster.Requests.ReadAsync(
-            () => context.Cluster.Services.Jobs.ReadLeaseAsync(context.Caller, job, context.CallerGone),
+            () => context.Cluster.Services.Leases.ReadJobAsync(context.Caller, job, context.CallerGone),
             context.CallerGone
         );
 

@@ -96,12 +96,11 @@ internal static class JobCommand
         {
             if (await change(run, run.Parsed.GetValue(id)!) is not { } job)
                 return NotFound(run.Parsed.GetValue(id)!);
-            if (run.IsJson)
-                return await ShowAsync(run, job.Id);
-            Console.Out.WriteLine(
-                job.CancelRequested && !job.IsFinished ? $"{job.Id} cancellation requested" : $"{job.Id} {StateName(job.State)}"
+            return await run.ConfirmAsync($"v1/jobs/{job.Id}", job, ClientJson.Default.Job, static now =>
+                Console.Out.WriteLine(
+                    $"{now.Id} {(now.CancelRequested && !now.IsFinished ? "cancellation requested" : StateName(now.State))}"
+                )
             );
-            return ExitCode.Success;
         });
     }
 
@@ -115,7 +114,7 @@ internal static class JobCommand
             Delay = parsed.GetValue(EnqueueCommand.Delay),
         };
 
-    private static async Task<int> ShowAsync(ClientCommand run, string id, TimeSpan wait = default)
+    private static async Task<int> ShowAsync(ClientCommand run, string id, TimeSpan wait)
     {
         try
         {
@@ -166,9 +165,9 @@ internal static class JobCommand
             ("tags", job.Tags.Count == 0 ? null : string.Join(", ", job.Tags)),
             (
                 "payload",
-                job.PayloadBytes is { } bytes
-                    ? $"{bytes.Length} bytes of {job.ContentType ?? "no type"}"
-                    : job.Payload?.Text ?? "null"
+                job.PayloadHidden ? Words.Hidden
+                : job.PayloadBytes is { } bytes ? $"{bytes.Length} bytes of {job.ContentType ?? "no type"}"
+                : job.Payload?.Text ?? "null"
             ),
             ("result", job.Result?.Text),
             ("progress", job.Progress?.Text),

@@ -20,10 +20,13 @@ internal sealed record ActionContext(
     public Caller Caller => Request.Caller;
 
     /// <summary>Returns the name of the target queue. Some clients specify it only in the request URL.</summary>
-    public byte[] Queue() =>
-        Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)
-        : Request.Queue is { } queue ? QueueAddress.Checked(queue)
-        : throw new SqsException(SqsError.Missing("QueueUrl"));
+    /// <exception cref="AccessDeniedException">The caller may not use the queue.</exception>
+    public byte[] Queue()
+    {
+        byte[] name = NamedQueue();
+        Caller.RequireQueue(name);
+        return name;
+    }
 
     /// <summary>
     /// Names the queues or the task on which an action works, for the audit log. Fields that the action ignores and the prefixes
@@ -38,7 +41,7 @@ internal sealed record ActionContext(
                 "CreateQueue" => Fields.Required("QueueName"),
                 "StartMessageMoveTask" => $"{NameInArn("SourceArn")} {NameInArn("DestinationArn")}".TrimEnd(),
                 "CancelMessageMoveTask" => Fields.Required("TaskHandle"),
-                _ => Encoding.ASCII.GetString(Queue()),
+                _ => Encoding.ASCII.GetString(NamedQueue()),
             };
         }
         catch (SqsException exception)
@@ -46,6 +49,11 @@ internal sealed record ActionContext(
             return exception.Error.Message;
         }
     }
+
+    private byte[] NamedQueue() =>
+        Fields.Text("QueueUrl") is { Length: > 0 } address ? QueueAddress.Parse(address)
+        : Request.Queue is { } queue ? QueueAddress.Checked(queue)
+        : throw new SqsException(SqsError.Missing("QueueUrl"));
 
     private string NameInArn(string field) => QueueAddress.NameInArn(Fields.Text(field) ?? "");
 }

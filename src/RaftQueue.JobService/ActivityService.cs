@@ -5,7 +5,9 @@ namespace RaftQueue.JobService;
 /// <summary>Reports recent activity: job events, throughput and waiting workers. Thread-safe.</summary>
 public sealed class ActivityService(Node node)
 {
-    /// <summary>Creates a feed of the events of one queue, or of all the caller's queues if <paramref name="queue"/> is empty.</summary>
+    /// <summary>
+    /// Creates a feed of the events of one queue, or of all the caller's queues if <paramref name="queue"/> is empty.
+    /// </summary>
     public EventFeed Follow(Caller caller, byte[] queue)
     {
         if (queue.Length > 0)

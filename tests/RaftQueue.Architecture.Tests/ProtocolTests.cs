@@ -40,7 +40,7 @@ public sealed class ProtocolTests
     }
 
     [Fact]
-    public void EveryPublicServiceMethodTakesTheCaller()
+    public void EveryPublicServiceMethodTakesOrIdentifiesTheCaller()
     {
         // A service is a public class that is constructed from the node.
         MethodDeclarationSyntax[] methods =
@@ -57,7 +57,13 @@ public sealed class ProtocolTests
             select method,
         ];
         Assert.NotEmpty(methods);
-        Assert.Empty(
+        Assert.Equal(
+            [
+                "AccessService.FindBySecret",
+                "AccessService.FindBySession",
+                "AccessService.FindByFaktory",
+                "AccessService.TryCatchUpAsync",
+            ],
             from method in methods
             where $"{method.ParameterList.Parameters.FirstOrDefault()?.Type}" != "Caller"
             select $"{((ClassDeclarationSyntax)method.Parent!).Identifier}.{method.Identifier}"

@@ -51,7 +51,9 @@ internal sealed record Command(
 
     public static Command? Find(string name) => All.GetValueOrDefault(name);
 
-    /// <summary>Returns the policy for these arguments. QUEUE LATENCY is the only subcommand of QUEUE that changes nothing.</summary>
+    /// <summary>
+    /// Returns the policy for these arguments. QUEUE LATENCY is the only subcommand of QUEUE that changes nothing.
+    /// </summary>
     public AccessPolicy PolicyFor(CommandContext context) =>
         ReferenceEquals(this, All["QUEUE"]) && context.Words() is ["LATENCY", ..] ? AccessPolicy.Read : Policy;
 

@@ -49,7 +49,9 @@ public sealed class AccessService(Node node)
     /// <summary>Returns whether the caller's token has neither expired nor been revoked, as far as this node knows.</summary>
     public bool IsValid(Caller caller) => caller.Token is not { } token || Unexpired(Directory.Find(token.Id)) is not null;
 
-    /// <summary>Waits until this node knows of every token change that has completed. Returns false if there is no leader.</summary>
+    /// <summary>
+    /// Waits until this node knows of every token change that has completed. Returns false if there is no leader.
+    /// </summary>
     public async ValueTask<bool> TryCatchUpAsync() =>
         (await node.ReadAsync(default, ReadConsistency.Linearizable, 0, static (_, _, _) => true).ConfigureAwait(false)).Decided;
 

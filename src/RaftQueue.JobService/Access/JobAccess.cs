@@ -9,7 +9,9 @@ namespace RaftQueue.JobService;
 /// <summary>Authorizes reads by job id, once the job has been read and its queue is known.</summary>
 internal static class JobAccess
 {
-    /// <summary>Requires that the job is in one of the caller's queues, and that the caller may read jobs or enqueued it.</summary>
+    /// <summary>
+    /// Requires that the job is in one of the caller's queues, and that the caller may read jobs or enqueued it.
+    /// </summary>
     public static void RequireRead(Caller caller, ReadOutcome read)
     {
         if (caller.Token is null || !read.Found)

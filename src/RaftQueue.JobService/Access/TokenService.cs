@@ -14,11 +14,13 @@ public sealed class TokenService(Node node, AccessService access)
     private static ShardId Home => default;
 
     /// <summary>
-    /// Returns null if every shard has a cluster version with access tokens, which must hold before a token is created or deleted.
-    /// Otherwise returns the read that found an older version or failed.
+    /// Returns null if every shard has a cluster version with access tokens, which must hold before a token is created or
+    /// deleted. Otherwise returns the read that found an older version or failed.
     /// </summary>
-    public async Task<ReadOutcome?> FindUnsupportedAsync()
+    public async Task<ReadOutcome?> FindUnsupportedAsync(Caller caller)
     {
+        caller.Require(Roles.Admin);
+
         // A version never decreases, so only a shard that seems too old needs its leader's confirmation.
         foreach (ShardId shard in node.Shards.Where(shard => node.ClusterVersionOf(shard) < ClusterVersions.AccessTokens))
         {
@@ -74,7 +76,9 @@ public sealed class TokenService(Node node, AccessService access)
         return new ResourceOutcome(isComplete ? outcome : CommandOutcome.Unknown(Home));
     }
 
-    /// <summary>Reads all secrets, ordered by name and then from newest to oldest. The list is empty if the read failed.</summary>
+    /// <summary>
+    /// Reads all secrets, ordered by name and then from newest to oldest. The list is empty if the read failed.
+    /// </summary>
     public async Task<(ReadOutcome Read, IReadOnlyList<TokenUsage> Secrets)> ListAsync(Caller caller, ReadConsistency consistency)
     {
         caller.Require(Roles.Admin);

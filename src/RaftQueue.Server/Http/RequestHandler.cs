@@ -118,7 +118,8 @@ internal static class RequestHandler
             if (!server.HostNames.Allows(request) && !request.Path.StartsWithSegments("/healthz", StringComparison.Ordinal))
                 return new Problem(
                     ProblemCode.Forbidden,
-                    $"The host name '{request.Host.Host}' is not allowed. To allow it, add it to this node's AllowedHosts setting."
+                    $"The host name '{request.Host.Host}' is not allowed. To allow it, "
+                        + "add it to this node's AllowedHosts setting."
                 );
             return IsCrossOrigin(request) ? CrossOrigin : null;
         }

@@ -234,9 +234,9 @@ public static class JobReplies
     }
 
     /// <summary>
-    /// Writes a job's content fields, such as its type, tags and headers, and its SQS attributes. Strings are written only if they
-    /// are set. Lists and maps are written if <paramref name="withLists"/> is true, even if they are empty. Headers and attributes
-    /// are omitted if <paramref name="isHidden"/> is true.
+    /// Writes a job's content fields, such as its type, tags and headers, and its SQS attributes. Strings are written only if
+    /// they are set. Lists and maps are written if <paramref name="withLists"/> is true, even if they are empty. Headers and
+    /// attributes are omitted if <paramref name="isHidden"/> is true.
     /// </summary>
     private static bool TryWriteContent(
         ReplyWriter reply,

@@ -145,7 +145,7 @@ internal static class TokenEndpoints
     }
 
     private static async Task<Problem?> RequireSupportAsync(RequestContext context) =>
-        await context.Services.Tokens.FindUnsupportedAsync() switch
+        await context.Services.Tokens.FindUnsupportedAsync(context.Caller) switch
         {
             null => null,
             { Decided: true } => UpgradeRequired,

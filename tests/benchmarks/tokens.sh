@@ -3,10 +3,10 @@
 # order alternates between rounds, because the speed of a machine drifts. Prints each round, then the median and the quartiles of
 # the ratios. The access token has the enqueue and work roles on a queue pattern, so every check applies.
 #
-# Usage: tokens.sh [ROUNDS], by default 31. Takes about 12 seconds per round, and uses ports 26400 to 27402 on 127.0.0.1.
+# Usage: tokens.sh [ROUNDS], by default 61. Takes about 6 seconds per round, and uses ports 26400 to 27402 on 127.0.0.1.
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
-rounds="${1:-31}"
+rounds="${1:-61}"
 declare -A token=([admin]="$(head -c 24 /dev/urandom | base64)")
 export RAFTQUEUE_SERVER=http://127.0.0.1:26400,http://127.0.0.1:26401,http://127.0.0.1:26402
 cluster=
@@ -17,7 +17,7 @@ admin_request() { curl -fsS "http://127.0.0.1:26400/v1/$1" -H "Authorization: Be
 
 cycle() { # cycle CALLER BATCH: prints jobs per second
   RAFTQUEUE_TOKEN="${token[$1]}" "$scratch/program/raftqueue" bench cycle --queue team-jobs --connections 16 --batch "$2" \
-    --seconds 2 --json 2>"$scratch/bench.log" | grep -o '"jobsPerSecond":[0-9.]*' | cut -d: -f2
+    --seconds 1 --json 2>"$scratch/bench.log" | grep -o '"jobsPerSecond":[0-9.]*' | cut -d: -f2
 }
 
 quantile() { sort -g "$scratch/ratios.$1" | sed -n "$(((rounds - 1) * $2 / 4 + 1))p"; } # quantile BATCH QUARTER

@@ -25,9 +25,9 @@ public sealed class Caller
     {
         (Token, Name, Roles, Queues) = (token, token.Name, token.Roles, token.Queues.ToArray());
         ReadsPayloads = token.ReadsPayloads || IsAdmin;
-        // A token that can read every job in its queues does not need to mark its own.
+        // A token that can read every job in its queues does not need to mark its own. 62 bits fit in a job's record.
         if (Has(Roles.Enqueue) && !(Has(Roles.Read) && ReadsPayloads))
-            _owner = BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.ASCII.GetBytes(Name))) | 1;
+            _owner = (BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.ASCII.GetBytes(Name))) >> 2) | 1;
         using var encoded = new PooledBuffer(256);
         new CommandCaller
         {

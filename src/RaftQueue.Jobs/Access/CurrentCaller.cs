@@ -11,6 +11,7 @@ internal sealed class CurrentCaller(ShardState state)
 {
     private byte[] _queues = [];
     private int _length;
+    private QueueState? _lastAllowed; // The jobs of a batch are usually in one queue.
 
     /// <summary>Whether the caller may use only some queues.</summary>
     public bool IsRestricted { get; private set; }
@@ -29,15 +30,21 @@ internal sealed class CurrentCaller(ShardState state)
         (_length, IsRestricted, Owner) = (caller.Queues.Length, !QueuePatterns.IsAll(caller.Queues), caller.Owner);
     }
 
-    public void End() => (IsRestricted, Owner) = (false, 0);
+    public void End() => (IsRestricted, Owner, _lastAllowed) = (false, 0, null);
 
     public bool IsForbidden(ReadOnlySpan<byte> queue) => IsRestricted && !QueuePatterns.Match(Queues, queue);
 
     /// <summary>Returns whether this shard has such a job in a queue that the caller may not use.</summary>
-    public bool IsForbiddenJob(long slot, ulong sequence) =>
-        IsRestricted
-        && state.TryFind(new JobId(sequence, state.Shard, slot), out JobRecord job)
-        && IsForbidden(state.Queues.At(job.Queue).Name);
+    public bool IsForbiddenJob(long slot, ulong sequence)
+    {
+        if (!IsRestricted || !state.TryFind(new JobId(sequence, state.Shard, slot), out JobRecord job))
+            return false;
+        QueueState queue = state.Queues.At(job.Queue);
+        if (queue != _lastAllowed && IsForbidden(queue.Name))
+            return true;
+        _lastAllowed = queue;
+        return false;
+    }
 
     /// <summary>
     /// Returns whether a <see cref="DependencyList"/> names a forbidden job of this shard. A dependent receives the results of

@@ -32,6 +32,19 @@ public sealed class JobOwnerTests : IDisposable
         Assert.Equal(("Succeeded", Owner), (_shard.StateOf(job), OwnerOf(job)));
     }
 
+    /// <summary>The owner of a plain job is stored in its record, unless it is too large.</summary>
+    [Theory]
+    [InlineData(1UL)]
+    [InlineData(ulong.MaxValue >> 2)]
+    [InlineData((ulong.MaxValue >> 2) + 1)]
+    public void APlainJobKeepsItsOwnerWhenItsRecordIsPacked(ulong owner)
+    {
+        JobId job = Enqueue(_caller with { Owner = owner }, new PlainJob());
+        _shard.Run(CommandType.Reschedule, Bodies.Reschedule(_shard.Lease(Work), 86_400_000));
+        _shard.Replica.Reopen();
+        Assert.Equal(("Scheduled", owner), (_shard.StateOf(job), OwnerOf(job)));
+    }
+
     [Theory]
     [InlineData(ConflictChoice.Return, 5, Owner)]
     [InlineData(ConflictChoice.Replace, 5, 5)]

@@ -39,7 +39,7 @@ internal sealed partial class ClusterWorkload
     private PlainCaller CreateToken(long? expiresAtMs = null)
     {
         cluster.Run(0, CommandType.CreateToken, AccessBodies.Create(AccessBodies.Token("rotated", expiresAtMs)));
-        return new PlainCaller(cluster.StoreOf(0).AccessTokens.Tokens[^1].Id, "own*", Owner: ulong.MaxValue);
+        return new PlainCaller(cluster.StoreOf(0).AccessTokens.Tokens[^1].Id, "own*", Owner: ulong.MaxValue >> 2);
     }
 
     /// <summary>Ends jobs with follow-ups in both shards, and moves back dead letters of allowed and forbidden queues.</summary>

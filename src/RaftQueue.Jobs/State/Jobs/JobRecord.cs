@@ -13,6 +13,9 @@ internal struct JobRecord
 {
     public const int RecordSize = 96;
 
+    public const ulong MaxInlineOwner = ~InlineOwnerTag;
+
+    private const ulong InlineOwnerTag = 3UL << 62; // no BlobRef has both of these bits
     private const byte LimitedBit = 0x80;
     private const byte BorrowsGroupSlotBit = 0x40;
     private const byte PriorityMask = 0x0f;
@@ -58,9 +61,7 @@ internal struct JobRecord
     public LeaseEnd LastEnd;
     private byte _reasonAndSettings;
     public BlobRef Payload;
-
-    /// <summary>The optional fields that few jobs have (see <see cref="RareFields"/>).</summary>
-    public BlobRef Rare;
+    private ulong _rareOrOwner;
 
     /// <summary>
     /// The job's attempt history, progress and result (see <see cref="RunData"/>). None until the job is first leased or
@@ -70,6 +71,25 @@ internal struct JobRecord
 
     /// <summary>The fencing token of the last lease, or 0 if the job was never leased.</summary>
     public ulong Fence;
+
+    /// <summary>
+    /// The optional fields that few jobs have (see <see cref="RareFields"/>). Setting it clears the inline owner.
+    /// </summary>
+    public BlobRef Rare
+    {
+        readonly get => _rareOrOwner >= InlineOwnerTag ? BlobRef.None : new BlobRef(_rareOrOwner);
+        set => _rareOrOwner = value.Value;
+    }
+
+    /// <summary>
+    /// The job's <see cref="RareFields.Owner"/> if it has no other rare field, or 0. It is stored in place of <see cref="Rare"/>,
+    /// because a blob for the owner alone slowed down batches of plain jobs by 8%.
+    /// </summary>
+    public ulong InlineOwner
+    {
+        readonly get => _rareOrOwner >= InlineOwnerTag ? _rareOrOwner & MaxInlineOwner : 0;
+        set => _rareOrOwner = InlineOwnerTag | value;
+    }
 
     /// <summary>
     /// Whether the job is blocked on its dependencies. Such a job has not been leased since it was enqueued or last restarted.

@@ -106,7 +106,8 @@ internal sealed class JobTable : IDisposable
         if (Blobs.DistrictOf(location) == district && PackedRecord.IsPacked(location.Length) == isPacked)
             return;
         job.Payload = Blobs.Move(job.Payload, district);
-        job.Rare = Blobs.Move(job.Rare, district);
+        if (!job.Rare.IsNone)
+            job.Rare = Blobs.Move(job.Rare, district);
         job.Run = Blobs.Move(job.Run, district);
         ReplaceCell(slot, location, district, isPacked ? PackedRecord.LengthOf(job) : JobRecord.RecordSize);
     }
@@ -192,7 +193,7 @@ internal sealed class JobTable : IDisposable
     private RareFields ReadRare(scoped in JobRecord job, ScratchBuffer buffer)
     {
         if (job.Rare.IsNone)
-            return default;
+            return new RareFields { Owner = job.InlineOwner };
         Span<byte> bytes = buffer.Take(Blobs.Length(job.Rare));
         Blobs.Read(job.Rare, bytes);
         return RareFields.Read(bytes);
@@ -220,7 +221,11 @@ internal sealed class JobTable : IDisposable
         FreeBlob(job.Rare);
         _rareOut.Clear();
         fields.Write(new MessagePackWriter(_rareOut));
-        job.Rare = _rareOut.WrittenSpan.ContainsAnyExcept(Nil) ? Blobs.Write(_rareOut.WrittenSpan, district) : BlobRef.None;
+        int firstPresent = _rareOut.WrittenSpan.IndexOfAnyExcept(Nil);
+        if (firstPresent == RareFields.OwnerIndex && fields.Owner is > 0 and <= JobRecord.MaxInlineOwner)
+            job.InlineOwner = fields.Owner;
+        else
+            job.Rare = firstPresent < 0 ? BlobRef.None : Blobs.Write(_rareOut.WrittenSpan, district);
     }
 
     public void SetPayload(ref JobRecord job, PayloadKind kind, ReadOnlySpan<byte> payload, int district = 0)

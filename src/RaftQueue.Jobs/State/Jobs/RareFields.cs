@@ -10,6 +10,9 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal ref struct RareFields
 {
+    /// <summary>The number of fields before <see cref="Owner"/>, which must be the last one to be stored inline.</summary>
+    public const int OwnerIndex = 15;
+
     public long? ExpireAfterMs;
     public long? KeepMs;
     public long? KeepDeadMs;

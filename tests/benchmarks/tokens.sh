@@ -1,49 +1,50 @@
 #!/usr/bin/env bash
-# Compares the throughput with an access token and with the AdminToken, on one three-node cluster. The two take turns, and the
-# order alternates between rounds, because the speed of a machine drifts. Prints each round, then the median and the quartiles of
-# the ratios. The access token has the enqueue and work roles on a queue pattern, so every check applies.
+# Compares the throughput with an access token and with the AdminToken. The speed of a machine drifts by more than the difference,
+# so both loads run at the same time, each on its own three-node cluster, and they swap clusters after every round. Prints each
+# round, then the geometric mean of the ratios. The access token is restricted to a queue pattern, so every check applies.
 #
-# Usage: tokens.sh [ROUNDS], by default 61. Takes about 6 seconds per round, and uses ports 26400 to 27402 on 127.0.0.1.
+# Usage: tokens.sh [ROUNDS], by default 30. Takes about 7 seconds per round, and uses ports 26400 to 27412 on 127.0.0.1.
 cd "$(dirname "$0")/../.." || exit 1
 . tests/scripts/suite.sh
-rounds="${1:-61}"
-declare -A token=([admin]="$(head -c 24 /dev/urandom | base64)")
-export RAFTQUEUE_SERVER=http://127.0.0.1:26400,http://127.0.0.1:26401,http://127.0.0.1:26402
-cluster=
+rounds="${1:-30}"
+admin_token="$(head -c 24 /dev/urandom | base64)"
+ports=(26400 26410)
+declare -A cluster=() access_token=()
 
-clean_up() { [ -z "$cluster" ] || stop_process "$cluster"; }
+clean_up() { for port in "${!cluster[@]}"; do stop_process "${cluster[$port]}" && unset "cluster[$port]"; done; }
 
-admin_request() { curl -fsS "http://127.0.0.1:26400/v1/$1" -H "Authorization: Bearer ${token[admin]}" --json "${@:2}"; }
+request() { curl -fsS "http://127.0.0.1:$1/v1/$2" -H "Authorization: Bearer $admin_token" --json "${@:3}"; } # PORT PATH BODY…
 
-cycle() { # cycle CALLER BATCH: prints jobs per second
-  RAFTQUEUE_TOKEN="${token[$1]}" "$scratch/program/raftqueue" bench cycle --queue team-jobs --connections 16 --batch "$2" \
-    --seconds 1 --json 2>"$scratch/bench.log" | grep -o '"jobsPerSecond":[0-9.]*' | cut -d: -f2
+start() { # start PORT
+  "$scratch/program/raftqueue" dev --port "$1" --data "$scratch/$1" --token "$admin_token" >"$scratch/$1.log" 2>&1 &
+  cluster[$1]=$!
+  await 60 grep -qs "nodes ready" "$scratch/$1.log" || abort "three nodes start" "$scratch/$1.log"
+  # The load generator needs the read role to find the leader. Without retention, every round starts from the same state.
+  access_token[$1]="$(request "$1" tokens '{"name":"team","roles":["read","enqueue","work"],"queues":["team-*"]}' | cut -d'"' -f4)"
+  request "$1" queues/team-jobs '{"keepFinished":0}' -X PUT >/dev/null
 }
 
-quantile() { sort -g "$scratch/ratios.$1" | sed -n "$(((rounds - 1) * $2 / 4 + 1))p"; } # quantile BATCH QUARTER
+cycle() { # cycle PORT TOKEN BATCH: prints jobs per second
+  RAFTQUEUE_TOKEN="$2" "$scratch/program/raftqueue" bench cycle --server "http://127.0.0.1:$1" --queue team-jobs \
+    --connections 16 --batch "$3" --seconds 3 --json 2>>"$scratch/bench.log" | grep -o '"jobsPerSecond":[0-9.]*' | cut -d: -f2
+}
 
 tests/scripts/publish.sh "$scratch/program" >"$scratch/build.log" 2>&1 || abort "the build succeeds" "$scratch/build.log"
-"$scratch/program/raftqueue" dev --port 26400 --data "$scratch/data" --token "${token[admin]}" >"$scratch/dev.log" 2>&1 &
-cluster=$!
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
-# The load generator needs the read role to find the leader. Without retention, every round starts from the same state.
-token[access]="$(admin_request tokens '{"name":"team","roles":["read","enqueue","work"],"queues":["team-*"]}' | cut -d'"' -f4)"
-admin_request queues/team-jobs '{"keepFinished":0}' -X PUT >/dev/null
-cycle admin 100 >/dev/null
+for port in "${ports[@]}"; do start "$port"; done
 for round in $(seq "$rounds"); do
   for batch in 1 100; do
-    declare -A rate=()
-    for caller in $([ $((round % 2)) = 0 ] && echo admin access || echo access admin); do
-      rate[$caller]="$(cycle "$caller" "$batch")"
-      [ -n "${rate[$caller]}" ] || abort "the load runs with the $caller token" "$scratch/bench.log"
-    done
-    awk "BEGIN { printf \"%.3f\\n\", ${rate[access]} / ${rate[admin]} }" >>"$scratch/ratios.$batch"
-    echo "round $round  batch $batch  AdminToken ${rate[admin]}  access token ${rate[access]}"
+    port="${ports[round % 2]}"
+    cycle "${ports[1 - round % 2]}" "$admin_token" "$batch" >"$scratch/admin" &
+    other=$!
+    cycle "$port" "${access_token[$port]}" "$batch" >"$scratch/access" && wait "$other"
+    [ -s "$scratch/admin" ] && [ -s "$scratch/access" ] || abort "both loads run" "$scratch/bench.log"
+    echo "round $round  batch $batch  AdminToken $(<"$scratch/admin")  access token $(<"$scratch/access")" | tee -a "$scratch/rounds"
   done
 done
-
-printf '\n| Jobs per request | Access token / AdminToken | Quartiles |\n| --- | --- | --- |\n'
-for batch in 1 100; do echo "| $batch | $(quantile "$batch" 2) | $(quantile "$batch" 1) to $(quantile "$batch" 3) |"; done
 clean_up
-cluster=
+
+printf '\n| Jobs per request | Access token / AdminToken | Standard error |\n| --- | --- | --- |\n'
+awk '{ ratio = log($9 / $6); sum[$4] += ratio; squares[$4] += ratio ^ 2; n[$4]++ }
+  END { for (b in n) printf "| %d | %.3f | %.3f |\n", b, exp(sum[b] / n[b]), sqrt(squares[b] - sum[b] ^ 2 / n[b]) / n[b] }' \
+  "$scratch/rounds" | sort
 rm -rf "$scratch"

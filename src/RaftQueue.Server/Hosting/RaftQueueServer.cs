@@ -48,6 +48,8 @@ public static class RaftQueueServer
 
     private static async Task<int> RunAsync(RaftQueueHost host, Task<string> stopRequest)
     {
+        var serviceManager = new ServiceManager(Environment.GetEnvironmentVariable("NOTIFY_SOCKET"), host.Server.Logger);
+        serviceManager.NotifyReady();
         await Task.WhenAny(stopRequest, host.Ended);
         if (!stopRequest.IsCompleted && await host.Ended is { } reason)
         {
@@ -60,6 +62,8 @@ public static class RaftQueueServer
             );
         }
 
+        // A failed node does not report this, because it may restart in the same process, which systemd would then kill.
+        serviceManager.NotifyStopping();
         await host.StopAsync(stopRequest.IsCompleted ? await stopRequest : RemovedReason);
         return Done;
     }

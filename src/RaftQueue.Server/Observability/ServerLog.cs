@@ -112,4 +112,7 @@ internal static partial class ServerLog
 
     [LoggerMessage(23, LogLevel.Warning, "The {Protocol} client at {Client} still uses PreviousAdminToken")]
     public static partial void PreviousTokenUsed(ILogger logger, string protocol, IPAddress? client);
+
+    [LoggerMessage(30, LogLevel.Warning, "Could not send {State} to the service manager at NOTIFY_SOCKET ({Socket}): {Reason}")]
+    public static partial void NotificationFailed(ILogger logger, string state, string socket, string reason);
 }

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using RaftQueue.Client;
 using RaftQueue.Output;
+using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Commands;
 
@@ -12,7 +13,7 @@ internal sealed class ClientSettings
 {
     /// <summary>The hint that is shown for a 401 response.</summary>
     public const string TokenHint =
-        "pass a valid token with --token or RAFTQUEUE_TOKEN. "
+        "pass a valid token with --token or RAFTQUEUE_TOKEN, or in the file that RAFTQUEUE_TOKEN_FILE names. "
         + "If yours has expired or was revoked, ask an administrator for a new one";
 
     private const string PermissionHint =
@@ -52,7 +53,7 @@ internal sealed class ClientSettings
     private readonly Option<string?> _token = new("--token")
     {
         Description =
-            "A token's secret or the AdminToken, if the cluster requires one. Prefer RAFTQUEUE_TOKEN, "
+            "A token's secret or the AdminToken, if the cluster requires one. Prefer RAFTQUEUE_TOKEN or RAFTQUEUE_TOKEN_FILE, "
             + "because other users of this machine can read command lines.",
         HelpName = "TOKEN",
     };
@@ -124,13 +125,25 @@ internal sealed class ClientSettings
         Parse(parsed.GetValue(_server) ?? FromEnvironment("RAFTQUEUE_SERVER") ?? DefaultServers);
 
     /// <summary>Returns the token, or null if none is set.</summary>
-    /// <exception cref="UsageException">The token cannot be sent in an HTTP header.</exception>
+    /// <exception cref="UsageException">The token cannot be read, or cannot be sent in an HTTP header.</exception>
     public string? Token(ParseResult parsed)
     {
-        string? token = parsed.GetValue(_token) ?? FromEnvironment("RAFTQUEUE_TOKEN");
+        (string? token, string source) = parsed.GetValue(_token) is { } option ? (option, "--token") : TokenFromEnvironment();
         return token is null || token.All(static character => character is > ' ' and <= '~')
             ? token
-            : throw new UsageException("--token must contain only printable ASCII characters and no spaces.");
+            : throw new UsageException($"{source} must contain only printable ASCII characters and no spaces.");
+    }
+
+    private static (string? Token, string Source) TokenFromEnvironment()
+    {
+        string? token = FromEnvironment("RAFTQUEUE_TOKEN");
+        if (FromEnvironment("RAFTQUEUE_TOKEN_FILE") is not { } file)
+            return (token, "RAFTQUEUE_TOKEN");
+        if (token is not null)
+            throw new UsageException("RAFTQUEUE_TOKEN and RAFTQUEUE_TOKEN_FILE are both set; unset one of them.");
+        return SecretFile.TryRead(file, out string? secret, out string? error)
+            ? (secret, $"the token in RAFTQUEUE_TOKEN_FILE (\"{file}\")")
+            : throw new UsageException($"RAFTQUEUE_TOKEN_FILE {error}");
     }
 
     /// <summary>Returns the trusted CA certificates, or null to use the system's trust store.</summary>

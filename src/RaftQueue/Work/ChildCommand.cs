@@ -84,7 +84,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
     private static bool IsSecret(string variable)
     {
         string name = variable.Replace("__", ":", StringComparison.Ordinal).ToUpperInvariant();
-        return name is "RAFTQUEUE_TOKEN" or "RAFTQUEUE_DATABASE"
+        return name is "RAFTQUEUE_TOKEN" or "RAFTQUEUE_TOKEN_FILE" or "RAFTQUEUE_DATABASE"
             || name.StartsWith("RAFTQUEUE:", StringComparison.Ordinal)
             || name.StartsWith("KESTREL:CERTIFICATES:", StringComparison.Ordinal);
     }

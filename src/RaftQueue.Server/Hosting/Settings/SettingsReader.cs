@@ -105,7 +105,8 @@ internal static class SettingsReader
         string? previous = settings.Secret("PreviousAdminToken", AdminToken.Rule, AdminToken.IsValid);
         if (previous is null)
             return (current, null);
-        (string currentPath, string previousPath) = (settings.PathOf("AdminToken"), settings.PathOf("PreviousAdminToken"));
+        string currentPath = settings.PathOfSecret("AdminToken");
+        string previousPath = settings.PathOfSecret("PreviousAdminToken");
         if (current is null)
             throw new SettingsException($"{currentPath} is missing; it is required if {previousPath} is set.");
         return current == previous
@@ -124,7 +125,7 @@ internal static class SettingsReader
             ? null
             : throw new SettingsException(
                 $"{settings.PathOf("ClusterSecret")} is missing; "
-                    + $"it is required if {settings.PathOf("PreviousClusterSecret")} is set."
+                    + $"it is required if {settings.PathOfSecret("PreviousClusterSecret")} is set."
             );
     }
 

@@ -17,6 +17,9 @@ internal sealed class SettingsSection(IConfigurationSection section)
     /// <summary>Returns the full path of a setting, as used on the command line.</summary>
     public string PathOf(string name) => $"{section.Path}:{name}";
 
+    /// <summary>Returns the full path of the setting that provides a secret, which may be its <c>File</c> variant.</summary>
+    public string PathOfSecret(string name) => PathOf(Has($"{name}File") ? $"{name}File" : name);
+
     public bool Has(string name) => Find(name) is { } found && (found.Value is not null || found.GetChildren().Any());
 
     public string Text(string name, string expected, Predicate<string> isValid, string? defaultValue = null)
@@ -27,13 +30,30 @@ internal sealed class SettingsSection(IConfigurationSection section)
         return isValid(value) ? value : throw Invalid(name, value, expected);
     }
 
-    /// <summary>Reads a string that is never included in error messages. Returns null if it is absent.</summary>
+    /// <summary>
+    /// Reads a string that is never included in error messages, either from the setting or from the file in the setting with the
+    /// suffix <c>File</c>. Returns null if both are absent.
+    /// </summary>
     public string? Secret(string name, string expected, Predicate<string> isValid)
     {
         string? value = Scalar(name, expected);
-        return value is null || isValid(value)
-            ? value
-            : throw new SettingsException($"{PathOf(name)} has an invalid value, which is not shown; it must be {expected}.");
+        string fileSetting = PathOf($"{name}File");
+        if (Scalar($"{name}File", "the path of a file") is not { } file)
+        {
+            return value is null || isValid(value)
+                ? value
+                : throw new SettingsException($"{PathOf(name)} has an invalid value, which is not shown; it must be {expected}.");
+        }
+
+        if (value is not null)
+            throw new SettingsException($"{PathOf(name)} and {fileSetting} are both set; remove one of them.");
+        if (!SecretFile.TryRead(file, out string? secret, out string? error))
+            throw new SettingsException($"{fileSetting} {error}");
+        return isValid(secret)
+            ? secret
+            : throw new SettingsException(
+                $"{fileSetting} is \"{file}\", whose content is invalid and is not shown; it must be {expected}."
+            );
     }
 
     public int Integer(string name, int min, int max, int? defaultValue = null) => (int)Long(name, min, max, defaultValue);

@@ -190,13 +190,14 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
         var environment = new Dictionary<string, string>(cluster.Environment)
         {
             ["RAFTQUEUE_TOKEN"] = "0123456789abcdef",
+            ["RAFTQUEUE_TOKEN_FILE"] = "/run/secrets/token",
             ["RaftQueue__ClusterSecret"] = "fedcba9876543210",
             ["RaftQueue:AdminToken"] = "0123456789abcdef",
             ["RAFTQUEUE_DATABASE"] = "postgres://user:password@localhost/shop",
             ["Kestrel__Certificates__Default__Password"] = "password",
             ["REDIS_URL"] = "redis://localhost",
         };
-        (await Run.ToEndAsync(environment, null, ["work", "environment", "--once", "--", "env"])).Ok();
+        (await Run.ToEndAsync(environment, null, ["work", "environment", "--token", "t", "--once", "--", "env"])).Ok();
         string[] lines = (await cluster.JsonAsync("job", id)).GetProperty("result").GetString()!.Split('\n');
         Assert.Equal(
             ["RAFTQUEUE_SERVER", "REDIS_URL"],

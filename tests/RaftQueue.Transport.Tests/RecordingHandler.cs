@@ -27,6 +27,9 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
             BlankShards = [true],
         };
 
+    /// <summary>Gets the first failed dial. It is not in <see cref="Events"/>, because any connection may need a retry.</summary>
+    public TaskCompletionSource<string> FirstDialFailure { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     public List<Event> Events
     {
         get
@@ -51,6 +54,9 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
         Add(new Event("disconnected", peer, orderly ? "orderly" : "broken", null, []), connects: false);
 
     public void Refused(NodeId? peer, string reason) => Add(new Event("refused", peer, reason, null, []), connects: null);
+
+    public void DialFailed(NodeId peer, string address, string reason) =>
+        FirstDialFailure.TrySetResult($"{peer} {address} {reason}");
 
     public void UnknownPeerDialed(Handshake theirs) =>
         Add(new Event("called", theirs.Node, theirs.PeerAddress, null, []), connects: null);

@@ -14,6 +14,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _refusals = new(StringComparer.Ordinal);
+    private readonly UnreachablePeerLog _unreachable = new(node.Log, node.Clock);
 
     public void Connected(NodeId peer, Handshake theirs)
     {
@@ -22,6 +23,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
                 + (theirs.Blank ? ", blank" : "")
         );
         LogDifferentTimeouts(theirs);
+        _unreachable.Connected(peer);
         replica.Post(now =>
         {
             replica.Peers.Connected(peer, theirs);
@@ -54,6 +56,8 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         if (ShouldLog(reason))
             node.Log.Warning($"connection with node {peer?.ToString() ?? "unknown"} refused: {reason}");
     }
+
+    public void DialFailed(NodeId peer, string address, string reason) => _unreachable.DialFailed(peer, address, reason);
 
     public void UnknownPeerDialed(Handshake theirs) =>
         replica.Post(_ =>

@@ -18,8 +18,6 @@ namespace RaftQueue.Server.Hosting;
 public sealed class RaftQueueHost : IAsyncDisposable
 {
     private static readonly TimeSpan RemovalGracePeriod = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan CertificateCheckInterval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30);
 
     private readonly WebApplication _app;
     private readonly ServerContext _server;
@@ -91,6 +89,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
     public static async Task<RaftQueueHost> StartAsync(ServerOptions options, IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(options);
+        if (options.Http.IsHttps)
+            options = options with { HttpsCertificate = new HttpsCertificate(configuration) };
         var clock = new SystemClock();
         var connections = new OpenConnections(options.HttpLimits.MaxConnections, clock);
         var faktory = new FaktoryListener();
@@ -115,8 +115,8 @@ public sealed class RaftQueueHost : IAsyncDisposable
                 ServerLog.ListeningForFaktory(logger, address);
             _ = host.WatchAsync();
             _ = host.WatchRemovalAsync();
-            if (options.PeerTls is { } certificate)
-                _ = host.WatchCertificateAsync(certificate);
+            host.WatchCertificate("PeerTls", options.PeerTls);
+            host.WatchCertificate("HTTPS", options.HttpsCertificate);
             return host;
         }
         catch
@@ -171,6 +171,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
             ServerLog.DurabilityMemory(logger);
         else
             ServerLog.DurabilityFsync(logger);
+        MemoryBudget.Log(options, logger);
         if (options.AdminToken is not null)
             return;
         if (!options.Http.IsLoopback)
@@ -201,34 +202,12 @@ public sealed class RaftQueueHost : IAsyncDisposable
         _ended.TrySetResult(null);
     }
 
-    /// <summary>
-    /// Reloads the certificate files when they change, and warns once a day when the certificate is about to expire.
-    /// </summary>
-    private async Task WatchCertificateAsync(PeerCertificate certificate)
+    private void WatchCertificate(string name, IRenewableCertificate? certificate)
     {
-        CancellationToken stopping = _server.Stopping;
-        DateTimeOffset warnedAt = default;
-        while (!stopping.IsCancellationRequested)
-        {
-            try
-            {
-                if (certificate.TryRenew())
-                    ServerLog.CertificateRenewed(_server.Logger, certificate.Tls.ExpiresAt);
-            }
-            catch (SettingsException exception)
-            {
-                ServerLog.CertificateNotRenewed(_server.Logger, exception.Message);
-            }
-
-            DateTimeOffset now = DateTimeOffset.UtcNow;
-            if (certificate.Tls.ExpiresAt - now < ExpiryWarningPeriod && now - warnedAt >= TimeSpan.FromDays(1))
-            {
-                ServerLog.CertificateExpires(_server.Logger, certificate.Tls.ExpiresAt);
-                warnedAt = now;
-            }
-
-            await Task.Delay(CertificateCheckInterval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        if (certificate is null)
+            return;
+        var watcher = new CertificateWatcher(name, certificate, _server.Logger);
+        _ = watcher.RunAsync(_server.Options.CertificateCheckInterval, _server.Stopping);
     }
 
     private async Task StopOnceAsync(string reason)

@@ -17,7 +17,8 @@ public static class RaftQueueRestore
         ArgumentNullException.ThrowIfNull(args);
         try
         {
-            Console.Out.WriteLine(Restore(file, SettingsReader.Read(ConfigurationSources.Build(args), listens: false)));
+            ServerOptions options = SettingsReader.Read(ConfigurationSources.Build(args), listens: false, CgroupMemory.ReadLimitMiB());
+            Console.Out.WriteLine(Restore(file, options));
             return 0;
         }
         catch (UnsupportedVersionException exception)

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Observability;
 
 namespace RaftQueue.Server.Hosting;
 
@@ -32,9 +33,9 @@ public static class RaftQueueServer
         try
         {
             IConfiguration configuration = ConfigurationSources.Build(args);
-            ServerOptions options = SettingsReader.Read(configuration);
+            ServerOptions options = SettingsReader.Read(configuration, memoryLimitMiB: CgroupMemory.ReadLimitMiB());
             RaftQueueHost host = await RaftQueueHost.StartAsync(options, configuration);
-            return await RunAsync(host, stopRequest.Reason);
+            return await RunAsync(host, stopRequest);
         }
         catch (Exception exception) when (exception is SettingsException or NodeStartException)
         {
@@ -46,27 +47,39 @@ public static class RaftQueueServer
         }
     }
 
-    private static async Task<int> RunAsync(RaftQueueHost host, Task<string> stopRequest)
+    private static async Task<int> RunAsync(RaftQueueHost host, StopRequest stopRequest)
     {
         var serviceManager = new ServiceManager(Environment.GetEnvironmentVariable("NOTIFY_SOCKET"), host.Server.Logger);
         serviceManager.NotifyReady();
-        await Task.WhenAny(stopRequest, host.Ended);
-        if (!stopRequest.IsCompleted && await host.Ended is { } reason)
-        {
-            if (reason is NodeStartException or UnsupportedVersionException)
-                return await ExitAsync(UsageError, reason.Message);
-            // Exit without a graceful stop. This process must not serve any more requests, and a stuck loop would block the stop.
-            return await ExitAsync(
-                NodeFailure.IsRepairedByRestart(reason) ? NeedsRestart : Failed,
-                $"the node failed and is stopping: {reason.Message}"
-            );
-        }
+        await Task.WhenAny(stopRequest.Reason, host.Ended);
+        if (!stopRequest.Reason.IsCompleted && await host.Ended is { } failure)
+            return await FailAsync(failure, mayRestart: true);
 
         // A failed node does not report this, because it may restart in the same process, which systemd would then kill.
         serviceManager.NotifyStopping();
-        await host.StopAsync(stopRequest.IsCompleted ? await stopRequest : RemovedReason);
+        if (stopRequest.IsSigterm && host.Server.Options.ShutdownDelayMs is > 0 and int delayMs)
+        {
+            Task delay = stopRequest.DelayAsync(TimeSpan.FromMilliseconds(delayMs));
+            host.Server.BeginShutdownDelay();
+            ServerLog.ShutdownDelayed(host.Server.Logger, delayMs);
+            if (await Task.WhenAny(delay, host.Ended) != delay && await host.Ended is { } lateFailure)
+                return await FailAsync(lateFailure, mayRestart: false);
+        }
+
+        await host.StopAsync(stopRequest.Reason.IsCompleted ? await stopRequest.Reason : RemovedReason);
         return Done;
     }
+
+    /// <summary>
+    /// Exits without a graceful stop. This process must not serve any more requests, and a stuck loop would block the stop.
+    /// </summary>
+    private static Task<int> FailAsync(Exception failure, bool mayRestart) =>
+        failure is NodeStartException or UnsupportedVersionException
+            ? ExitAsync(UsageError, failure.Message)
+            : ExitAsync(
+                mayRestart && NodeFailure.IsRepairedByRestart(failure) ? NeedsRestart : Failed,
+                $"the node failed and is stopping: {failure.Message}"
+            );
 
     /// <summary>Prints the reason for exiting as one line and returns the exit code.</summary>
     private static async Task<int> ExitAsync(int exitCode, string reason)

@@ -16,6 +16,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     private readonly CancellationTokenSource _stopping = new();
     private int _inFlight;
     private volatile bool _isRemoved;
+    private volatile bool _isAboutToStop;
 
     /// <summary>Gets the node, for hosting and administration. Protocol code uses <see cref="Services"/> instead.</summary>
     public Node Node => node;
@@ -60,6 +61,15 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     /// Gets whether the node has been removed from the cluster or is about to be. Such a node only completes in-flight requests.
     /// </summary>
     public bool IsRemoved => _isRemoved;
+
+    /// <summary>Gets whether the node is in its <see cref="ServerOptions.ShutdownDelayMs"/>, in which it still serves.</summary>
+    public bool IsAboutToStop => _isAboutToStop;
+
+    /// <summary>Gets whether a load balancer should send requests to this node.</summary>
+    public bool IsReady => node.IsReady && !_isAboutToStop && !_stopping.IsCancellationRequested;
+
+    /// <summary>Makes the node report that it is not ready, and close each HTTP connection after its next response.</summary>
+    public void BeginShutdownDelay() => _isAboutToStop = true;
 
     /// <summary>Marks the node as removed from the cluster, so that new requests are rejected and long polls end.</summary>
     public void BeginRemoval()

@@ -8,8 +8,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Console;
 using RaftQueue.Server.Administration;
 using RaftQueue.Server.Endpoints;
 using RaftQueue.Server.Http;
@@ -40,22 +38,7 @@ internal static class WebHosting
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(
             new WebApplicationOptions { ApplicationName = "RaftQueue.Server" }
         );
-        IConfigurationSection logging = configuration.GetSection("Logging");
-        if (logging.Exists())
-            builder.Logging.AddConfiguration(logging);
-        else
-            builder.Logging.AddFilter("Microsoft", LogLevel.Warning);
-        // Configure this before adding the console, so that the Logging:Console settings override it.
-        builder.Services.Configure<SimpleConsoleFormatterOptions>(console =>
-        {
-            console.SingleLine = true;
-            console.UseUtcTimestamp = true;
-            console.TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ ";
-            console.ColorBehavior = LoggerColorBehavior.Disabled;
-        });
-        builder.Logging.AddConsole();
-        // Disable this log category, because it would build unused log data from the headers of every request.
-        builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
+        ConsoleLogging.Configure(builder.Logging, configuration.GetSection("Logging"));
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(services => Metrics.Collect(options, services.GetRequiredService<IMeterFactory>()));
         builder.Services.AddSingleton<IHostLifetime, CallerControlledLifetime>();
@@ -73,9 +56,9 @@ internal static class WebHosting
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             Configure(kestrel, options, connections);
-            Listen(kestrel, options.Http, configuration);
+            Listen(kestrel, options.Http, options.HttpsCertificate);
             if (options.Faktory is { } address)
-                Listen(kestrel, address, configuration, faktory.ServeAsync);
+                Listen(kestrel, address, options.HttpsCertificate, faktory.ServeAsync);
         });
         return builder.Build();
     }
@@ -147,13 +130,12 @@ internal static class WebHosting
         });
     }
 
-    /// <summary>Makes Kestrel listen on an address, with TLS if the address requires it.</summary>
-    /// <param name="configuration">The configuration that specifies the TLS certificate.</param>
+    /// <summary>Makes Kestrel listen on an address, with TLS if there is a certificate.</summary>
     /// <param name="handler">The connection handler for a protocol other than HTTP, or null for HTTP.</param>
     private static void Listen(
         KestrelServerOptions kestrel,
         HttpAddress address,
-        IConfiguration configuration,
+        HttpsCertificate? certificate,
         ConnectionDelegate? handler = null
     )
     {
@@ -164,8 +146,8 @@ internal static class WebHosting
 
         void Configure(ListenOptions listen)
         {
-            if (address.IsHttps)
-                Certificate.Use(listen, configuration);
+            if (certificate is not null)
+                listen.UseHttps(certificate.CreateHandshakeOptions());
             if (handler is not null)
                 listen.Use(_ => handler);
         }

@@ -59,6 +59,9 @@ internal static class RequestHandler
         {
             using var context = new RequestContext(http, server);
             OpenConnection? connection = null;
+            // A load balancer that forwards TCP can move a client to another node only when the client reconnects.
+            if (server.IsAboutToStop)
+                http.Response.Headers.Connection = "close";
             server.Enter();
             try
             {

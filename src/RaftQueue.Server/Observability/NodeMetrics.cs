@@ -11,7 +11,7 @@ internal static class NodeMetrics
     {
         meter.CreateObservableGauge(
             "raftqueue.ready",
-            () => server.Node.IsReady ? 1 : 0,
+            () => server.IsReady ? 1 : 0,
             null,
             "1 if this node is ready to serve all requests."
         );
@@ -22,6 +22,16 @@ internal static class NodeMetrics
                 () => certificate.Tls.ExpiresAt.ToUnixTimeSeconds(),
                 "s",
                 "Expiry time of the certificate that this node presents to its peers."
+            );
+        }
+
+        if (server.Options.HttpsCertificate is { } https)
+        {
+            meter.CreateObservableGauge(
+                "raftqueue.https_certificate.expires.timestamp",
+                () => https.ExpiresAt.ToUnixTimeSeconds(),
+                "s",
+                "Expiry time of the certificate that this node presents to its clients."
             );
         }
 

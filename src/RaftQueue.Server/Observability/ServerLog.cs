@@ -72,22 +72,22 @@ internal static partial class ServerLog
     [LoggerMessage(12, LogLevel.Information, "This platform is supported for development only; use Linux in production")]
     public static partial void PortableDisk(ILogger logger);
 
-    [LoggerMessage(13, LogLevel.Information, "Reloaded the PeerTls certificate; it is valid until {ExpiresAt:u}")]
-    public static partial void CertificateRenewed(ILogger logger, DateTimeOffset expiresAt);
+    [LoggerMessage(13, LogLevel.Information, "Reloaded the {Name} certificate; it is valid until {ExpiresAt:u}")]
+    public static partial void CertificateRenewed(ILogger logger, string name, DateTimeOffset expiresAt);
 
     [LoggerMessage(
         14,
         LogLevel.Error,
-        "The PeerTls files changed but could not be loaded, so the previous certificate remains in use: {Reason}"
+        "The {Name} certificate files changed but could not be loaded, so the previous certificate remains in use: {Reason}"
     )]
-    public static partial void CertificateNotRenewed(ILogger logger, string reason);
+    public static partial void CertificateNotRenewed(ILogger logger, string name, string reason);
 
     [LoggerMessage(
         15,
         LogLevel.Warning,
-        "The PeerTls certificate expires at {ExpiresAt:u}; after that, other nodes will reject new connections that use it"
+        "The {Name} certificate expires at {ExpiresAt:u}; after that, new connections that use it will fail"
     )]
-    public static partial void CertificateExpires(ILogger logger, DateTimeOffset expiresAt);
+    public static partial void CertificateExpires(ILogger logger, string name, DateTimeOffset expiresAt);
 
     [LoggerMessage(16, LogLevel.Information, "Listening for Faktory clients at {Address}")]
     public static partial void ListeningForFaktory(ILogger logger, string address);
@@ -115,4 +115,22 @@ internal static partial class ServerLog
 
     [LoggerMessage(30, LogLevel.Warning, "Could not send {State} to the service manager at NOTIFY_SOCKET ({Socket}): {Reason}")]
     public static partial void NotificationFailed(ILogger logger, string state, string socket, string reason);
+
+    [LoggerMessage(31, LogLevel.Information, "The memory limit is {LimitMiB} MiB, and MemoryBudgetMiB is {BudgetMiB}")]
+    public static partial void MemoryLimit(ILogger logger, long limitMiB, int budgetMiB);
+
+    [LoggerMessage(
+        32,
+        LogLevel.Warning,
+        "MemoryBudgetMiB is {BudgetMiB}, but the memory limit of {LimitMiB} MiB leaves room for only {FittingMiB}, so the node "
+            + "may be killed when its state grows; lower the budget, or raise the limit to at least {NeededMiB} MiB"
+    )]
+    public static partial void MemoryBudgetTooLarge(ILogger logger, int budgetMiB, long limitMiB, long fittingMiB, int neededMiB);
+
+    [LoggerMessage(
+        33,
+        LogLevel.Information,
+        "Received SIGTERM; reporting not ready and serving for another {DelayMs} ms (ShutdownDelayMs), or until a second signal"
+    )]
+    public static partial void ShutdownDelayed(ILogger logger, int delayMs);
 }

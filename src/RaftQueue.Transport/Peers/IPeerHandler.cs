@@ -28,6 +28,12 @@ public interface IPeerHandler
     void Refused(NodeId? peer, string reason);
 
     /// <summary>
+    /// Called after each attempt to connect to a disconnected peer that fails without a rejection, such as a host name that does
+    /// not resolve or a timeout. Attempts repeat several times per second.
+    /// </summary>
+    void DialFailed(NodeId peer, string address, string reason) { }
+
+    /// <summary>
     /// Called when two processes run as <paramref name="node"/>, perhaps because one uses a copy of the other's data directory.
     /// The second process was rejected, because the first still responds. If <paramref name="node"/> is the local node, this
     /// process is the second one and must exit.

@@ -13,18 +13,21 @@ internal static class PeerConnector
     /// Resolves the address, connects, and authenticates <paramref name="peer"/>. The connect and handshake timeouts are enforced
     /// by cancelling <paramref name="limit"/>.
     /// </summary>
+    /// <param name="onStage">Called when a stage after name resolution begins, so that the caller can explain a failure.</param>
     public static async Task<PeerConnection> ConnectAsync(
         NodeId peer,
         string address,
         TransportOptions options,
-        CancellationTokenSource limit
+        CancellationTokenSource limit,
+        Action<DialStage>? onStage = null
     )
     {
         if (!HostAndPort.TryParse(address, out HostAndPort target))
             throw new IOException($"'{address}' is not in the form host:port");
-        PeerConnection connection = await ConnectAsync(target, options, limit);
+        PeerConnection connection = await ConnectAsync(target, options, limit, onStage);
         try
         {
+            onStage?.Invoke(DialStage.Handshaking);
             limit.CancelAfter(options.HandshakeTimeoutMs);
             await connection.AuthenticateAsync((peer, target.Host), limit.Token);
             return connection;
@@ -39,7 +42,8 @@ internal static class PeerConnector
     private static async Task<PeerConnection> ConnectAsync(
         HostAndPort target,
         TransportOptions options,
-        CancellationTokenSource limit
+        CancellationTokenSource limit,
+        Action<DialStage>? onStage
     )
     {
         limit.CancelAfter(options.ConnectTimeoutMs);
@@ -47,8 +51,11 @@ internal static class PeerConnector
         IPAddress[] addresses = IPAddress.TryParse(target.Host, out IPAddress? literal)
             ? [literal]
             : await Dns.GetHostAddressesAsync(target.Host, limit.Token);
+        // The system's resolver cannot be interrupted, so a slow lookup may succeed after the timeout.
+        limit.Token.ThrowIfCancellationRequested();
         foreach (IPAddress ip in addresses)
         {
+            onStage?.Invoke(DialStage.Connecting);
             try
             {
                 return await ConnectAsync(new IPEndPoint(ip, target.Port), options, limit.Token);

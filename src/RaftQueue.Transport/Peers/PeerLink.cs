@@ -279,10 +279,11 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     private async Task<DialResult> DialOnceAsync()
     {
         PeerConnection? connection = null;
+        DialStage stage = DialStage.Resolving;
         try
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-            connection = await PeerConnector.ConnectAsync(Peer, Address, options, limit);
+            connection = await PeerConnector.ConnectAsync(Peer, Address, options, limit, reached => stage = reached);
             bool insist;
             lock (_gate)
             {
@@ -317,6 +318,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
         {
+            ReportFailure(exception, stage);
             return DialResult.Failed;
         }
         finally
@@ -328,6 +330,16 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             }
 
             connection?.Dispose();
+        }
+    }
+
+    /// <summary>Reports a failed dial, unless the link is stopping or the peer's own dial has succeeded in the meantime.</summary>
+    private void ReportFailure(Exception exception, DialStage stage)
+    {
+        lock (_gate)
+        {
+            if (!_stopped && _current is null)
+                handler.DialFailed(Peer, Address, DialFailure.Describe(exception, stage));
         }
     }
 

@@ -354,7 +354,7 @@ public sealed class SettingsTests
     private static ServerOptions Read(Dictionary<string, string?> settings) =>
         SettingsReader.Read(new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
 
-    private static Dictionary<string, string?> ValidSettings() =>
+    internal static Dictionary<string, string?> ValidSettings() =>
         new()
         {
             ["RaftQueue:ClusterId"] = "demo",

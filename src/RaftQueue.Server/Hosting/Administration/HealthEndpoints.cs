@@ -24,7 +24,7 @@ internal static class HealthEndpoints
         routes.MapGetAndHead(
             "/healthz/ready",
             server.Handle(AccessPolicy.Public, WorkLane.Status, static context =>
-                context.Server.Node.IsReady && !context.Server.Stopping.IsCancellationRequested
+                context.Server.IsReady
                     ? context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "ready" })
                     : Task.FromResult<Problem?>(
                         context.Server.IsRemoved

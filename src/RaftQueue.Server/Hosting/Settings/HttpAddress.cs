@@ -6,7 +6,7 @@ namespace RaftQueue.Server.Hosting;
 /// <param name="Text">The address as configured.</param>
 /// <param name="Address">The IP address, or null for localhost on both IPv4 and IPv6.</param>
 /// <param name="Port">The port, or 0 for any free port.</param>
-/// <param name="IsHttps">Whether TLS is used; see <see cref="Certificate"/>.</param>
+/// <param name="IsHttps">Whether TLS is used; see <see cref="HttpsCertificate"/>.</param>
 public sealed record HttpAddress(string Text, IPAddress? Address, int Port, bool IsHttps)
 {
     public bool IsLoopback => Address is null || IPAddress.IsLoopback(Address);

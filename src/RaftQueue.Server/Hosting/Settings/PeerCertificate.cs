@@ -8,7 +8,7 @@ namespace RaftQueue.Server.Hosting;
 /// The PEM files configured in <c>PeerTls</c>: the node's certificate, its key, and the cluster's certificate authority. They may
 /// be replaced while the node is running.
 /// </summary>
-public sealed class PeerCertificate
+public sealed class PeerCertificate : IRenewableCertificate
 {
     private readonly SettingsSection _settings;
     private readonly (string Name, string Path)[] _files;
@@ -37,6 +37,8 @@ public sealed class PeerCertificate
     /// <summary>The TLS credentials from the last version of the files that loaded successfully.</summary>
     public PeerTls Tls => _tls;
 
+    public DateTimeOffset ExpiresAt => _tls.ExpiresAt;
+
     /// <summary>Reloads the files if any of them has changed. Returns false if none has.</summary>
     /// <exception cref="SettingsException">The new files cannot be used. The previous ones stay in effect.</exception>
     public bool TryRenew()
@@ -56,7 +58,7 @@ public sealed class PeerCertificate
     private PeerTls Load()
     {
         X509Certificate2Collection authorities = Try(2, () => All(_contents[2]));
-        var tls = new PeerTls(Try(1, () => WithKey(_contents[0], _contents[1])), Try(0, () => All(_contents[0])), authorities);
+        var tls = new PeerTls(Try(1, () => ForTls(X509Certificate2.CreateFromPem(_contents[0], _contents[1]))), Try(0, () => All(_contents[0])), authorities);
         if (tls.FindValidationError() is not { } fault)
             return tls;
         throw new SettingsException(
@@ -89,9 +91,9 @@ public sealed class PeerCertificate
         return all.Count > 0 ? all : throw new CryptographicException("The file contains no certificate.");
     }
 
-    private static X509Certificate2 WithKey(string certificatePem, string keyPem)
+    /// <summary>Takes ownership of a certificate whose key was read from PEM, and returns one that TLS can use.</summary>
+    internal static X509Certificate2 ForTls(X509Certificate2 certificate)
     {
-        X509Certificate2 certificate = X509Certificate2.CreateFromPem(certificatePem, keyPem);
         if (!OperatingSystem.IsWindows())
             return certificate;
         // On Windows, TLS cannot use a key that exists only in memory.

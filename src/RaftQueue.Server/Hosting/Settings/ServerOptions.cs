@@ -80,8 +80,11 @@ public sealed record ServerOptions
     public bool QuorumMemory { get; init; }
 
     /// <summary>The memory available for caching the pages of the job state. Pages that do not fit stay on disk.</summary>
-    [Range(16, 1 << 24)]
-    public int MemoryBudgetMiB { get; init; } = 1024;
+    [Range(MemoryBudget.MinMiB, 1 << 24)]
+    public int MemoryBudgetMiB { get; init; } = MemoryBudget.MaxDefaultMiB;
+
+    /// <summary>The memory limit of the process, or null if it has none. It is not a setting.</summary>
+    public long? MemoryLimitMiB { get; init; }
 
     /// <summary>The size of one shard's state, in memory and on disk, above which new work is rejected.</summary>
     [Range(16, 61_440)]
@@ -104,6 +107,10 @@ public sealed record ServerOptions
     /// <summary>How long a graceful shutdown waits for requests in flight.</summary>
     [Range(0, 600_000)]
     public int DrainMs { get; init; } = 5000;
+
+    /// <summary>How long the node keeps serving after SIGTERM while it reports that it is not ready.</summary>
+    [Range(0, 600_000)]
+    public int ShutdownDelayMs { get; init; }
 
     public HttpLimits HttpLimits { get; init; } = new();
 
@@ -138,4 +145,10 @@ public sealed record ServerOptions
 
     /// <summary>The newest cluster version that the node supports. It is not a setting; tests lower it.</summary>
     internal byte MaxClusterVersion { get; init; } = ClusterVersions.Newest;
+
+    /// <summary>The certificate for clients, which the host loads when it starts, or null without HTTPS.</summary>
+    internal HttpsCertificate? HttpsCertificate { get; init; }
+
+    /// <summary>How often the certificate files are checked for changes. It is not a setting; tests lower it.</summary>
+    internal TimeSpan CertificateCheckInterval { get; init; } = TimeSpan.FromSeconds(10);
 }

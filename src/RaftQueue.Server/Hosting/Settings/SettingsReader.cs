@@ -15,16 +15,18 @@ internal static class SettingsReader
 {
     public const string SectionName = "RaftQueue";
 
+    private const int KubernetesShutdownDelayMs = 3000;
     private const string MembersRule = "a list of { Id, Peer, Http }";
     internal const string HttpRule = "http://HOST:PORT or https://HOST:PORT";
     internal const string PeerRule = "HOST:PORT, such as 127.0.0.1:9090";
     private const string NameRule = "1 to 128 characters from A-Z, a-z, 0-9 and . _ : -";
-    private static readonly string[] TopLevel = [SectionName, "Logging", Certificate.SectionName];
+    private static readonly string[] TopLevel = [SectionName, "Logging", HttpsCertificate.SectionName];
 
     /// <summary>Reads and validates the <c>RaftQueue</c> section.</summary>
     /// <param name="listens">False if no address will be bound, as in a restore, which skips the access control checks.</param>
+    /// <param name="memoryLimitMiB">The memory limit of the process, which determines the default memory budget.</param>
     /// <exception cref="SettingsException">A setting is invalid, missing or unknown.</exception>
-    public static ServerOptions Read(IConfiguration configuration, bool listens = true)
+    public static ServerOptions Read(IConfiguration configuration, bool listens = true, long? memoryLimitMiB = null)
     {
         var settings = new SettingsSection(configuration.GetSection(SectionName));
         int heartbeat = settings.Integer("HeartbeatMs", 1, 10_000, 50);
@@ -55,13 +57,17 @@ internal static class SettingsReader
                 QuorumMemory = ReadDurability(settings),
                 HttpLimits = settings.Section("HttpLimits").FillAll(new HttpLimits()),
                 Limits = settings.Section("Limits").FillAll(new RequestLimits()),
+                MemoryLimitMiB = memoryLimitMiB,
+                ShutdownDelayMs = DefaultShutdownDelayMs(configuration, http),
             }
         );
+        if (!settings.Has(nameof(ServerOptions.MemoryBudgetMiB)))
+            options = options with { MemoryBudgetMiB = MemoryBudget.DefaultMiB(memoryLimitMiB, options.Shards) };
         settings.RefuseUnknown();
         if (listens)
             CheckAccessControl(settings, options);
         CheckConsistency(settings, options);
-        Certificate.Check(configuration, options.Http);
+        HttpsCertificate.Check(configuration, options.Http);
         return options;
     }
 
@@ -78,6 +84,13 @@ internal static class SettingsReader
             );
         }
     }
+
+    /// <summary>
+    /// Kubernetes sends SIGTERM while it is still removing the pod from its services. Elsewhere, a delay helps only behind a load
+    /// balancer, whose probe interval is unknown. Every pod has the environment variable.
+    /// </summary>
+    private static int DefaultShutdownDelayMs(IConfiguration configuration, HttpAddress http) =>
+        http.IsLoopback || string.IsNullOrEmpty(configuration["KUBERNETES_SERVICE_HOST"]) ? 0 : KubernetesShutdownDelayMs;
 
     private static HttpAddress ReadHttp(SettingsSection settings)
     {

@@ -1,0 +1,21 @@
+using System.Net.Sockets;
+
+namespace RaftQueue.Transport;
+
+/// <summary>Describes for an operator why a peer could not be reached.</summary>
+internal static class DialFailure
+{
+    public static string Describe(Exception exception, DialStage stage) =>
+        (exception, stage) switch
+        {
+            (OperationCanceledException, DialStage.Resolving) => "the lookup of the host name timed out; check DNS",
+            (_, DialStage.Resolving) => $"the host name does not resolve ({exception.Message}); check Members and DNS",
+            (OperationCanceledException, DialStage.Connecting) =>
+                "the connection attempt timed out; the machine is down, or a firewall drops the packets",
+            (SocketException { SocketErrorCode: SocketError.ConnectionRefused }, DialStage.Connecting) =>
+                "connection refused; the node is not running, or its Peer setting is another address",
+            (_, DialStage.Connecting) => exception.Message,
+            (OperationCanceledException, _) => "the handshake timed out; the node is stalled, or this is not its Peer port",
+            _ => $"the handshake failed ({exception.Message}); that node's log may state the reason",
+        };
+}

@@ -17,7 +17,11 @@ public static class RaftQueueRestore
         ArgumentNullException.ThrowIfNull(args);
         try
         {
-            ServerOptions options = SettingsReader.Read(ConfigurationSources.Build(args), listens: false, CgroupMemory.ReadLimitMiB());
+            ServerOptions options = SettingsReader.Read(
+                ConfigurationSources.Build(args),
+                listens: false,
+                CgroupMemory.ReadLimitMiB()
+            );
             Console.Out.WriteLine(Restore(file, options));
             return 0;
         }

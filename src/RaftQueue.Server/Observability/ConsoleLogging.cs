@@ -6,7 +6,7 @@ using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Server.Observability;
 
-/// <summary>Configures the node's log. Each setting in the <c>Logging</c> section overrides only the default that it names.</summary>
+/// <summary>Configures the node's log. Each <c>Logging</c> setting overrides only the default that it names.</summary>
 internal static class ConsoleLogging
 {
     private const string TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";

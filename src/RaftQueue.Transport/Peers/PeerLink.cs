@@ -333,7 +333,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         }
     }
 
-    /// <summary>Reports a failed dial, unless the link is stopping or the peer's own dial has succeeded in the meantime.</summary>
+    /// <summary>Reports a failed dial, unless the link is stopping or the peer has connected in the meantime.</summary>
     private void ReportFailure(Exception exception, DialStage stage)
     {
         lock (_gate)

@@ -28,12 +28,18 @@ public sealed class HttpsRenewalTests : IDisposable
         File.CreateSymbolicLink(_scratch.Path("tls.crt"), "..data/tls.crt");
         File.CreateSymbolicLink(_scratch.Path("tls.key"), "..data/tls.key");
         IConfiguration configuration = Configuration("tls.crt", "tls.key");
-        ServerOptions options = SettingsReader.Read(configuration) with { CertificateCheckInterval = TimeSpan.FromMilliseconds(20) };
+        ServerOptions options = SettingsReader.Read(configuration) with
+        {
+            CertificateCheckInterval = TimeSpan.FromMilliseconds(20),
+        };
         await using RaftQueueHost host = await RaftQueueHost.StartAsync(options, configuration);
         Assert.Equal(first.Thumbprint, await PresentedAsync(host.Address.Authority));
         Assert.Equal(first.Thumbprint, await PresentedAsync(host.FaktoryAddress!));
         using var http = new HttpClient(
-            new SocketsHttpHandler { SslOptions = { RemoteCertificateValidationCallback = (_, seen, _, _) => first.Equals(seen) } }
+            new SocketsHttpHandler
+            {
+                SslOptions = { RemoteCertificateValidationCallback = (_, seen, _, _) => first.Equals(seen) },
+            }
         )
         {
             BaseAddress = host.Address,

@@ -58,7 +58,11 @@ public sealed class PeerCertificate : IRenewableCertificate
     private PeerTls Load()
     {
         X509Certificate2Collection authorities = Try(2, () => All(_contents[2]));
-        var tls = new PeerTls(Try(1, () => ForTls(X509Certificate2.CreateFromPem(_contents[0], _contents[1]))), Try(0, () => All(_contents[0])), authorities);
+        var tls = new PeerTls(
+            Try(1, () => ForTls(X509Certificate2.CreateFromPem(_contents[0], _contents[1]))),
+            Try(0, () => All(_contents[0])),
+            authorities
+        );
         if (tls.FindValidationError() is not { } fault)
             return tls;
         throw new SettingsException(

@@ -155,6 +155,56 @@ public sealed class ScheduleTests : IDisposable
         );
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void AScheduleIsOverdueFromItsFirstSkippedRunUntilItsNextJob(bool skipsOverlap)
+    {
+        PlainJob job = skipsOverlap ? new PlainJob() : new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject };
+        Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = skipsOverlap, Job = job });
+        ProposeTimes(Start, Times(1, 16, Minute));
+        Advance(Minute);
+        Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);
+        Advance(Minute);
+        Advance(Minute);
+        Assert.Equal(Start + (2 * Minute), _shard.Store.ScheduleOverdueSinceMs);
+        _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a")));
+        Advance(Minute);
+        Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);
+    }
+
+    [Fact]
+    public void AScheduleWithoutFireTimesIsOverdueUntilTheLeaderAddsMore()
+    {
+        Put(new PlainSchedule { EveryMs = Minute });
+        Assert.Equal(Start, _shard.Store.ScheduleOverdueSinceMs);
+        ProposeTimes(Start, Times(1, 2, Minute));
+        Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);
+        Advance(10 * Minute);
+        Assert.Equal(Start + (2 * Minute), _shard.Store.ScheduleOverdueSinceMs);
+        _shard.Replica.Reopen();
+        Assert.Equal(Start + (2 * Minute), _shard.Store.ScheduleOverdueSinceMs);
+        ProposeTimes(Start + (2 * Minute), Times(3, 16, Minute));
+        Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);
+    }
+
+    [Theory]
+    [InlineData(CommandType.PauseSchedule, 4)]
+    [InlineData(CommandType.PauseSchedule, 16)]
+    [InlineData(CommandType.DeleteSchedule, 4)]
+    [InlineData(CommandType.DeleteSchedule, 16)]
+    public void APausedOrDeletedScheduleIsNotOverdue(CommandType command, int knownTimes)
+    {
+        Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = true });
+        ProposeTimes(Start, Times(1, knownTimes, Minute));
+        for (int i = 0; i < 3; i++)
+            Advance(Minute);
+        Assert.Equal(Start + (2 * Minute), _shard.Store.ScheduleOverdueSinceMs);
+        _shard.Run(command, Bodies.Schedule("s"));
+        Advance(Minute);
+        Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);
+    }
+
     [Fact]
     public void ARemovedQueueIsRecreatedByTheNextFire()
     {

@@ -384,6 +384,9 @@ public sealed partial class JobStore : IDisposable
     /// <inheritdoc cref="RecurringJobs.AwaitsTimes"/>
     public bool AwaitsScheduleTimes => _recurring.AwaitsTimes;
 
+    /// <inheritdoc cref="RecurringJobs.OverdueSinceMs"/>
+    public long ScheduleOverdueSinceMs => _recurring.OverdueSinceMs;
+
     /// <inheritdoc cref="RecurringJobs.AwaitingTimes"/>
     public IEnumerable<Views.ScheduleTiming> AwaitingTimes() => _recurring.AwaitingTimes();
 

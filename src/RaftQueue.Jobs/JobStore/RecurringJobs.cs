@@ -20,6 +20,9 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     /// </summary>
     public bool AwaitsTimes => _schedules.NeedingTimes.Count > 0;
 
+    /// <inheritdoc cref="Schedules.OverdueSinceMs"/>
+    public long OverdueSinceMs => _schedules.OverdueSinceMs;
+
     /// <summary>
     /// Writes a schedule as a <see cref="ScheduleView"/>. Returns false, and writes nothing, if there is none with this name.
     /// </summary>
@@ -161,14 +164,21 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         bool isDropped =
             time < _entry.Now - JobLimits.MissedScheduleMs
             && (spec.Missed == MissedChoice.Skip || (spec.Missed == MissedChoice.One && !isLastMissed));
-        if (schedule.Paused || isDropped || (spec.SkipsOverlap && schedule.Unfinished > 0))
+        if (schedule.Paused || isDropped)
             return;
+        if (spec.SkipsOverlap && schedule.Unfinished > 0)
+        {
+            _schedules.RunSkipped(slot, _entry.Now);
+            return;
+        }
+
         _entry.NeedsResult = false;
         ResultCode code = EnqueueFor(slot, spec, time);
         _entry.MixOutcome((ulong)code);
         _entry.Output.FireCodes.Add(code);
         if (code == ResultCode.Ok)
             return;
+        _schedules.RunSkipped(slot, _entry.Now);
         schedule = _schedules.Load(slot);
         (schedule.ErrorAtMs, schedule.Error) = (_entry.Now, code);
         _schedules.Save(slot, ref schedule);
@@ -180,6 +190,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         ResultCode code = enqueues.Apply(spec.Enqueue, _schedules.Load(slot).NameText(), time);
         if (code != ResultCode.Ok)
             return code;
+        _schedules.JobCreated(slot);
         ScheduleRecord schedule = _schedules.Load(slot);
         (schedule.LastSequence, schedule.LastSlot) = (_jobs.Load(enqueues.LastSlot).Sequence, enqueues.LastSlot);
         _schedules.Save(slot, ref schedule);

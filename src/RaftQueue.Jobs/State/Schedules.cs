@@ -15,10 +15,25 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     );
     private readonly SortedSet<long> _needingTimes = [];
 
+    // These two serve only monitoring. They must not affect the replicated state, because a restart forgets skipped runs.
+    private readonly SlotTimes _withoutTimer = new();
+    private readonly SlotTimes _skipping = new();
+
     public int Count => _sorted.Count;
 
     /// <summary>The slots of the schedules that are running low on precomputed fire times.</summary>
     public IReadOnlyCollection<long> NeedingTimes => _needingTimes;
+
+    /// <summary>
+    /// The earliest time (Unix ms) since which a schedule that is not paused has failed to create jobs, because its runs are
+    /// skipped or it has run out of fire times. The time may be in the future, and is <c>long.MaxValue</c> if there is none.
+    /// </summary>
+    public long OverdueSinceMs => Math.Min(_withoutTimer.EarliestMs, _skipping.EarliestMs);
+
+    /// <summary>Records that a run created no job. The schedule is overdue from its first such run until its next job.</summary>
+    public void RunSkipped(long slot, long timeMs) => _skipping.AddIfAbsent(slot, timeMs);
+
+    public void JobCreated(long slot) => _skipping.Remove(slot);
 
     public void Open()
     {
@@ -26,7 +41,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         {
             ScheduleRecord schedule = Load(slot);
             _sorted.Add((schedule.NameText(), slot));
-            UpdateNeedingTimes(slot, schedule);
+            UpdateIndexes(slot, schedule);
         }
     }
 
@@ -67,7 +82,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     {
         SetTimer(slot, ref schedule, schedule.Count > 1 ? schedule.Times[0] : 0);
         _slab.Write(slot, schedule);
-        UpdateNeedingTimes(slot, schedule);
+        UpdateIndexes(slot, schedule);
     }
 
     /// <summary>
@@ -121,6 +136,8 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         blobs.Free(schedule.Spec);
         _sorted.Remove((schedule.NameText(), slot));
         _needingTimes.Remove(slot);
+        _withoutTimer.Remove(slot);
+        _skipping.Remove(slot);
         _slab.Free(slot);
     }
 
@@ -135,11 +152,16 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
             timers.Insert(TimerKind.Schedule, time, schedule.Number, slot);
     }
 
-    private void UpdateNeedingTimes(long slot, in ScheduleRecord schedule)
+    private void UpdateIndexes(long slot, in ScheduleRecord schedule)
     {
         if (schedule.Count <= JobLimits.KnownScheduleTimes / 2)
             _needingTimes.Add(slot);
         else
             _needingTimes.Remove(slot);
+        _withoutTimer.Remove(slot);
+        if (schedule.Paused)
+            _skipping.Remove(slot);
+        else if (schedule.TimerMs == 0)
+            _withoutTimer.AddIfAbsent(slot, schedule.KnownThroughMs);
     }
 }

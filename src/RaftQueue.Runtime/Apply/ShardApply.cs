@@ -469,6 +469,7 @@ internal sealed class ShardApply
             StartedCheckpointIndex = _startedCheckpointIndex,
             Pace = _pace,
             HasTimerBacklog = Store.HasTimerBacklog,
+            ScheduleOverdueSinceMs = Store.ScheduleOverdueSinceMs,
         };
         _node.HighestClusterVersion = Math.Max(_node.HighestClusterVersion, Store.ClusterVersion);
         WarnIfNearKeyLimit(Link.Applied.IdempotencyKeys);

@@ -123,6 +123,9 @@ internal sealed record AppliedView(
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Max) IdempotencyKeys { get; init; }
 
+    /// <inheritdoc cref="Jobs.JobStore.ScheduleOverdueSinceMs"/>
+    public long ScheduleOverdueSinceMs { get; init; } = long.MaxValue;
+
     /// <inheritdoc cref="Jobs.JobStore.DeliveryPausedUntilMs"/>
     public long DeliveryPausedUntilMs { get; init; }
 

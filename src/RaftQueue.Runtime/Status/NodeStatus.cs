@@ -18,4 +18,7 @@ public sealed record NodeStatus(
     /// The cluster version that this node has applied in every shard, or <see cref="ClusterVersions.None"/> if it has no state.
     /// </summary>
     public byte ClusterVersion { get; init; }
+
+    /// <summary>The newest cluster version that this node supports.</summary>
+    public byte MaxClusterVersion { get; init; }
 }

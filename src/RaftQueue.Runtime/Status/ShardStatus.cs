@@ -30,4 +30,10 @@ public sealed record ShardStatus(
 {
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Max) IdempotencyKeys { get; init; }
+
+    /// <summary>How long the earliest timer has been due without firing, or 0 if none is due.</summary>
+    public long TimerOverdueMs { get; init; }
+
+    /// <summary>The longest time for which a schedule that is not paused has failed to create a job that was due, or 0.</summary>
+    public long ScheduleOverdueMs { get; init; }
 }

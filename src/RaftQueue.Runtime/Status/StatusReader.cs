@@ -20,6 +20,7 @@ internal static class StatusReader
         {
             IsDiskFull = node.IsDiskFull,
             ClusterVersion = parts.Applies.Min(static shard => shard.Link.Applied.ClusterVersion),
+            MaxClusterVersion = node.Options.MaxClusterVersion,
         };
     }
 
@@ -41,6 +42,7 @@ internal static class StatusReader
                 members.Add(Describe(parts, member, view, last, isVoter: false));
         }
 
+        long nowMs = parts.Shared.Clock.WallUnixMs;
         return new ShardStatus(
             shard.Shard,
             view.Role switch
@@ -66,6 +68,8 @@ internal static class StatusReader
         )
         {
             IdempotencyKeys = applied.IdempotencyKeys,
+            TimerOverdueMs = nowMs - Math.Min(nowMs, applied.NextDueMs),
+            ScheduleOverdueMs = nowMs - Math.Min(nowMs, applied.ScheduleOverdueSinceMs),
         };
     }
 

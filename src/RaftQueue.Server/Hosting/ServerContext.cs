@@ -15,6 +15,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 {
     private readonly CancellationTokenSource _stopping = new();
     private int _inFlight;
+    private long _lastBackupAtMs;
     private volatile bool _isRemoved;
 
     /// <summary>Gets the node, for hosting and administration. Protocol code uses <see cref="Services"/> instead.</summary>
@@ -50,6 +51,13 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public TokenSessions TokenSessions => new(Services.Access, clock);
 
     public int InFlight => Volatile.Read(ref _inFlight);
+
+    /// <summary>Gets or sets when this process last finished sending a backup, in Unix milliseconds. 0 if it never has.</summary>
+    public long LastBackupAtMs
+    {
+        get => Volatile.Read(ref _lastBackupAtMs);
+        set => Volatile.Write(ref _lastBackupAtMs, value);
+    }
 
     /// <summary>
     /// Gets a token that is cancelled when the node stops. Waiting requests then respond with the results they have so far.

@@ -7,6 +7,9 @@ namespace RaftQueue.Server.Observability;
 /// <summary>Metrics about a node and its shards, which are read at collection time.</summary>
 internal static class NodeMetrics
 {
+    /// <summary>How long a connected voter may leave the leader's heartbeats unanswered and still count as reachable.</summary>
+    internal const long MaxSilenceMs = 30_000;
+
     public static void Add(Meter meter, ServerContext server)
     {
         meter.CreateObservableGauge(
@@ -45,6 +48,8 @@ internal static class NodeMetrics
 
         var shards = new ShardInstruments(meter, status);
         AddReplicationMetrics(shards);
+        AddQuorumMetrics(shards);
+        AddTimerMetrics(shards);
         AddRepairAndTransferMetrics(shards);
         AddStorageMetrics(shards);
     }
@@ -75,6 +80,51 @@ internal static class NodeMetrics
             shard => shard.IsStateUnconfirmed ? 1 : 0,
             "1 while this node's state differs from a voter's and no majority is known to agree on one state. "
                 + "No requests are served."
+        );
+    }
+
+    private static void AddQuorumMetrics(ShardInstruments shards)
+    {
+        shards.Gauge(
+            "raftqueue.shard.has_leader",
+            null,
+            shard => shard.Leader.IsNone ? 0 : 1,
+            "1 if this node knows a leader of the shard."
+        );
+        shards.Gauge(
+            "raftqueue.shard.voters",
+            "{node}",
+            shard => shard.Members.Count(member => member.IsVoter),
+            "Number of voters in the shard's membership."
+        );
+        shards.Gauge(
+            "raftqueue.shard.voters_reachable",
+            "{node}",
+            shard => shard.Members.Count(member => member.IsVoter && IsResponding(shard, member)),
+            "Voters that this node is connected to, including itself. The leader omits those that do not respond."
+        );
+    }
+
+    /// <summary>
+    /// The connection to a hung process stays open. Only the leader can detect such a member, which has either fallen silent or
+    /// acknowledged nothing in the leader's term.
+    /// </summary>
+    private static bool IsResponding(ShardStatus shard, MemberStatus member) =>
+        member.Reachable && (shard.Role != "leader" || (member.LagMs <= MaxSilenceMs && member.MatchIndex.Value > 0));
+
+    private static void AddTimerMetrics(ShardInstruments shards)
+    {
+        shards.Gauge(
+            "raftqueue.timer.overdue",
+            "s",
+            shard => shard.TimerOverdueMs / 1000.0,
+            "Time for which the earliest timer has been due without firing."
+        );
+        shards.Gauge(
+            "raftqueue.schedule.overdue",
+            "s",
+            shard => shard.ScheduleOverdueMs / 1000.0,
+            "Longest time for which a schedule that is not paused has failed to create a job that was due."
         );
     }
 

@@ -68,6 +68,12 @@ internal sealed class QueueMetrics : IDisposable
             "s",
             "Time since the oldest ready job became due."
         );
+        meter.CreateObservableGauge(
+            "raftqueue.queue.paused",
+            () => Each(row => row.IsPaused ? 1 : 0),
+            null,
+            "1 while the queue is paused."
+        );
         meter.CreateObservableCounter(
             "raftqueue.queue.enqueued",
             () => Each(row => row.Enqueued),
@@ -166,7 +172,7 @@ internal sealed class QueueMetrics : IDisposable
                 counts[state] = queue.CountOf((JobState)state);
             double? oldest = queue.OldestReadyAtMs is { } due ? Math.Max(0, _server.Clock.WallUnixMs - due) / 1000.0 : null;
             string name = Encoding.UTF8.GetString(queue.Name);
-            rows.Add(new Row(name, counts, oldest, queue.EnqueuedTotal, queue.SucceededTotal, queue.FailedTotal, queue.Retrying));
+            rows.Add(new Row(name, counts, oldest, queue.EnqueuedTotal, queue.SucceededTotal, queue.FailedTotal, queue.Retrying, queue.Paused));
         }
 
         return rows.Count - before;
@@ -179,6 +185,7 @@ internal sealed class QueueMetrics : IDisposable
         long Enqueued,
         long Succeeded,
         long Failed,
-        long Retrying
+        long Retrying,
+        bool IsPaused
     );
 }

@@ -68,6 +68,31 @@ public sealed class ScheduleTests
         );
     }
 
+    [Fact]
+    public void EveryNodeReportsHowLongAScheduleHasSkippedItsRuns()
+    {
+        Put(new PlainSchedule { EveryMs = 10_000, SkipsOverlap = true });
+        _cluster.RunFor(15_000);
+        Assert.All(_cluster.Nodes, node => Assert.Equal(0, StatusOf(node).ScheduleOverdueMs));
+        _cluster.RunFor(20_000);
+        Assert.All(_cluster.Nodes, node => Assert.InRange(StatusOf(node).ScheduleOverdueMs, 14_000, 16_000));
+        Assert.All(_cluster.Nodes, node => Assert.Equal(0, StatusOf(node).TimerOverdueMs));
+    }
+
+    [Fact]
+    public void ANodeReportsHowLongATimerHasNotFired()
+    {
+        Put(new PlainSchedule { EveryMs = 10_000 });
+        _cluster.RunFor(1_000);
+        SimulatedNode survivor = _cluster.AwaitLeader();
+        foreach (SimulatedNode node in _cluster.Nodes.Where(node => node != survivor))
+            _cluster.Crash(node, CrashMode.ProcessDeath);
+        _cluster.RunFor(14_000);
+        Assert.InRange(StatusOf(survivor).TimerOverdueMs, 4_000, 6_000);
+    }
+
+    private static ShardStatus StatusOf(SimulatedNode node) => node.Node!.Status().Shards[0];
+
     private void Put(PlainSchedule schedule)
     {
         using var body = new PooledBuffer();

@@ -81,6 +81,8 @@ internal static class BackupEndpoints
                 },
                 cancellation.Token
             );
+            if (failure == NotAppliedReason.None && !context.Http.RequestAborted.IsCancellationRequested)
+                context.Server.LastBackupAtMs = context.Server.Clock.WallUnixMs;
             return failure switch
             {
                 NotAppliedReason.None => null,

@@ -18,6 +18,7 @@ internal static class MetricsEndpoint
     {
         IMeterFactory scope = app.Services.GetRequiredService<IMeterFactory>();
         NodeMetrics.Add(scope.Create("RaftQueue"), server);
+        MaintenanceMetrics.Add(scope.Create("RaftQueue"), server);
         var queues = new QueueMetrics(server, scope);
         app.Lifetime.ApplicationStopped.Register(queues.Dispose);
         RequestDelegate scrape = ((IApplicationBuilder)app).New().UseOpenTelemetryPrometheusScrapingEndpoint(_ => true).Build();

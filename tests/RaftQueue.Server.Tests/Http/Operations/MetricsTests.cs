@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 using RaftQueue.Server.Observability;
 using RaftQueue.Server.Tests.Support;
 
@@ -58,6 +60,36 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
             line.StartsWith("http_server_request_duration_seconds_count{", StringComparison.Ordinal)
             && line.Contains("http_route=\"/v1/queues/{queue}/jobs\"", StringComparison.Ordinal)
         );
+    }
+
+    [Fact]
+    public async Task VersionsAndDiskSpaceAreReported()
+    {
+        Assert.Equal(1, await ValueAsync($"raftqueue_build_info{{version=\"{Release.Version}\"}}"));
+        Assert.Equal(ClusterVersions.Newest, await ValueAsync("raftqueue_cluster_version{}"));
+        Assert.Equal(ClusterVersions.Newest, await ValueAsync("raftqueue_cluster_version_max{}"));
+        Assert.InRange(await ValueAsync("raftqueue_disk_free_bytes{}"), 1, await ValueAsync("raftqueue_disk_size_bytes{}") - 1);
+    }
+
+    [Fact]
+    public async Task OnlyABackupThatWasSentIsReported()
+    {
+        const string Series = "raftqueue_backup_completed_timestamp_seconds{}";
+        using var head = new HttpRequestMessage(HttpMethod.Head, "/v1/cluster/backup");
+        (await node.Http.SendAsync(head)).EnsureSuccessStatusCode().Dispose();
+        Assert.Equal(0, await ValueAsync(Series));
+        long before = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        await node.Http.GetByteArrayAsync("/v1/cluster/backup");
+        Assert.InRange(await ValueAsync(Series), before, DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 1);
+    }
+
+    [Fact]
+    public async Task APausedQueueIsReported()
+    {
+        await node.Http.PostAsync("/v1/queues/resting/jobs", "{}");
+        Assert.Equal(0, await ValueAsync("raftqueue_queue_paused{queue=\"resting\"}"));
+        await node.Http.PostAsync("/v1/queues/resting/pause", "{}");
+        Assert.Equal(1, await ValueAsync("raftqueue_queue_paused{queue=\"resting\"}"));
     }
 
     [Fact]
@@ -147,5 +179,11 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
         {
             await sharded.DisposeAsync();
         }
+    }
+
+    private async Task<double> ValueAsync(string series)
+    {
+        string page = (await node.Http.GetContainingAsync("/metrics", $"\n{series} ")).Text;
+        return double.Parse(page.Split($"\n{series} ")[1].Split('\n')[0], CultureInfo.InvariantCulture);
     }
 }

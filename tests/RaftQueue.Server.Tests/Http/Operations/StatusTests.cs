@@ -51,6 +51,41 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(0, healthy["raftqueue.corrupt_pages shard=2"]);
     }
 
+    [Theory]
+    [InlineData("follower", 4)]
+    [InlineData("leader", 2)]
+    public void OnlyVotersThatRespondAreReachable(string role, int reachable)
+    {
+        var healthy = new MemberStatus(new NodeId(1), "", IsVoter: true, new LogIndex(15), LagMs: 0, Reachable: true);
+        MemberStatus[] members =
+        [
+            healthy,
+            healthy with { LagMs = NodeMetrics.MaxSilenceMs },
+            healthy with { LagMs = NodeMetrics.MaxSilenceMs + 1 },
+            healthy with { MatchIndex = LogIndex.Zero },
+            healthy with { Reachable = false },
+            healthy with { IsVoter = false },
+        ];
+        NodeStatus status = Status(null, inDoubt: false);
+        Dictionary<string, double> measured = Measure(
+            status with { Shards = [status.Shards[0] with { Role = role, Members = members }] }
+        );
+        Assert.Equal(5, measured["raftqueue.shard.voters shard=2"]);
+        Assert.Equal(reachable, measured["raftqueue.shard.voters_reachable shard=2"]);
+    }
+
+    [Fact]
+    public void TheMetricsShowAMissingLeaderAndOverdueWork()
+    {
+        NodeStatus status = Status(null, inDoubt: false);
+        Assert.Equal(1, Measure(status)["raftqueue.shard.has_leader shard=2"]);
+        ShardStatus stalled = status.Shards[0] with { Leader = NodeId.None, TimerOverdueMs = 1_500, ScheduleOverdueMs = 2_500 };
+        Dictionary<string, double> measured = Measure(status with { Shards = [stalled] });
+        Assert.Equal(0, measured["raftqueue.shard.has_leader shard=2"]);
+        Assert.Equal(1.5, measured["raftqueue.timer.overdue shard=2"]);
+        Assert.Equal(2.5, measured["raftqueue.schedule.overdue shard=2"]);
+    }
+
     [Fact]
     public async Task ThroughputIncludesTheJobsOfDeletedQueues()
     {

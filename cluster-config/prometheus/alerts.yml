@@ -1,0 +1,205 @@
+# Alert rules for RaftQueue, for Prometheus 2 and 3. Every target needs the label raftqueue_cluster, as in prometheus.yml.
+# The annotation "runbook" is a path in the RaftQueue repository. The tests are in tests/integration/prometheus.
+groups:
+  - name: raftqueue-cluster
+    rules:
+      - alert: RaftQueueNodeDown
+        expr: up{raftqueue_cluster!=""} == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} cannot be scraped.
+          runbook: docs/operations/runbooks.md#1-a-node-is-down
+
+      - alert: RaftQueueClusterDown
+        expr: max by (raftqueue_cluster) (up{raftqueue_cluster!=""}) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No node of cluster {{ $labels.raftqueue_cluster }} can be scraped.
+          runbook: docs/operations/runbooks.md#2-the-cluster-is-down
+
+      # Followers report their leader too, so this alert does not fire if only the scrape of the leader fails.
+      - alert: RaftQueueNoLeader
+        expr: count by (raftqueue_cluster) (max by (raftqueue_cluster, shard) (raftqueue_shard_has_leader) == 0)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Cluster {{ $labels.raftqueue_cluster }} has no leader for {{ $value }} of its shards.
+          runbook: docs/operations/runbooks.md#3-there-is-no-leader
+
+      # The value is the number of reachable voters beyond a majority. It is the leader's count or, if no leader is scraped,
+      # the highest count of any node. A cluster with one voter has no redundancy to lose.
+      - alert: RaftQueueRedundancyLost
+        expr: |
+          min by (raftqueue_cluster) (
+            max by (raftqueue_cluster, shard) (
+              raftqueue_shard_voters_reachable - (floor(raftqueue_shard_voters / 2) + 1)
+              and raftqueue_shard_voters > 1
+              and (raftqueue_shard_leader == 1 or on (raftqueue_cluster, shard) raftqueue_shard_leader)
+            )
+          ) < 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Cluster {{ $labels.raftqueue_cluster }} cannot tolerate another failure.
+          runbook: docs/operations/runbooks.md#4-redundancy-is-lost
+
+      - alert: RaftQueueVoterUnreachable
+        expr: max by (raftqueue_cluster) (raftqueue_shard_voters - raftqueue_shard_voters_reachable) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node of cluster {{ $labels.raftqueue_cluster }} cannot reach {{ $value }} of the voters.
+          runbook: docs/operations/runbooks.md#4-redundancy-is-lost
+
+      - alert: RaftQueueNodeNotReady
+        expr: raftqueue_ready == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} is running but not ready.
+          runbook: docs/operations/runbooks.md#5-a-node-is-not-ready
+
+      - alert: RaftQueueStateInDoubt
+        expr: max without (shard) (raftqueue_shard_in_doubt) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The state of node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} is in doubt.
+          runbook: docs/operations/runbooks.md#6-the-state-is-in-doubt
+
+      - alert: RaftQueueDiskLow
+        expr: raftqueue_disk_free_bytes / raftqueue_disk_size_bytes < 0.15
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} has {{ $value | humanizePercentage }} of its disk left.
+          runbook: docs/operations/runbooks.md#7-disk-space-is-low
+
+      - alert: RaftQueueDiskFull
+        expr: raftqueue_disk_full == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} is full.
+          runbook: docs/operations/runbooks.md#7-disk-space-is-low
+
+  # Every node reports these metrics from its own state, which may be outdated unless the node is ready.
+  - name: raftqueue-jobs
+    rules:
+      - alert: RaftQueueQueueDelayed
+        expr: |
+          max by (raftqueue_cluster, queue) (
+            raftqueue_queue_oldest_ready_seconds
+            unless raftqueue_queue_paused == 1
+            and ignoring (queue) raftqueue_ready == 1
+          ) > 15 * 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job in queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has waited for {{ $value | humanizeDuration }}.
+          runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
+
+      - alert: RaftQueueDeadJobs
+        expr: |
+          max by (raftqueue_cluster, queue) (
+            raftqueue_queue_jobs{state="dead"} and ignoring (queue, state) raftqueue_ready == 1
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has {{ $value }} dead jobs.
+          runbook: docs/operations/runbooks.md#9-a-queue-has-dead-jobs
+
+      - alert: RaftQueueScheduleStopped
+        expr: max by (raftqueue_cluster) (raftqueue_schedule_overdue_seconds and ignoring (shard) raftqueue_ready == 1) > 60 * 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A schedule of cluster {{ $labels.raftqueue_cluster }} has been overdue for {{ $value | humanizeDuration }}.
+          runbook: docs/operations/runbooks.md#10-a-schedule-stopped-firing
+
+      - alert: RaftQueueTimersOverdue
+        expr: max by (raftqueue_cluster) (raftqueue_timer_overdue_seconds and ignoring (shard) raftqueue_ready == 1) > 5 * 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Scheduled jobs and schedules of cluster {{ $labels.raftqueue_cluster }} are up to {{ $value | humanizeDuration }} late.
+          runbook: docs/operations/runbooks.md#11-timers-are-overdue
+
+  - name: raftqueue-maintenance
+    rules:
+      - alert: RaftQueueCertificateExpiring
+        expr: raftqueue_https_certificate_expires_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels:
+          severity: warning
+          certificate: https
+        annotations:
+          summary: The HTTPS certificate of node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} has {{ $value | humanizeDuration }} left.
+          runbook: docs/operations/runbooks.md#12-a-certificate-expires-soon
+
+      - alert: RaftQueueCertificateExpiring
+        expr: raftqueue_peer_certificate_expires_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels:
+          severity: warning
+          certificate: peer
+        annotations:
+          summary: The peer certificate of node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} has {{ $value | humanizeDuration }} left.
+          runbook: docs/operations/runbooks.md#12-a-certificate-expires-soon
+
+      # A node forgets its last backup when it restarts, so the first line uses the history in Prometheus. The other lines
+      # exclude clusters that were first scraped less than 26 hours ago, and those that are no longer targets.
+      - alert: RaftQueueBackupOld
+        expr: |
+          max by (raftqueue_cluster) (max_over_time(raftqueue_backup_completed_timestamp_seconds[26h])) < time() - 26 * 3600
+          and on (raftqueue_cluster) count_over_time(raftqueue_backup_completed_timestamp_seconds[1d] offset 26h)
+          and on (raftqueue_cluster) up
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: No backup of cluster {{ $labels.raftqueue_cluster }} was seen in the last 26 hours.
+          runbook: docs/operations/runbooks.md#13-there-is-no-recent-backup
+
+      - alert: RaftQueueMixedReleases
+        expr: count by (raftqueue_cluster) (count by (raftqueue_cluster, version) (raftqueue_build_info)) > 1
+        for: 6h
+        labels:
+          severity: warning
+        annotations:
+          summary: The nodes of cluster {{ $labels.raftqueue_cluster }} run {{ $value }} different releases.
+          runbook: docs/operations/runbooks.md#14-an-upgrade-is-unfinished
+
+      - alert: RaftQueueUpgradeUnfinished
+        expr: max by (raftqueue_cluster) (raftqueue_cluster_version) < min by (raftqueue_cluster) (raftqueue_cluster_version_max)
+        for: 3d
+        labels:
+          severity: info
+        annotations:
+          summary: Cluster {{ $labels.raftqueue_cluster }} still has cluster version {{ $value }}, although its nodes support a newer one.
+          runbook: docs/operations/runbooks.md#14-an-upgrade-is-unfinished
+
+      - alert: RaftQueueTargetsMissing
+        expr: absent(up{raftqueue_cluster!=""}) or count(raftqueue_ready{raftqueue_cluster=""})
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: No target has the label raftqueue_cluster, or a RaftQueue node lacks it.
+          runbook: docs/operations/runbooks.md#15-targets-are-missing

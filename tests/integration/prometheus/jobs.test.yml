@@ -1,0 +1,103 @@
+# Tests the alerts about queues and schedules, with `promtool test rules`. "1x3" is four samples of 1.
+rule_files:
+  - ../../../cluster-config/prometheus/alerts.yml
+evaluation_interval: 1m
+
+tests:
+  - name: queue age
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a2"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="b", instance="b1"}', values: 1x10 }
+      # Node b2 is cut off, so its state is outdated.
+      - { series: 'raftqueue_ready{raftqueue_cluster="b", instance="b2"}', values: 0x10 }
+      - { series: 'raftqueue_queue_oldest_ready_seconds{raftqueue_cluster="b", instance="b2", queue="mail"}', values: 9000x10 }
+      - { series: 'raftqueue_queue_oldest_ready_seconds{raftqueue_cluster="b", instance="b1", queue="mail"}', values: 890x10 }
+      # The queue is drained after seven minutes.
+      - { series: 'raftqueue_queue_oldest_ready_seconds{raftqueue_cluster="a", instance="a1", queue="mail"}', values: 960x6 stale }
+      - { series: 'raftqueue_queue_oldest_ready_seconds{raftqueue_cluster="a", instance="a2", queue="mail"}', values: 960x6 stale }
+      - { series: 'raftqueue_queue_paused{raftqueue_cluster="a", instance="a1", queue="mail"}', values: 0x10 }
+      - { series: 'raftqueue_queue_paused{raftqueue_cluster="a", instance="a2", queue="mail"}', values: 0x10 }
+      - { series: 'raftqueue_queue_oldest_ready_seconds{raftqueue_cluster="a", instance="a1", queue="paused"}', values: 9000x10 }
+      - { series: 'raftqueue_queue_paused{raftqueue_cluster="a", instance="a1", queue="paused"}', values: 1x10 }
+    alert_rule_test:
+      - { alertname: RaftQueueQueueDelayed, eval_time: 4m, exp_alerts: [] }
+      - alertname: RaftQueueQueueDelayed
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a, queue: mail }
+            exp_annotations:
+              summary: A job in queue mail of cluster a has waited for 16m 0s.
+              runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
+      - { alertname: RaftQueueQueueDelayed, eval_time: 7m, exp_alerts: [] }
+
+  - name: dead jobs
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a2"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="b", instance="b1"}', values: 1x10 }
+      # Node b2 is cut off, so its state is outdated.
+      - { series: 'raftqueue_ready{raftqueue_cluster="b", instance="b2"}', values: 0x10 }
+      - { series: 'raftqueue_queue_jobs{raftqueue_cluster="b", instance="b2", queue="mail", state="dead"}', values: 7x10 }
+      - { series: 'raftqueue_queue_jobs{raftqueue_cluster="b", instance="b1", queue="mail", state="dead"}', values: 0x10 }
+      - { series: 'raftqueue_queue_jobs{raftqueue_cluster="b", instance="b1", queue="mail", state="ready"}', values: 9x10 }
+      - { series: 'raftqueue_queue_jobs{raftqueue_cluster="a", instance="a1", queue="mail", state="dead"}', values: 3x6 0 }
+      - { series: 'raftqueue_queue_jobs{raftqueue_cluster="a", instance="a2", queue="mail", state="dead"}', values: 3x6 0 }
+    alert_rule_test:
+      - { alertname: RaftQueueDeadJobs, eval_time: 4m, exp_alerts: [] }
+      - alertname: RaftQueueDeadJobs
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a, queue: mail }
+            exp_annotations:
+              summary: Queue mail of cluster a has 3 dead jobs.
+              runbook: docs/operations/runbooks.md#9-a-queue-has-dead-jobs
+      - { alertname: RaftQueueDeadJobs, eval_time: 7m, exp_alerts: [] }
+
+  - name: a schedule that creates no jobs
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a2"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="b", instance="b1"}', values: 1x10 }
+      # Node b2 is cut off, so its state is outdated.
+      - { series: 'raftqueue_ready{raftqueue_cluster="b", instance="b2"}', values: 0x10 }
+      - { series: 'raftqueue_schedule_overdue_seconds{raftqueue_cluster="b", instance="b2", shard="0"}', values: 9000x10 }
+      - { series: 'raftqueue_schedule_overdue_seconds{raftqueue_cluster="b", instance="b1", shard="0"}', values: 3500x10 }
+      - { series: 'raftqueue_schedule_overdue_seconds{raftqueue_cluster="a", instance="a1", shard="0"}', values: 7200x6 0 }
+      # Node a2 has restarted and forgotten the skipped runs.
+      - { series: 'raftqueue_schedule_overdue_seconds{raftqueue_cluster="a", instance="a2", shard="0"}', values: 0x10 }
+    alert_rule_test:
+      - { alertname: RaftQueueScheduleStopped, eval_time: 4m, exp_alerts: [] }
+      - alertname: RaftQueueScheduleStopped
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a }
+            exp_annotations:
+              summary: A schedule of cluster a has been overdue for 2h 0m 0s.
+              runbook: docs/operations/runbooks.md#10-a-schedule-stopped-firing
+      - { alertname: RaftQueueScheduleStopped, eval_time: 7m, exp_alerts: [] }
+
+  - name: a backlog of timers
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a2"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="b", instance="b1"}', values: 1x10 }
+      # Node b2 is cut off, so its state is outdated.
+      - { series: 'raftqueue_ready{raftqueue_cluster="b", instance="b2"}', values: 0x10 }
+      - { series: 'raftqueue_timer_overdue_seconds{raftqueue_cluster="b", instance="b2", shard="0"}', values: 9000x10 }
+      - { series: 'raftqueue_timer_overdue_seconds{raftqueue_cluster="b", instance="b1", shard="0"}', values: 290x10 }
+      - { series: 'raftqueue_timer_overdue_seconds{raftqueue_cluster="a", instance="a1", shard="0"}', values: 360x6 0 }
+    alert_rule_test:
+      - { alertname: RaftQueueTimersOverdue, eval_time: 4m, exp_alerts: [] }
+      - alertname: RaftQueueTimersOverdue
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a }
+            exp_annotations:
+              summary: Scheduled jobs and schedules of cluster a are up to 6m 0s late.
+              runbook: docs/operations/runbooks.md#11-timers-are-overdue
+      - { alertname: RaftQueueTimersOverdue, eval_time: 7m, exp_alerts: [] }

@@ -1,0 +1,133 @@
+#!/usr/bin/env bash
+# Tests cluster-config/prometheus and cluster-config/grafana: first the alert rules with promtool, and then the scrape
+# configuration, the rules and the dashboard's queries with a real Prometheus and three nodes that use TLS and tokens.
+#
+# Usage: run.sh. Needs curl, openssl and python3. Uses prometheus and promtool from the PATH. If they are missing, it unpacks
+# Debian's package into a temporary directory, because installing the package would start a service on port 9090.
+# Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+here=tests/integration/prometheus
+port="${RAFTQUEUE_PROMETHEUS_PORT:-18760}" # Prometheus listens here, and node N on port + N and port + 10 + N
+prometheus_url="http://127.0.0.1:$port"
+declare -A pids=()
+
+kill_process() { # kill_process NAME
+  kill -9 "${pids[$1]}" 2>/dev/null
+  wait "${pids[$1]}" 2>/dev/null
+  unset "pids[$1]"
+}
+
+clean_up() {
+  local name
+  for name in "${!pids[@]}"; do kill_process "$name"; done
+}
+
+on_failure() { sed 's/^/        /' "$scratch/output" | head -40; }
+
+quietly() { "$@" >"$scratch/output" 2>&1; }
+
+holds() { quietly python3 "$here/checks.py" "$prometheus_url" "$@"; } # holds CHECK [ARGUMENT…]
+
+eventually() { await 120 holds "$@"; } # eventually CHECK [ARGUMENT…]
+
+firing() { echo "ALERTS{alertname=\"RaftQueue$1\", alertstate=\"firing\", raftqueue_cluster=\"production\"}"; } # firing ALERT
+
+unpack() { # unpack PACKAGE
+  env -C "$scratch" apt-get download "$1" || { apt-get update -qq && env -C "$scratch" apt-get download "$1"; } || return 1
+  dpkg-deb -x "$scratch/$1"_*.deb "$scratch/debian"
+}
+
+create_certificates() {
+  local request=(env -C "$scratch" openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
+  "${request[@]}" -days 365 -subj /CN=authority -keyout ca.key -out ca.crt &&
+    "${request[@]}" -days 7 -subj /CN=node -CA ca.crt -CAkey ca.key -keyout node.key -out node.crt \
+      -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE
+}
+
+member() { # member NODE
+  echo "{ \"Id\": $1, \"Peer\": \"127.0.0.1:$((port + 10 + $1))\", \"Http\": \"https://127.0.0.1:$((port + $1))\" }"
+}
+
+start_node() { # start_node NODE
+  cat >"$scratch/node$1.json" <<JSON
+{
+  "Kestrel": { "Certificates": { "Default": { "Path": "$scratch/node.crt", "KeyPath": "$scratch/node.key" } } },
+  "RaftQueue": {
+    "ClusterId": "monitored", "NodeId": $1, "DataDirectory": "$scratch/data$1", "AdminToken": "$RAFTQUEUE_TOKEN",
+    "Http": "https://127.0.0.1:$((port + $1))", "Peer": "127.0.0.1:$((port + 10 + $1))", "ElectionTimeoutMs": 2000,
+    "PeerTls": { "Certificate": "$scratch/node.crt", "Key": "$scratch/node.key", "CertificateAuthority": "$scratch/ca.crt" },
+    "Members": [$(member 1), $(member 2), $(member 3)]
+  }
+}
+JSON
+  raftqueue serve --config "$scratch/node$1.json" >>"$scratch/node$1.log" 2>&1 &
+  pids[node$1]=$!
+}
+
+# Runs the example configuration and the rules, changing only the addresses, the waiting times and the age thresholds.
+start_prometheus() {
+  local targets="\"127.0.0.1:$((port + 1))\", \"127.0.0.1:$((port + 2))\", \"127.0.0.1:$((port + 3))\""
+  sed -E -e "s/(targets:).*/\1 [$targets]/" -e 's/(scrape_interval:).*/\1 2s/' \
+    -e 's/(evaluation_interval:).*/\1 500ms/' cluster-config/prometheus/prometheus.yml >"$scratch/prometheus.yml"
+  sed -E -e 's/^( *for:).*/\1 1s/' -e 's/> [0-9]+ \* 60$/> 1/' cluster-config/prometheus/alerts.yml >"$scratch/alerts.yml"
+  prometheus --config.file="$scratch/prometheus.yml" --storage.tsdb.path="$scratch/tsdb" \
+    --web.listen-address="127.0.0.1:$port" >"$scratch/prometheus.log" 2>&1 &
+  pids[prometheus]=$!
+}
+
+create_token() { raftqueue tokens create prometheus --role read --queue '*' >"$scratch/raftqueue.token"; }
+
+# Leaves a job that keeps waiting, a dead job, a schedule that is blocked by its first job, and a backup.
+create_data() {
+  raftqueue enqueue waiting '{}' &&
+    raftqueue schedules set blocked --every 1s --overlap skip --queue waiting &&
+    curl -fsS --noproxy '*' --cacert "$RAFTQUEUE_CA" -H "Authorization: Bearer $RAFTQUEUE_TOKEN" \
+      --json '{"state":"dead","error":"invalid"}' "https://127.0.0.1:$((port + 1))/v1/queues/failing/jobs" &&
+    raftqueue schedules set steady --every 1s --queue steady &&
+    raftqueue backup "$scratch/backup.rq"
+}
+
+export PATH="$scratch/bin:$PATH:$scratch/debian/usr/bin"
+for program in prometheus promtool; do # Newer Debian releases have a separate package for promtool.
+  command -v "$program" >/dev/null || quietly unpack "$program" || abort "$program is available" "$scratch/output"
+done
+prometheus --version 2>&1 | head -1
+
+publish "$scratch/bin"
+quietly create_certificates || abort "the certificates are created" "$scratch/output"
+RAFTQUEUE_TOKEN="$(openssl rand -hex 32)"
+export RAFTQUEUE_TOKEN RAFTQUEUE_CA="$scratch/ca.crt" RAFTQUEUE_SERVER="https://127.0.0.1:$((port + 1))"
+for node in 1 2 3; do start_node "$node"; done
+
+for file in "$here"/*.test.yml; do check "promtool test rules $file" quietly promtool test rules "$file"; done
+
+for node in 1 2 3; do
+  await 120 quietly raftqueue health "https://127.0.0.1:$((port + node))" || abort "node $node starts" "$scratch/node$node.log"
+done
+quietly create_token || abort "a read token is created" "$scratch/output"
+start_prometheus
+quietly create_data || abort "jobs, schedules and a backup are created" "$scratch/output"
+raftqueue work steady -- true >"$scratch/worker.log" 2>&1 &
+pids[worker]=$!
+
+check "the commands in the runbooks exist" holds commands "$scratch/bin/raftqueue"
+eventually returns 'sum(up) == 3' || abort "Prometheus scrapes three nodes with the read token" "$scratch/prometheus.log"
+check "every alert has tests" holds tested
+check "every alert links to its runbook" holds runbooks
+check "every metric in a rule or a dashboard query exists" eventually metrics
+check "every dashboard query returns data" eventually dashboard
+check "every rule is evaluated without an error" eventually evaluated
+for alert in QueueDelayed DeadJobs ScheduleStopped; do check "RaftQueue$alert fires" eventually returns "$(firing "$alert")"; done
+check "RaftQueueCertificateExpiring fires for all six certificates" \
+  eventually returns "count($(firing CertificateExpiring)) == 6"
+
+redundant="min(raftqueue_shard_voters_reachable) == 3 and sum(up) == 3 unless on () $(firing RedundancyLost)"
+check "RaftQueueRedundancyLost does not fire with three nodes" eventually returns "$redundant"
+kill_process node3
+check "RaftQueueRedundancyLost fires after a node is killed" eventually returns "$(firing RedundancyLost)"
+check "RaftQueueNodeDown names the node" \
+  eventually returns "$(firing NodeDown) and on (instance) up{instance=\"127.0.0.1:$((port + 3))\"}"
+start_node 3
+check "RaftQueueRedundancyLost ends after the node is restarted" eventually returns "$redundant"
+finish

@@ -161,7 +161,14 @@ public sealed class ScheduleTests : IDisposable
     public void AScheduleIsOverdueFromItsFirstSkippedRunUntilItsNextJob(bool skipsOverlap)
     {
         PlainJob job = skipsOverlap ? new PlainJob() : new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject };
-        Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = skipsOverlap, Job = job });
+        Put(
+            new PlainSchedule
+            {
+                EveryMs = Minute,
+                SkipsOverlap = skipsOverlap,
+                Job = job,
+            }
+        );
         ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
         Assert.Equal(long.MaxValue, _shard.Store.ScheduleOverdueSinceMs);

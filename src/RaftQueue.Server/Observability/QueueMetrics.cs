@@ -172,7 +172,18 @@ internal sealed class QueueMetrics : IDisposable
                 counts[state] = queue.CountOf((JobState)state);
             double? oldest = queue.OldestReadyAtMs is { } due ? Math.Max(0, _server.Clock.WallUnixMs - due) / 1000.0 : null;
             string name = Encoding.UTF8.GetString(queue.Name);
-            rows.Add(new Row(name, counts, oldest, queue.EnqueuedTotal, queue.SucceededTotal, queue.FailedTotal, queue.Retrying, queue.Paused));
+            rows.Add(
+                new Row(
+                    name,
+                    counts,
+                    oldest,
+                    queue.EnqueuedTotal,
+                    queue.SucceededTotal,
+                    queue.FailedTotal,
+                    queue.Retrying,
+                    queue.Paused
+                )
+            );
         }
 
         return rows.Count - before;

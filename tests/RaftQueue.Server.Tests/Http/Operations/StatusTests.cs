@@ -60,15 +60,33 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         MemberStatus[] members =
         [
             healthy,
-            healthy with { LagMs = NodeMetrics.MaxSilenceMs },
-            healthy with { LagMs = NodeMetrics.MaxSilenceMs + 1 },
-            healthy with { MatchIndex = LogIndex.Zero },
-            healthy with { Reachable = false },
-            healthy with { IsVoter = false },
+            healthy with
+            {
+                LagMs = NodeMetrics.MaxSilenceMs,
+            },
+            healthy with
+            {
+                LagMs = NodeMetrics.MaxSilenceMs + 1,
+            },
+            healthy with
+            {
+                MatchIndex = LogIndex.Zero,
+            },
+            healthy with
+            {
+                Reachable = false,
+            },
+            healthy with
+            {
+                IsVoter = false,
+            },
         ];
         NodeStatus status = Status(null, inDoubt: false);
         Dictionary<string, double> measured = Measure(
-            status with { Shards = [status.Shards[0] with { Role = role, Members = members }] }
+            status with
+            {
+                Shards = [status.Shards[0] with { Role = role, Members = members }],
+            }
         );
         Assert.Equal(5, measured["raftqueue.shard.voters shard=2"]);
         Assert.Equal(reachable, measured["raftqueue.shard.voters_reachable shard=2"]);

@@ -82,7 +82,7 @@ create_token() { raftqueue tokens create prometheus --role read --queue '*' >"$s
 create_data() {
   raftqueue enqueue waiting '{}' &&
     raftqueue schedules set blocked --every 1s --overlap skip --queue waiting &&
-    curl -fsS --noproxy '*' --cacert "$RAFTQUEUE_CA" -H "Authorization: Bearer $RAFTQUEUE_TOKEN" \
+    curl -fsS --retry 10 --noproxy '*' --cacert "$RAFTQUEUE_CA" -H "Authorization: Bearer $RAFTQUEUE_TOKEN" \
       --json '{"state":"dead","error":"invalid"}' "https://127.0.0.1:$((port + 1))/v1/queues/failing/jobs" &&
     raftqueue schedules set steady --every 1s --queue steady &&
     raftqueue backup "$scratch/backup.rq"

@@ -102,6 +102,28 @@ public sealed class ClusterChangeTests
         Assert.False(cluster[3].Node!.RemovalBegan.IsCompleted || cluster[4].Node!.RemovalBegan.IsCompleted);
     }
 
+    /// <summary>A removed node stays in the other nodes' Members setting, so they keep dialing it.</summary>
+    [Fact]
+    public void OnlyMembersAreReportedAsUnreachable()
+    {
+        SimulatedCluster cluster = StartThreeOfFour(1);
+        cluster.Crash(cluster[2], CrashMode.ProcessDeath);
+        Assert.Equal(ClusterChangeResult.Done, Change(cluster, cluster[1], ClusterChangeKind.Remove, new NodeId(2)));
+        List<string> lines = [];
+        cluster.Timeline.Watch = lines.Add;
+        NodeParts parts = cluster[1].Node!.Parts;
+        var events = new PeerEvents(parts.Shared, parts.Replica, static exception => Assert.Fail($"{exception}"));
+        for (int round = 0; round < 2; round++)
+        {
+            cluster.RunFor(6_000);
+            events.DialFailed(new NodeId(2), "b:1", "refused");
+            events.DialFailed(new NodeId(3), "c:1", "refused");
+        }
+
+        string warning = Assert.Single(lines, line => line.Contains("cannot reach", StringComparison.Ordinal));
+        Assert.Contains("node 3", warning, StringComparison.Ordinal);
+    }
+
     /// <summary>
     /// A removed node must not rejoin with its old data, because that directory could belong to another cluster with the same
     /// name.

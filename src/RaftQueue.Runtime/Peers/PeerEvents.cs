@@ -57,7 +57,12 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             node.Log.Warning($"connection with node {peer?.ToString() ?? "unknown"} refused: {reason}");
     }
 
-    public void DialFailed(NodeId peer, string address, string reason) => _unreachable.DialFailed(peer, address, reason);
+    public void DialFailed(NodeId peer, string address, string reason)
+    {
+        // A removed node is still dialed if the Members setting lists it, but its absence is not a problem.
+        if (replica.Shards.Any(shard => shard.Link.View.Membership is not { } members || members.Find(peer) is not null))
+            _unreachable.DialFailed(peer, address, reason);
+    }
 
     public void UnknownPeerDialed(Handshake theirs) =>
         replica.Post(_ =>

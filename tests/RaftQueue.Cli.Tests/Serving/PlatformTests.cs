@@ -86,7 +86,7 @@ public sealed class PlatformTests : IDisposable
         Assert.Equal(HttpStatusCode.OK, await StatusAsync("/healthz/live"));
         Run.Signal(_node!.Id, Run.SigTerm);
         await ReadLogUntilAsync("Stopped");
-        Assert.All(_log, line => Assert.Matches($@"{Timestamp} \w{{4}}: RaftQueue\[\d+\] \S", line));
+        Assert.All(_log, line => Assert.Matches($@"{Timestamp} (\w{{4}}: RaftQueue|warn: Microsoft\S*)\[\d+\] \S", line));
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.ComponentModel;
 using RaftQueue.Client;
 using RaftQueue.Help;
+using RaftQueue.Init;
 using RaftQueue.Output;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Top;
@@ -100,6 +101,7 @@ internal static class RaftQueueCommand
         var root = new RootCommand("RaftQueue: a durable, Raft-replicated job queue that needs no external database.")
         {
             DevCommand.Build(),
+            InitCommand.Build(),
             ServeCommand.Build(),
             EnqueueCommand.Build(),
             ImportCommand.Build(),

@@ -7,6 +7,12 @@ internal static class Examples
     {
         ["raftqueue"] = ["raftqueue dev", """raftqueue enqueue mail '{"to":"ada@example.org"}'""", "raftqueue work mail -- cat"],
         ["raftqueue dev"] = ["raftqueue dev", "raftqueue dev --nodes 1 --port 9001 --data /tmp/queue"],
+        ["raftqueue init"] =
+        [
+            "raftqueue init queue1.example.org queue2.example.org queue3.example.org",
+            "raftqueue init --add queue4.example.org",
+            "raftqueue init --renew",
+        ],
         ["raftqueue serve"] =
         [
             "raftqueue serve --config node1.json",

@@ -10,6 +10,13 @@ internal static class PrivateFile
     public static FileStream Create(string path)
     {
         File.Delete(path);
+        return CreateNew(path);
+    }
+
+    /// <summary>Creates a file exclusively. The stream is unbuffered.</summary>
+    /// <exception cref="IOException">A file or link exists at the path.</exception>
+    public static FileStream CreateNew(string path)
+    {
         var options = new FileStreamOptions
         {
             Mode = FileMode.CreateNew,

@@ -40,10 +40,14 @@ internal static partial class Run
     public static Process Start(IReadOnlyDictionary<string, string>? environment, params string[] arguments) =>
         StartProgram(Binary, environment, arguments);
 
-    public static Process StartProgram(string program, IReadOnlyDictionary<string, string>? environment, string[] arguments)
+    public static Process StartIn(string directory, params string[] arguments) =>
+        StartProgram(Binary, environment: null, arguments, directory);
+
+    public static Process StartProgram(string program, IReadOnlyDictionary<string, string>? environment, string[] arguments, string directory = "")
     {
         var start = new ProcessStartInfo(program)
         {
+            WorkingDirectory = directory,
             UseShellExecute = false,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -108,7 +108,9 @@ internal sealed class ClusterDirectory(string root)
     private int NewestId()
     {
         int newest = (Directory.Exists(Root) ? Directory.GetDirectories(Root, $"{NodePrefix}*") : [])
-            .Select(path => int.TryParse(Path.GetFileName(path)[NodePrefix.Length..], CultureInfo.InvariantCulture, out int id) ? id : 0)
+            .Select(path =>
+                int.TryParse(Path.GetFileName(path)[NodePrefix.Length..], CultureInfo.InvariantCulture, out int id) ? id : 0
+            )
             .DefaultIfEmpty()
             .Max();
         return newest > 0

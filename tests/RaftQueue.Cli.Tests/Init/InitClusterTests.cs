@@ -48,7 +48,10 @@ public sealed class InitClusterTests : IAsyncLifetime
     }
 
     private static string Commands(string output, string prefix) =>
-        string.Join('\n', output.Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith(prefix, StringComparison.Ordinal)));
+        string.Join(
+            '\n',
+            output.Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith(prefix, StringComparison.Ordinal))
+        );
 
     private Task<Run.Result> ShellAsync(string script) =>
         Run.ShellAsync(new Dictionary<string, string> { ["SCRATCH"] = _scratch.Directory }, $"cd \"$SCRATCH\"\n{script}");
@@ -75,8 +78,7 @@ public sealed class InitClusterTests : IAsyncLifetime
     private Task ReadyAsync(int id, string connect) =>
         UntilSucceedsAsync($"{connect}\nraftqueue health https://127.0.0.{id}:{_port}");
 
-    private Task UntilSucceedsAsync(string script) =>
-        Run.UntilAsync($"'{script}' succeeds", async () =>
+    private Task UntilSucceedsAsync(string script) => Run.UntilAsync($"'{script}' succeeds", async () =>
         {
             foreach ((Process process, Task<string> error) in _nodes)
             {

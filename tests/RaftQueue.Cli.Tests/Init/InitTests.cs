@@ -32,7 +32,14 @@ public sealed class InitTests : IDisposable
         JsonNode settings = Settings(1);
         Assert.Equal(
             ["shop", $"https://{wildcard}:443", $"{wildcard}:7000", $"https://{inUrl}:443", $"{inUrl}:7000"],
-            new[] { settings["ClusterId"], settings["Http"], settings["Peer"], settings["Members"]![0]!["Http"], settings["Members"]![0]!["Peer"] }.Select(value => $"{value}"),
+            new[]
+            {
+                settings["ClusterId"],
+                settings["Http"],
+                settings["Peer"],
+                settings["Members"]![0]!["Http"],
+                settings["Members"]![0]!["Peer"],
+            }.Select(value => $"{value}"),
             StringComparer.Ordinal
         );
     }
@@ -60,9 +67,8 @@ public sealed class InitTests : IDisposable
         string printed = Init("a b c") + Init("--add d") + Init("--renew");
 
         const UnixFileMode ReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        Assert.All(
-            Directory.GetFileSystemEntries(_scratch.Directory, "*", SearchOption.AllDirectories),
-            path => Assert.Equal(File.Exists(path) ? ReadWrite : ReadWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(path))
+        Assert.All(Directory.GetFileSystemEntries(_scratch.Directory, "*", SearchOption.AllDirectories), path =>
+            Assert.Equal(File.Exists(path) ? ReadWrite : ReadWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(path))
         );
         Assert.DoesNotContain(Read("client/admin-token").Trim(), printed, StringComparison.Ordinal);
         Assert.DoesNotContain(Read("node1/cluster-secret").Trim(), printed, StringComparison.Ordinal);
@@ -164,7 +170,9 @@ public sealed class InitTests : IDisposable
         JsonNode settings = Settings(5);
         Assert.Equal((5, true, 4), ((int)settings["NodeId"]!, (bool)settings["Join"]!, (int)settings["Shards"]!));
         Assert.Equal([1, 2, 3, 4, 5], settings["Members"]!.AsArray().Select(member => (int)member!["Id"]!));
-        Assert.All(["admin-token", "cluster-secret", "ca.crt"], name => Assert.Equal(Read($"node1/{name}"), Read($"node5/{name}")));
+        Assert.All(["admin-token", "cluster-secret", "ca.crt"], name =>
+            Assert.Equal(Read($"node1/{name}"), Read($"node5/{name}"))
+        );
         using X509Certificate2 certificate = TrustedCertificate(5, Start);
         Assert.True(certificate.MatchesHostname("e"));
         Assert.Empty(before.Except(Snapshot()));

@@ -43,7 +43,12 @@ internal static partial class Run
     public static Process StartIn(string directory, params string[] arguments) =>
         StartProgram(Binary, environment: null, arguments, directory);
 
-    public static Process StartProgram(string program, IReadOnlyDictionary<string, string>? environment, string[] arguments, string directory = "")
+    public static Process StartProgram(
+        string program,
+        IReadOnlyDictionary<string, string>? environment,
+        string[] arguments,
+        string directory = ""
+    )
     {
         var start = new ProcessStartInfo(program)
         {

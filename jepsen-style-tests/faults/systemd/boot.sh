@@ -13,6 +13,7 @@ mkdir -p dev etc/systemd/system home local/bin proc root run sys tmp units usr v
 chmod 755 .
 chmod 1777 tmp var/tmp
 for name in bin sbin lib lib64; do ln -sfn "usr/$name" "$name"; done
+ln -sfn /run var/run
 mount --bind -o ro /usr usr
 mount --bind local usr/local
 
@@ -24,13 +25,16 @@ mount -t tmpfs -o mode=755 tmpfs run
 mount -t tmpfs -o mode=755 tmpfs dev
 cp -a /dev/{null,zero,full,random,urandom,tty} dev
 ln -s /proc/self/fd dev/fd
+ln -s pts/ptmx dev/ptmx
 touch dev/console
 
 cp -rL /etc/{ld.so.cache,login.defs,os-release} etc
 mkdir -p etc/ssl && cp /etc/ssl/openssl.cnf etc/ssl
-echo 'root:x:0:0::/root:/bin/bash' >etc/passwd
-echo 'root:x:0:' >etc/group
-tr -d - </proc/sys/kernel/random/uuid >etc/machine-id
+if [ ! -e etc/machine-id ]; then # the first boot
+  echo 'root:x:0:0::/root:/bin/bash' >etc/passwd
+  echo 'root:x:0:' >etc/group
+  tr -d - </proc/sys/kernel/random/uuid >etc/machine-id
+fi
 
 cp /usr/lib/systemd/system/systemd-journald.{service,socket} units
 for target in sysinit basic network-online shutdown; do printf '[Unit]\nDefaultDependencies=no\n' >"units/$target.target"; done

@@ -190,6 +190,7 @@ check "systemd does not restart a removed node" stays_stopped_after_removal
 check "both teams still enqueue jobs" load_continues
 stop_load
 for team in "${teams[@]}"; do
-  check "the cluster has exactly the $(wc -l <"$scratch/work/$team.confirmed") confirmed jobs of $team" has_exactly_its_jobs "$team"
+  count="$(wc -l <"$scratch/work/$team.confirmed")"
+  check "the cluster has exactly the $count confirmed jobs of $team" has_exactly_its_jobs "$team"
 done
 finish

@@ -46,6 +46,7 @@ internal sealed class SettingsFile
                         ["CertificateAuthority"] = Authority,
                     },
                 },
+                ["Logging"] = new JsonObject { ["Console"] = new JsonObject { ["FormatterName"] = "systemd" } },
                 ["Kestrel"] = new JsonObject
                 {
                     ["Certificates"] = new JsonObject

@@ -17,6 +17,7 @@ internal sealed class SettingsFile
     public const string ClusterSecret = "cluster-secret";
 
     private const string SectionName = "RaftQueue";
+    private const string MembersName = "Members";
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
     private readonly JsonNode _root;
@@ -69,7 +70,7 @@ internal sealed class SettingsFile
                 new JsonNodeOptions { PropertyNameCaseInsensitive = true },
                 new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }
             );
-            return root?[SectionName]?["Members"] is JsonArray { Count: > 0 } members
+            return root?[SectionName]?[MembersName] is JsonArray { Count: > 0 } members
                 ? new SettingsFile(root, [.. members.Select(ReadMember)])
                 : throw new FormatException($"{SectionName}:Members is missing.");
         }
@@ -96,7 +97,7 @@ internal sealed class SettingsFile
         section["NodeId"] = member.Id;
         section["Http"] = $"https://{member.Host.Wildcard}:{member.Port}";
         section["Peer"] = $"{member.Host.Wildcard}:{member.PeerPort}";
-        section["Members"] = new JsonArray([
+        section[MembersName] = new JsonArray([
             .. Members.Select(each => new JsonObject
             {
                 ["Id"] = each.Id,

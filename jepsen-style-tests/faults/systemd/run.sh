@@ -30,7 +30,8 @@ on_failure() { tail -30 "$scratch/output" | sed 's/^/        /'; }
 # Runs commands in the guide's Bash session, whose variables and functions are kept in a file between calls.
 session() { # session COMMANDS
   on_workstation timeout 180 bash -eo pipefail -c ". ../session; $1
-    { declare -p hosts job PATH \${!RAFTQUEUE_@} 2>/dev/null || true; declare -f; } >../session" >"$scratch/output" 2>&1 </dev/null
+    { declare -p hosts job PATH \${!RAFTQUEUE_@} 2>/dev/null || true; declare -f; } >../session" \
+    >"$scratch/output" 2>&1 </dev/null
 }
 
 follow() { # follow HEADING [EXPECTED…]: runs a section of the guide, whose output must match every expected pattern
@@ -130,7 +131,8 @@ restarts_after_crash() {
 }
 
 fails_with_invalid_setting() {
-  succeeds_on 3 'cd /etc/raftqueue && cp node.json /root && sed -i s/NodeId/NodeID2/ node.json && ! systemctl restart raftqueue' &&
+  succeeds_on 3 'cd /etc/raftqueue && cp node.json /root && sed -i s/NodeId/NodeNumber/ node.json' &&
+    succeeds_on 3 '! systemctl restart raftqueue' &&
     await 60 has 3 ActiveState failed && has 3 ExecMainStatus 2 && has 3 NRestarts 0 &&
     succeeds_on 3 'cp /root/node.json /etc/raftqueue && systemctl start raftqueue' && is_ready 3
 }

@@ -21,7 +21,7 @@ public sealed class JobsService(Node node)
     public async ValueTask<EnqueueOutcome> EnqueueAsync(Caller caller, NewJobs jobs, long waitMs, CancellationToken aborted)
     {
         ShardId shard = ShardOf(jobs.Queue);
-        ReadOnlyMemory<byte> body = jobs.Body;
+        ReadOnlyMemory<byte> body = jobs.BodyFor(caller);
         caller.RequireQueue(jobs.Queue);
         if (jobs.HasDeadJobs)
             caller.Require(Roles.Admin, "Enqueuing a dead job");
@@ -47,8 +47,7 @@ public sealed class JobsService(Node node)
                 body = MissingDependencies.Replace(body.Span, ids);
         }
 
-        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, caller.AddTo(body), waitMs, aborted)
-            .ConfigureAwait(false);
+        CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, aborted).ConfigureAwait(false);
         return new EnqueueOutcome(caller.ThrowIfDenied(outcome), jobs.IsSingle) { Missing = missing };
     }
 

@@ -32,6 +32,16 @@ internal static class CallerCommands
     public static ReadOnlyMemory<byte> AddTo(this Caller caller, ReadOnlyMemory<byte> body) =>
         caller.Token is null ? body : CommandEnvelope.WithCaller(body.Span, caller.Encoded);
 
+    /// <summary>Like <see cref="AddTo"/>, for a command in a buffer, which may be reused afterward.</summary>
+    public static ReadOnlyMemory<byte> TakeFrom(this Caller caller, PooledBuffer body)
+    {
+        if (caller.Token is null)
+            return body.Detach();
+        byte[] command = CommandEnvelope.WithCaller(body.WrittenSpan, caller.Encoded);
+        body.Clear();
+        return command;
+    }
+
     public static bool IsDenial(this in CommandOutcome outcome) =>
         outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Unauthorized or ResultCode.Forbidden };
 

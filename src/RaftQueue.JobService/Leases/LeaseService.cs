@@ -26,15 +26,12 @@ public sealed class LeaseService(Node node)
             return new LeaseOutcome(caller.ThrowIfDenied(only), []) { HasKey = request.Key is not null };
         }
 
-        List<(ShardId, ReadOnlyMemory<byte>)>[] commands = [.. request.Finish.Select(static batch => batch.TakeCommands())];
+        List<(ShardId, ReadOnlyMemory<byte>)>[] commands = [.. request.Finish.Select(batch => batch.TakeCommands(caller))];
         bool maySubmit = await TryAuthorizeAsync(caller, request.Finish).ConfigureAwait(false);
 
         // Submit the finished jobs' outcomes and a first lease attempt together, so that they share one round trip through the
         // log. Applying the outcomes may make more jobs available, so the request only starts waiting for a job afterwards.
-        Task<LeaseVerbResults>[] finishing =
-        [
-            .. request.Finish.Select((batch, i) => SubmitAsync(caller, batch, commands[i], maySubmit)),
-        ];
+        Task<LeaseVerbResults>[] finishing = [.. request.Finish.Select((batch, i) => SubmitAsync(batch, commands[i], maySubmit))];
         CommandOutcome leased = await node.LeaseAsync(segments, waitMs: 0, aborted).ConfigureAwait(false);
         LeaseVerbResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
@@ -66,9 +63,9 @@ public sealed class LeaseService(Node node)
     /// </summary>
     public async Task<LeaseVerbResults> FinishAsync(Caller caller, LeaseVerbBatch batch)
     {
-        List<(ShardId, ReadOnlyMemory<byte>)> commands = batch.TakeCommands();
+        List<(ShardId, ReadOnlyMemory<byte>)> commands = batch.TakeCommands(caller);
         bool maySubmit = batch.FollowUps is null || await TryAuthorizeAsync(caller, [batch]).ConfigureAwait(false);
-        LeaseVerbResults results = await SubmitAsync(caller, batch, commands, maySubmit).ConfigureAwait(false);
+        LeaseVerbResults results = await SubmitAsync(batch, commands, maySubmit).ConfigureAwait(false);
         if (results.CommonFailure is { } failure)
             caller.ThrowIfDenied(failure);
         return results;
@@ -108,7 +105,6 @@ public sealed class LeaseService(Node node)
 
     /// <summary>Submits a batch's commands, or reports them as not applied unless <paramref name="maySubmit"/> is true.</summary>
     private async Task<LeaseVerbResults> SubmitAsync(
-        Caller caller,
         LeaseVerbBatch batch,
         List<(ShardId Shard, ReadOnlyMemory<byte> Body)> commands,
         bool maySubmit
@@ -122,7 +118,7 @@ public sealed class LeaseService(Node node)
                 : body;
             sent.Add(
                 maySubmit
-                    ? node.SubmitOwnedAsync(shard, batch.Verb.ToCommand(), caller.AddTo(command)).AsTask()
+                    ? node.SubmitOwnedAsync(shard, batch.Verb.ToCommand(), command).AsTask()
                     : Task.FromResult(CommandOutcome.NotApplied(shard, NotAppliedReason.NoLeader))
             );
         }

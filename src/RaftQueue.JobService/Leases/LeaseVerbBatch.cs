@@ -56,11 +56,11 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     /// <summary>
     /// Takes the command body for each shard that has tokens in this batch out of the batch's buffers.
     /// </summary>
-    internal List<(ShardId Shard, ReadOnlyMemory<byte> Body)> TakeCommands()
+    internal List<(ShardId Shard, ReadOnlyMemory<byte> Body)> TakeCommands(Caller caller)
     {
         var commands = new List<(ShardId, ReadOnlyMemory<byte>)>(_byShard.Count);
         foreach ((ushort shard, ShardTokens tokens) in _byShard)
-            commands.Add((new ShardId(shard), tokens.Finish().Detach()));
+            commands.Add((new ShardId(shard), caller.TakeFrom(tokens.Finish())));
         return commands;
     }
 

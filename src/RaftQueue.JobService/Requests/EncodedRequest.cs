@@ -22,6 +22,15 @@ public abstract class EncodedRequest
         }
     }
 
+    /// <summary>Returns the command with the caller in its envelope, which copies it only once.</summary>
+    internal ReadOnlyMemory<byte> BodyFor(Caller caller)
+    {
+        if (_buffer is null)
+            return caller.AddTo(_body);
+        (_body, _buffer) = (caller.TakeFrom(_buffer), null);
+        return _body;
+    }
+
     /// <summary>Takes the bytes out of the buffer, so that it can be reused before the request is submitted.</summary>
     public void Detach()
     {

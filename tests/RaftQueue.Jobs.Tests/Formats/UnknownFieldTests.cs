@@ -80,10 +80,10 @@ public sealed class UnknownFieldTests
     public void AnUnknownValueAfterTheRareFieldsOfAJobIsSkipped()
     {
         byte[] stored = Command.Encode(
-            (in MessagePackWriter writer) => new RareFields { KeepMs = 5, Group = "g"u8 }.Write(writer)
+            (in MessagePackWriter writer) => new RareFields { KeepMs = 5, Group = "g"u8 }.WriteExceptOwner(writer)
         );
         byte[] extended = [.. stored, .. Enumerable.Repeat((byte)0xc0, 8), .. UnknownFields.Value];
-        Assert.Equal(stored, Command.Encode((in MessagePackWriter writer) => RareFields.Read(extended).Write(writer)));
+        Assert.Equal(stored, Command.Encode((in MessagePackWriter writer) => RareFields.Read(extended).WriteExceptOwner(writer)));
     }
 
     [Fact]

@@ -88,7 +88,7 @@ internal struct JobRecord
     public ulong InlineOwner
     {
         readonly get => _rareOrOwner >= InlineOwnerTag ? _rareOrOwner & MaxInlineOwner : 0;
-        set => _rareOrOwner = InlineOwnerTag | value;
+        set => _rareOrOwner = value == 0 ? 0 : InlineOwnerTag | value;
     }
 
     /// <summary>

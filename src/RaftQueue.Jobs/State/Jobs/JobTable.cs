@@ -220,12 +220,17 @@ internal sealed class JobTable : IDisposable
     {
         FreeBlob(job.Rare);
         _rareOut.Clear();
-        fields.Write(new MessagePackWriter(_rareOut));
-        int firstPresent = _rareOut.WrittenSpan.IndexOfAnyExcept(Nil);
-        if (firstPresent == RareFields.OwnerIndex && fields.Owner is > 0 and <= JobRecord.MaxInlineOwner)
+        var writer = new MessagePackWriter(_rareOut);
+        RecordWriter record = fields.WriteExceptOwner(writer);
+        if (!_rareOut.WrittenSpan.ContainsAnyExcept(Nil) && fields.Owner <= JobRecord.MaxInlineOwner)
+        {
             job.InlineOwner = fields.Owner;
-        else
-            job.Rare = firstPresent < 0 ? BlobRef.None : Blobs.Write(_rareOut.WrittenSpan, district);
+            return;
+        }
+
+        if (record.BeginOptional(fields.Owner != 0))
+            writer.WriteUInt64(fields.Owner);
+        job.Rare = Blobs.Write(_rareOut.WrittenSpan, district);
     }
 
     public void SetPayload(ref JobRecord job, PayloadKind kind, ReadOnlySpan<byte> payload, int district = 0)

@@ -10,9 +10,6 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal ref struct RareFields
 {
-    /// <summary>The number of fields before <see cref="Owner"/>, which must be the last one to be stored inline.</summary>
-    public const int OwnerIndex = 15;
-
     public long? ExpireAfterMs;
     public long? KeepMs;
     public long? KeepDeadMs;
@@ -77,7 +74,10 @@ internal ref struct RareFields
             Limits = spec.Limits,
         };
 
-    public readonly void Write(in MessagePackWriter writer)
+    /// <summary>
+    /// Writes every field before <see cref="Owner"/>, and returns the record to which the owner can be appended.
+    /// </summary>
+    public readonly RecordWriter WriteExceptOwner(in MessagePackWriter writer)
     {
         writer.WriteInt64OrNil(ExpireAfterMs);
         writer.WriteInt64OrNil(KeepMs);
@@ -110,8 +110,7 @@ internal ref struct RareFields
             writer.WriteBinary(DependsOn);
         if (record.BeginOptional(!Limits.IsEmpty))
             writer.WriteRaw(Limits);
-        if (record.BeginOptional(Owner != 0))
-            writer.WriteUInt64(Owner);
+        return record;
     }
 
     public static RareFields Read(ReadOnlySpan<byte> bytes)

@@ -5,6 +5,7 @@
 #
 # Usage: boot.sh ROOT HOSTNAME
 set -euo pipefail
+[ $$ -eq 1 ] || { echo "boot.sh must be process 1 of its own namespaces" >&2; exit 1; }
 root="$1"
 hostname "$2"
 mount --bind "$root" "$root"

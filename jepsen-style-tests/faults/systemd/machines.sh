@@ -1,6 +1,7 @@
 # Creates a workstation and machines with a real systemd, each in its own namespaces, and connects them to a bridge. Source it
 # after suite.sh, and call remove_machines before exiting. Machine N is queueN.example.org at 10.0.0.N.
-cgroups="$(findmnt -n -t cgroup2 -o TARGET | head -1)/raftqueue-test-$$"
+cgroup_root="$(findmnt -n -t cgroup2 -o TARGET | head -1)"
+cgroups="$cgroup_root/raftqueue-test-$$"
 workstation=""
 declare -A machines=() # the process id of each machine's `unshare`, by machine number
 

@@ -14,6 +14,8 @@ unit=/etc/systemd/system/raftqueue.service
 teams=(billing search)
 producers=()
 
+trap 'interrupted 129' HUP # the machines have their own sessions, so they would outlive a closed terminal
+
 stop_load() {
   touch "$scratch/work/stop"
   [ "${#producers[@]}" -eq 0 ] || wait "${producers[@]}"
@@ -150,6 +152,7 @@ stays_stopped_after_removal() {
 }
 
 [ "$(id -u)" -eq 0 ] || abort "this suite needs root to create namespaces"
+[ -n "$cgroup_root" ] || abort "this suite needs a mounted cgroup2 file system"
 for command in systemd-analyze ip curl jq /usr/bin/python3 prometheus; do
   command -v "$command" >/dev/null || abort "this suite needs the command $command"
 done
@@ -178,6 +181,9 @@ step "7. Pull the cable" succeeded '1 +voter.* no' 'leader node [23]'
 check "both teams enqueue jobs without node 1" load_continues
 on_workstation ip link set cable1 up
 step "8. Reconnect the cable"
+step "Return to the cluster later"
+# The rest must work in a new session. Only the checks of this suite need as_team.
+echo '. cluster/session.sh; eval "$(. ../load-session; declare -f as_team)"' >"$scratch/session"
 step "Restart the nodes"
 step "Renew the certificates"
 check "the nodes serve the renewed certificates" serves_renewed_certificates

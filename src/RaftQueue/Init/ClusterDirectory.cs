@@ -57,6 +57,11 @@ internal sealed class ClusterDirectory(string root)
         if (settings.Members.Count >= InitCommand.MaxHosts)
             throw new UsageException($"a cluster has at most {InitCommand.MaxHosts} nodes; {advice}");
 
+        // The newest node may have been removed before the token was rotated.
+        string clientToken = Path.Combine(Client, SettingsFile.AdminToken);
+        if (File.Exists(clientToken) && File.ReadAllText(clientToken).Trim() != Shared(SettingsFile.AdminToken))
+            throw new UsageException($"the admin token in {Node(newest)} differs from {clientToken}; update the outdated copy.");
+
         int id = Math.Max(newest, settings.Members.Max(member => member.Id)) + 1;
         Member added = settings.Members[^1] with { Id = id, Host = host };
         NodeCertificate certificate = Issue(added, now);

@@ -207,6 +207,18 @@ public sealed class InitTests : IDisposable
         Assert.Contains("is valid only from", expired.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void AnAddedNodeNeverGetsAnOutdatedAdminToken()
+    {
+        Init("a b c");
+        File.WriteAllText(PathOf("client/admin-token"), "a-token-that-was-rotated");
+
+        UsageException exception = Assert.Throws<UsageException>(() => Init("--add d"));
+
+        Assert.Contains("differs from", exception.Message, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(PathOf("node4")));
+    }
+
     private string Init(string arguments, DateTimeOffset? now = null) =>
         InitCommand.Run(
             InitCommand.Build().Parse(["--dir", PathOf(""), .. arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries)]),

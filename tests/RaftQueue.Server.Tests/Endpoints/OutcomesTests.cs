@@ -136,7 +136,7 @@ public sealed class OutcomesTests
         scratch.Body.Write(Encoding.UTF8.GetBytes($"{{\"acks\":[{acks}]}}"));
         using var request = new LeaseVerbRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 2, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
-        Assert.Equal([First, Second], request.Batch.TakeCommands().Select(command => command.Shard));
+        Assert.Equal([First, Second], request.Batch.TakeCommands(Caller.Anonymous).Select(command => command.Shard));
         var results = new LeaseVerbResults(request.Batch, outcomes);
         if (Outcomes.Refused(results) is { } whole)
             return $"{whole.Code.Status} {whole.Code.Text}";

@@ -114,7 +114,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         await SubmitAsync(
             http,
             CommandType.Lease,
-            order.Segments(shards: 1, _turns)[0].Body,
+            order.Segments(Caller.Anonymous, shards: 1, _turns)[0].Body,
             200,
             static (ReplyWriter reply, scoped ref MessagePackReader body) =>
             {
@@ -138,7 +138,7 @@ internal sealed class PeerHttp(Peer peer, PeerSettings settings)
         await SubmitAsync(
             http,
             CommandType.Ack,
-            request.Batch.Commands().Single().Body.WrittenMemory,
+            request.Batch.TakeCommands(Caller.Anonymous).Single().Body,
             200,
             (ReplyWriter reply, scoped ref MessagePackReader body) =>
             {

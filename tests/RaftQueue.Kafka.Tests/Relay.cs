@@ -9,11 +9,18 @@ internal sealed class Relay : IDisposable
 {
     private readonly Process _process;
     private readonly ConcurrentQueue<string> _output = new();
+    private volatile bool _hasOutputEnded; // The process can exit before its last lines have been read.
 
     public Relay(LocalCluster cluster, params string[] arguments)
     {
         _process = Run.StartProgram(Path.Combine(AppContext.BaseDirectory, "raftqueue-kafka"), cluster.Environment, arguments);
-        _process.ErrorDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
+        _process.ErrorDataReceived += (_, line) =>
+        {
+            if (line.Data is null)
+                _hasOutputEnded = true;
+            else
+                _output.Enqueue(line.Data);
+        };
         _process.BeginErrorReadLine();
     }
 
@@ -21,7 +28,7 @@ internal sealed class Relay : IDisposable
     {
         try
         {
-            await Run.UntilAsync("the relay logs the text", () => Task.FromResult(Count(text) > 0 || _process.HasExited));
+            await Run.UntilAsync("the relay logs the text", () => Task.FromResult(Count(text) > 0 || _hasOutputEnded));
         }
         finally
         {

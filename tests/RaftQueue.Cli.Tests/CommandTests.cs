@@ -32,6 +32,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Equal("ready", job.GetProperty("state").GetString());
         Assert.Equal("""{"n":12345678901234567890,"f":1.0}""", job.GetProperty("payload").GetRawText());
         Assert.Equal(3, job.GetProperty("priority").GetInt32());
+        Assert.Equal($"raftqueue {Primitives.Release.Version}", job.GetProperty("source").GetString());
         Assert.Contains("state:      ready", (await cluster.CommandAsync("job", id)).Ok(), StringComparison.Ordinal);
         Assert.Equal($"{id} succeeded", (await cluster.CommandAsync("work", "way", "--once", "--", "cat")).Ok());
         Assert.Equal(

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftQueue.Faktory.Tests.Support;
+using RaftQueue.Primitives;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Faktory.Tests;
@@ -116,6 +117,7 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
         );
         Assert.Equal("{}", await client.RequestAsync($"PUSHB [{jobs}]"));
         JsonNode info = JsonNode.Parse((await client.RequestAsync("INFO"))!)!;
+        Assert.Equal($"RaftQueue {Release.Version}", (string?)info["server"]!["faktory_version"]);
         Assert.Equal(
             (1250, 1250),
             (info["faktory"]!["queues"]!["many0"]!.GetValue<int>(), info["faktory"]!["queues"]!["many1"]!.GetValue<int>())

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using RaftQueue.Faktory.Protocol;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Faktory.Commands;
 
@@ -50,7 +51,7 @@ internal static class InfoHandler
             },
             ["server"] = new JsonObject
             {
-                ["faktory_version"] = $"RaftQueue {typeof(InfoHandler).Assembly.GetName().Version?.ToString(3)}",
+                ["faktory_version"] = $"RaftQueue {Release.Version}",
                 ["uptime"] = context.FrontEnd.UptimeSeconds,
                 ["connections"] = context.FrontEnd.Connections,
                 ["command_count"] = context.FrontEnd.Commands,

@@ -182,7 +182,7 @@ internal static class EnqueueCommand
             Limits = parsed.GetValue(Limits) is { Length: > 0 } limits ? limits : null,
             DependsOn = parsed.GetValue(DependsOn) is { Length: > 0 } others ? others : null,
             Type = parsed.GetValue(Type),
-            Source = $"raftqueue {typeof(EnqueueCommand).Assembly.GetName().Version?.ToString(3)}",
+            Source = $"raftqueue {Primitives.Release.Version}",
             MaxAttempts = parsed.GetValue(MaxAttempts),
             Tags = parsed.GetValue(Tags) is { Length: > 0 } tags ? tags : null,
             Unique = parsed.GetValue(UniqueKey) is { } key ? new UniqueOptions(key) : null,

@@ -11,7 +11,8 @@ RUN test -x /out/raftqueue || \
     dotnet publish src/RaftQueue -c Release -r "linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')" -o /out
 
 FROM ${BASE}
-COPY --from=build /out/raftqueue /opt/raftqueue/
+# The license files exist in the image that `make release` passes as SDK.
+COPY --from=build /out/raftqueue /out/LICENSE* /out/THIRD-PARTY-NOTICES* /opt/raftqueue/
 
 # 1654 is the "app" user in Microsoft's images. A numeric ID also works in images that do not define that user.
 RUN mkdir -p /var/lib/raftqueue /run/raftqueue && chown 1654:1654 /var/lib/raftqueue /run/raftqueue

@@ -1,6 +1,7 @@
-.PHONY: help build test soak lint format golden sim bench release release-jit packages
+.PHONY: help build test soak lint format golden sim bench release
 SIM ?= --minutes 5
 SYSTEMS ?= linux-x64 linux-arm64 osx-arm64 win-x64
+RELEASE_DIRECTORY ?= out/release
 BENCH ?= cycle --connections 16 --batch 100 --seconds 8
 
 help: ## lists the targets
@@ -33,11 +34,5 @@ sim: ## injects random faults in virtual time; to replay one seed: make sim SIM=
 bench: ## load-tests the cluster of 'raftqueue dev'; for another workload: make bench BENCH="enqueue --batch 1"
 	dotnet run -c Release --project src/RaftQueue -- bench $(BENCH)
 
-release: ## builds self-contained executables in out/SYSTEM; for some systems only: make release SYSTEMS="linux-x64 osx-arm64"
-	for system in $(SYSTEMS); do dotnet publish src/RaftQueue -c Release -r $$system -o out/$$system || exit 1; done
-
-release-jit: ## builds out/jit for x64 Linux with the JIT compiler, which starts more slowly but is faster once it has warmed up
-	dotnet publish src/RaftQueue -c Release -r linux-x64 -p:PublishAot=false -o out/jit
-
-packages: ## builds the NuGet packages (tools, client and libraries) in out/packages
-	for project in RaftQueue RaftQueue.Client RaftQueue.Extensions.Hosting RaftQueue.Kafka RaftQueue.Outbox RaftQueue.Outbox.EntityFrameworkCore RaftQueue.Testing; do dotnet pack src/$$project -c Release -o out/packages || exit 1; done
+release: ## builds all artifacts of a release in out/release; for fewer systems: make release SYSTEMS=linux-x64
+	packaging/release.sh "$(RELEASE_DIRECTORY)" $(SYSTEMS)

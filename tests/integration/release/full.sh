@@ -1,0 +1,129 @@
+#!/usr/bin/env bash
+# Runs `make release` for this machine's system, installs each artifact into an empty environment as docs/operations/installing.md
+# describes, and runs the README's first job on it. The release compiles everything, so only `make soak` runs this suite.
+#
+# Needs root, make, gcc, curl, jq, unzip, docker, debootstrap if there is no base image, and helm or micromamba. Removes the image
+# that it builds. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+. tests/integration/release/empty.sh
+. jepsen-style-tests/faults/compose/docker.sh
+dotnet restore src/RaftQueue -v q
+. packaging/artifacts.sh
+image="raftqueue:$version"
+container="raftqueue-release-$$"
+remove_image=false
+
+clean_up() {
+  docker rm -fv "$container" >/dev/null 2>&1
+  ! $remove_image || docker image rm "$image" >/dev/null 2>&1
+  remove_containers
+}
+
+quietly() { "$@" >"$scratch/output" 2>&1; }
+
+release() { quietly make release SYSTEMS="$native_system" RELEASE_DIRECTORY="$out"; }
+
+is_refused() { ! release && grep -qF "$1" "$scratch/output" && [ ! -e "$out" ]; } # is_refused MESSAGE
+
+fails_without_helm() {
+  mkdir "$scratch/tools" && ln -s "$(command -v make)" "$(command -v dotnet)" /usr/bin/{realpath,dirname} /bin/bash "$scratch/tools"
+  PATH="$scratch/tools" release
+  grep -qF "'helm' is not on the PATH" "$scratch/output" && [ ! -e "$out" ]
+}
+
+fails_with_another_chart_version() (
+  sed 's/^version:.*/version: 0.0.1/' "$chart_file" >"$scratch/Chart.yaml"
+  export -f quietly release is_refused
+  export scratch out native_system
+  unshare --mount bash -c "mount --bind '$scratch/Chart.yaml' $chart_file && is_refused \"is '0.0.1', but the program's version\""
+)
+
+checksums_cover_every_file() { diff <(ls "$out" | grep -vx SHA256SUMS) <(cut -c 67- "$out/SHA256SUMS") >"$scratch/output"; }
+
+is_complete_package() { # is_complete_package FILE: has the metadata, no path of this machine, and its own dependencies in the folder
+  local unpacked="$scratch/unpacked" element dependency
+  rm -rf "$unpacked" && quietly unzip -q "$1" -d "$unpacked" || return 1
+  for element in description tags license readme copyright authors; do
+    [ -n "$(nuspec_value "$unpacked" "$element")" ] || { echo "<$element> is missing" >"$scratch/output"; return 1; }
+  done
+  for dependency in $(sed -n 's/.*<dependency id="\(RaftQueue[^"]*\)" version="\([^"]*\)".*/\1.\2/p' "$unpacked"/*.nuspec); do
+    quietly ls "$out/$dependency.nupkg" || return 1
+  done
+  ! quietly grep -rlF "$PWD/" "$unpacked"
+}
+
+sbom_lists() { # sbom_lists PROGRAM COMPONENT…: also checks that the dependency graph refers only to listed components
+  quietly jq -e '($ARGS.positional - [.components[].name] == [])
+    and ([.dependencies[] | .ref, .dependsOn[]] - [.metadata.component, .components[] | .["bom-ref"]] == [])' \
+    "$out/$1-$version.cdx.json" --args "${@:2}"
+}
+
+create_application() {
+  cp tests/integration/release/Program.cs "$home" &&
+    online "dotnet new console -o app --no-restore" || return 1
+  local commands
+  commands="$(shell_blocks docs/operations/installing.md "Reference the libraries")" &&
+    online "cd app; $commands
+      for library in Client Outbox.EntityFrameworkCore Testing; do dotnet add package RaftQueue.\$library --version $version; done
+      mv ../Program.cs . && dotnet build -o ../built"
+}
+
+load_image() {
+  local commands
+  commands="$(shell_blocks docs/operations/installing.md "Load the container image")" && docker image rm "$image" >/dev/null &&
+    quietly env -C "$home" bash -ec "${commands//linux-x64/$native_system}"
+}
+
+has_label() { [ "$(docker inspect -f "{{index .Config.Labels \"org.opencontainers.image.$1\"}}" "$image")" = "$2" ]; }
+
+image_runs_first_job() {
+  quietly docker run -d --name "$container" --network none "$image" dev --data /var/lib/raftqueue/dev &&
+    quietly nsenter --net --target "$(docker inspect -f '{{.State.Pid}}' "$container")" bash "$scratch/first-job.sh" \
+      "raftqueue() { docker exec $container /opt/raftqueue/raftqueue \"\$@\"; }; $first_job"
+}
+
+image_has_notices() { quietly docker cp "$container:/opt/raftqueue" "$scratch/opt" && has_notices "$scratch/opt" Npgsql Preact; }
+
+chart_uses_image() {
+  quietly helm template queue "$out/raftqueue-$version.tgz" --set image.repository=raftqueue,secretName=secrets &&
+    grep -qE "image: \"?$image\"?$" "$scratch/output"
+}
+
+if ! command -v helm >/dev/null; then
+  quietly micromamba create -y -q -p "$scratch/conda" --override-channels -c conda-forge kubernetes-helm=4.2.0 ||
+    abort "Helm is on the PATH, or micromamba installs it" "$scratch/output"
+  PATH="$PATH:$scratch/conda/bin"
+fi
+chart_file=cluster-config/helm/raftqueue/Chart.yaml
+start_docker || abort "dockerd starts"
+build_base || abort "the base image is built"
+! quietly docker image inspect "$image" || abort "the image $image, which this suite would replace, does not exist"
+remove_image=true
+
+check "a release without Helm fails and names it" fails_without_helm
+check "a release fails if the chart has another version" fails_with_another_chart_version
+release || abort "make release succeeds" "$scratch/output"
+new_home
+check "the checksums match" install_by_guide offline "Verify the files"
+check "the checksums cover every file" checksums_cover_every_file
+for package in RaftQueue{,.Client,.Extensions.Hosting,.Kafka,.Outbox,.Outbox.EntityFrameworkCore,.Testing}; do
+  check "the package $package is complete" is_complete_package "$out/$package.$version.nupkg"
+done
+check "the SBOM lists the packages, the runtime and the dashboard's libraries" \
+  sbom_lists raftqueue Npgsql Cronos "Microsoft."{NETCore,AspNetCore}".App.Runtime.$native_system" preact htm uplot
+check "the Kafka tool has its own SBOM" sbom_lists raftqueue-kafka Confluent.Kafka librdkafka.redist
+check "the chart deploys the image of the release" chart_uses_image
+
+check_archive
+check "a new project references the libraries as the guide describes" create_application
+check "the project enqueues and handles the first job" runs_first_job "dotnet built/app.dll"
+check_tool
+check "the Kafka tool is installed" install_by_guide offline "Install the Kafka tool"
+check "the Kafka tool starts" offline "raftqueue-kafka --help"
+
+check "the image is loaded as the guide describes" load_image
+check "the image is labeled with its version" has_label version "$version"
+check "the image runs the README's first job" image_runs_first_job
+check "the image has the license and the notices" image_has_notices
+finish

@@ -55,7 +55,7 @@ embedded_components() { # the parts of the raftqueue executable that are not pac
 
 sbom() { # sbom PROJECT COMMAND-NAME ADDED-COMPONENTS
   dotnet tool exec --yes CycloneDX@6.3.1 -- "src/$1/$1.csproj" --disable-package-restore --output "$work" \
-    --output-format Json --filename bom.json --set-name "$2" --set-version "$version" >"$work/sbom.log" ||
+    --output-format Json --filename bom.json --set-name "$2" --set-version "$version" >"$work/sbom.log" 2>&1 ||
     die "CycloneDX failed: $(tail "$work/sbom.log")"
   jq -f packaging/sbom.jq --arg bundled "$(bundled_packages "$1")" --argjson added "$(jq -s <<<"$3")" "$work/bom.json" \
     >"$out/$2-$version.cdx.json"
@@ -76,7 +76,7 @@ image() { # gives the Dockerfile an SDK image that already contains the program,
 helm package "$chart" --destination "$out" >/dev/null
 for project in $(grep -l '<IsPackable>true' src/*/*.csproj | cut -d/ -f2); do
   echo "== package $project"
-  dotnet build "src/$project" -c Release -v q -nologo -consoleLoggerParameters:NoSummary
+  dotnet build "src/$project" -c Release -v q -nologo
   pack "$project"
 done
 echo "== SBOMs"

@@ -27,7 +27,8 @@ release() { quietly make release SYSTEMS="$native_system" RELEASE_DIRECTORY="$ou
 is_refused() { ! release && grep -qF "$1" "$scratch/output" && [ ! -e "$out" ]; } # is_refused MESSAGE
 
 fails_without_helm() {
-  mkdir "$scratch/tools" && ln -s "$(command -v make)" "$(command -v dotnet)" /usr/bin/{realpath,dirname} /bin/bash "$scratch/tools"
+  mkdir "$scratch/tools"
+  ln -s "$(command -v make)" "$(command -v dotnet)" /usr/bin/{realpath,dirname} /bin/bash "$scratch/tools"
   PATH="$scratch/tools" release
   grep -qF "'helm' is not on the PATH" "$scratch/output" && [ ! -e "$out" ]
 }
@@ -41,7 +42,7 @@ fails_with_another_chart_version() (
 
 checksums_cover_every_file() { diff <(ls "$out" | grep -vx SHA256SUMS) <(cut -c 67- "$out/SHA256SUMS") >"$scratch/output"; }
 
-is_complete_package() { # is_complete_package FILE: has the metadata, no path of this machine, and its own dependencies in the folder
+is_complete_package() { # is_complete_package FILE: has the metadata, and its RaftQueue dependencies are in the release
   local unpacked="$scratch/unpacked" element dependency
   rm -rf "$unpacked" && quietly unzip -q "$1" -d "$unpacked" || return 1
   for element in description tags license readme copyright authors; do
@@ -50,7 +51,6 @@ is_complete_package() { # is_complete_package FILE: has the metadata, no path of
   for dependency in $(sed -n 's/.*<dependency id="\(RaftQueue[^"]*\)" version="\([^"]*\)".*/\1.\2/p' "$unpacked"/*.nuspec); do
     quietly ls "$out/$dependency.nupkg" || return 1
   done
-  ! quietly grep -rlF "$PWD/" "$unpacked"
 }
 
 sbom_lists() { # sbom_lists PROGRAM COMPONENT…: also checks that the dependency graph refers only to listed components
@@ -69,16 +69,20 @@ create_application() {
       mv ../Program.cs . && dotnet build -o ../built"
 }
 
+libraries_embed_their_sources() {
+  cp tests/integration/release/Symbols.cs "$home" && online "dotnet run Symbols.cs -- built/RaftQueue.*.dll"
+}
+
 load_image() {
   local commands
   commands="$(shell_blocks docs/operations/installing.md "Load the container image")" && docker image rm "$image" >/dev/null &&
-    quietly env -C "$home" bash -ec "${commands//linux-x64/$native_system}"
+    quietly env -C "$home" HOME="$home" bash -ec "${commands//linux-x64/$native_system}"
 }
 
 has_label() { [ "$(docker inspect -f "{{index .Config.Labels \"org.opencontainers.image.$1\"}}" "$image")" = "$2" ]; }
 
 image_runs_first_job() {
-  quietly docker run -d --name "$container" --network none "$image" dev --data /var/lib/raftqueue/dev &&
+  quietly docker run -d --pull never --name "$container" --network none "$image" dev --data /var/lib/raftqueue/dev &&
     quietly nsenter --net --target "$(docker inspect -f '{{.State.Pid}}' "$container")" bash "$scratch/first-job.sh" \
       "raftqueue() { docker exec $container /opt/raftqueue/raftqueue \"\$@\"; }; $first_job"
 }
@@ -86,7 +90,8 @@ image_runs_first_job() {
 image_has_notices() { quietly docker cp "$container:/opt/raftqueue" "$scratch/opt" && has_notices "$scratch/opt" Npgsql Preact; }
 
 chart_uses_image() {
-  quietly helm template queue "$out/raftqueue-$version.tgz" --set image.repository=raftqueue,secretName=secrets &&
+  install_by_guide offline "Install the Helm chart" && quietly ls "$home/raftqueue/update-pods.sh" &&
+    quietly helm template queue "$home/raftqueue" --set image.repository=raftqueue,secretName=secrets &&
     grep -qE "image: \"?$image\"?$" "$scratch/output"
 }
 
@@ -118,6 +123,7 @@ check "the chart deploys the image of the release" chart_uses_image
 check_archive
 check "a new project references the libraries as the guide describes" create_application
 check "the project enqueues and handles the first job" runs_first_job "dotnet built/app.dll"
+check "the libraries embed their symbols and sources, without this machine's paths" libraries_embed_their_sources
 check_tool
 check "the Kafka tool is installed" install_by_guide offline "Install the Kafka tool"
 check "the Kafka tool starts" offline "raftqueue-kafka --help"

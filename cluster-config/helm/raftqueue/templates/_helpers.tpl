@@ -1,0 +1,93 @@
+{{/* The name of the StatefulSet. Kubernetes appends up to 11 characters to it in a label, which holds 63. */}}
+{{- define "raftqueue.name" -}}
+{{- $name := contains "raftqueue" .Release.Name | ternary .Release.Name (printf "%s-raftqueue" .Release.Name) -}}
+{{- if gt (len $name) 52 }}{{ fail (printf "the name %s is longer than 52 characters" $name) }}{{ end -}}
+{{- $name -}}
+{{- end }}
+
+{{/* The DNS domain that contains the name of each pod. */}}
+{{- define "raftqueue.domain" -}}
+{{ include "raftqueue.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "raftqueue.scheme" -}}
+{{ if .Values.tls.httpsSecretName }}https{{ else }}http{{ end }}
+{{- end }}
+
+{{- define "raftqueue.port" -}}
+{{ if .Values.tls.httpsSecretName }}8443{{ else }}8080{{ end }}
+{{- end }}
+
+{{- define "raftqueue.selectorLabels" -}}
+app.kubernetes.io/name: raftqueue
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "raftqueue.labels" -}}
+{{ include "raftqueue.selectorLabels" . }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{/*
+The settings are part of the pod instead of a shared ConfigMap. A container that restarts therefore keeps its settings, and an
+invalid setting reaches only the pods that have been replaced.
+*/}}
+{{- define "raftqueue.env" -}}
+{{- $name := include "raftqueue.name" . }}
+{{- $domain := include "raftqueue.domain" . }}
+{{- $scheme := include "raftqueue.scheme" . }}
+{{- $port := include "raftqueue.port" . }}
+{{- $settings := dict
+  "ClusterId" (printf "%s.%s" $name .Release.Namespace)
+  "NodeId" "$(POD_INDEX)"
+  "DataDirectory" "/var/lib/raftqueue/data"
+  "Http" (printf "%s://0.0.0.0:%s" $scheme $port)
+  "Peer" "0.0.0.0:9090"
+  "AdminTokenFile" "/etc/raftqueue/secrets/admin-token"
+  "ClusterSecretFile" "/etc/raftqueue/secrets/cluster-secret" }}
+{{- /* A node uses Members only if all of them are empty, so a pod that is added later needs no Join setting. */}}
+{{- range $index := until (int .Values.replicas) }}
+  {{- $host := printf "%s-%d.%s" $name (add1 $index) $domain }}
+  {{- $_ := set $settings (printf "Members:%d:Id" $index) (add1 $index) }}
+  {{- $_ := set $settings (printf "Members:%d:Peer" $index) (printf "%s:9090" $host) }}
+  {{- $_ := set $settings (printf "Members:%d:Http" $index) (printf "%s://%s:%s" $scheme $host $port) }}
+{{- end }}
+{{- if .Values.faktory }}
+  {{- $_ := set $settings "Faktory" "0.0.0.0:7419" }}
+{{- end }}
+{{- if .Values.tls.peerSecretName }}
+  {{- $_ := set $settings "PeerTls:Certificate" "/etc/raftqueue/peer/tls.crt" }}
+  {{- $_ := set $settings "PeerTls:Key" "/etc/raftqueue/peer/tls.key" }}
+  {{- $_ := set $settings "PeerTls:CertificateAuthority" "/etc/raftqueue/peer/ca.crt" }}
+{{- end }}
+{{- range $key, $value := .Values.settings }}
+  {{- if hasKey $settings $key }}{{ fail (printf "settings.%s is set by the chart" $key) }}{{ end }}
+  {{- $_ := set $settings $key $value }}
+{{- end -}}
+- name: POD_INDEX
+  valueFrom:
+    fieldRef:
+      fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+{{- range $key, $value := $settings }}
+- name: RaftQueue__{{ replace ":" "__" $key }}
+  {{- /* toJson keeps a large number out of exponent notation. */}}
+  value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+{{- end }}
+{{- /* The RAFTQUEUE_ variables configure the command-line client for "kubectl exec". */}}
+- name: RAFTQUEUE_TOKEN_FILE
+  value: /etc/raftqueue/secrets/admin-token
+- name: RAFTQUEUE_SERVER
+  value: {{ $scheme }}://{{ $name }}-$(POD_INDEX).{{ $domain }}:{{ $port }}
+{{- if .Values.tls.httpsSecretName }}
+- name: RAFTQUEUE_CA
+  value: /etc/raftqueue/https/ca.crt
+- name: Kestrel__Certificates__Default__Path
+  value: /etc/raftqueue/https/tls.crt
+- name: Kestrel__Certificates__Default__KeyPath
+  value: /etc/raftqueue/https/tls.key
+{{- end }}
+{{- with .Values.extraEnv }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}

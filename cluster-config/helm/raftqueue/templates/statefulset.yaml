@@ -1,0 +1,129 @@
+{{- $secrets := dict
+  "secrets" (required "secretName must name a Secret with the keys admin-token and cluster-secret" .Values.secretName)
+  "https" .Values.tls.httpsSecretName
+  "peer" .Values.tls.peerSecretName }}
+{{- $term := dict
+  "topologyKey" .Values.antiAffinity.topologyKey
+  "labelSelector" (dict "matchLabels" (include "raftqueue.selectorLabels" . | fromYaml)) -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "raftqueue.name" . }}
+  labels:
+    {{- include "raftqueue.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ include "raftqueue.name" . }}-nodes
+  replicas: {{ .Values.replicas }}
+  # A pod's ordinal is its NodeId.
+  ordinals:
+    start: 1
+  # No pod becomes ready until the others run.
+  podManagementPolicy: Parallel
+  # RollingUpdate ignores the disruption budget and stops a pod while another one is down. update-pods.sh replaces the pods.
+  updateStrategy:
+    type: OnDelete
+  selector:
+    matchLabels:
+      {{- include "raftqueue.selectorLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "raftqueue.selectorLabels" . | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
+        # The default policy would make the data accessible to the group at every start.
+        fsGroupChangePolicy: OnRootMismatch
+        {{- range $key, $id := .Values.podSecurityContext }}
+        {{ $key }}: {{ toJson $id }}
+        {{- end }}
+      affinity:
+        podAntiAffinity:
+          {{- if .Values.antiAffinity.required }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            {{- list $term | toYaml | nindent 12 }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- dict "weight" 100 "podAffinityTerm" $term | list | toYaml | nindent 12 }}
+          {{- end }}
+      {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+      {{- if $value }}
+      {{- dict $key $value | toYaml | nindent 6 }}
+      {{- end }}
+      {{- end }}
+      containers:
+        - name: raftqueue
+          {{- $repository := required "image.repository must name the image that you pushed" .Values.image.repository }}
+          image: {{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if .Values.maintenance }}
+          command: [sh, -c, "trap exit TERM; sleep infinity & wait"]
+          {{- else }}
+          args: [serve]
+          {{- $scheme := include "raftqueue.scheme" . | upper }}
+          # Opening a large data directory can take minutes.
+          startupProbe:
+            httpGet: { path: /healthz/live, port: client, scheme: {{ $scheme }} }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: { path: /healthz/live, port: client, scheme: {{ $scheme }} }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          {{- end }}
+          readinessProbe:
+            httpGet: { path: /healthz/ready, port: client, scheme: {{ include "raftqueue.scheme" . | upper }} }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 2
+          env:
+            {{- include "raftqueue.env" . | nindent 12 }}
+          ports:
+            - { name: client, containerPort: {{ include "raftqueue.port" . }} }
+            - { name: peer, containerPort: 9090 }
+            {{- if .Values.faktory }}
+            - { name: faktory, containerPort: 7419 }
+            {{- end }}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/raftqueue }
+            {{- range $volume, $secret := $secrets }}
+            {{- if $secret }}
+            - { name: {{ $volume }}, mountPath: /etc/raftqueue/{{ $volume }}, readOnly: true }
+            {{- end }}
+            {{- end }}
+      volumes:
+        {{- range $volume, $secret := $secrets }}
+        {{- if $secret }}
+        - name: {{ $volume }}
+          secret: { secretName: {{ quote $secret }}, defaultMode: 288 } # 0440
+        {{- end }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClassName }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.persistence.size }}

@@ -43,6 +43,8 @@ change_under_load() {
   step "Roll back"
   require "an update to an invalid setting stops after one pod" stops_after_one_pod settings.MaxQeues=1
   step "Roll back"
+  require "an update to pods that run but never become ready stops after one pod" stops_after_one_pod maintenance=true
+  step "Roll back" "evicted raftqueue-3"
   require "an update waits for a member that does not vote yet" update_waits_for_learner
   check "Prometheus scrapes all nodes" prometheus_scrapes
   for id in 4 5; do create_volume "$id" "data-raftqueue-$id" >/dev/null; done
@@ -63,12 +65,18 @@ restores_backup() {
 reinstalls_without_tls() {
   session 'helm install raftqueue "$chart" --values raftqueue-values.yaml --set image.tag=missing,antiAffinity.required=true \
       --set tls.httpsSecretName=,tls.peerSecretName=,faktory=true --set-json "settings={\"Limits:PayloadBytes\":4194304}"
-    until [ "$(kubectl get pods --output yaml | grep -c "match pod anti-affinity rules")" = 2 ]; do sleep 1; done' &&
+    until [ "$(kubectl get pods --output json | grep -c "match pod anti-affinity rules")" = 2 ]; do sleep 1; done' &&
     session "$upgrade --set image.tag=,antiAffinity.required=false; $update_pods" && has_confirmed_jobs
 }
 
 faktory_greets() {
   session 'until exec 3<>/dev/tcp/raftqueue.raftqueue.svc/7419; do sleep 1; done; head -1 <&3' && output_has '^\+HI '
+}
+
+forwards_port() {
+  session 'kubectl port-forward raftqueue-1 8080 &
+    trap "kill $!" EXIT
+    until curl -fsS http://localhost:8080/healthz/live; do sleep 1; done'
 }
 
 has_lost_majority() { [ "$(fewest_running)" = 1 ]; }
@@ -91,4 +99,5 @@ recover_from_outages() {
   check "the service leads to the Faktory port" faktory_greets
   check "for comparison, RollingUpdate loses the majority while pod 2 is down" rolling_update_loses_majority
   step "Reach a node without a majority" '2 +voter.* no'
+  check "kubectl port-forward reaches a node without a majority" forwards_port
 }

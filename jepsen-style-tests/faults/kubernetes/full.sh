@@ -1,4 +1,5 @@
 # The parts of run.sh that --short omits.
+install='helm install raftqueue "$chart" --values raftqueue-values.yaml'
 upgrade='helm upgrade raftqueue "$chart" --reset-then-reuse-values'
 
 stops_after_one_pod() { # stops_after_one_pod VALUE: a second run of the script must not get any further
@@ -61,12 +62,18 @@ restores_backup() {
   session 'raftqueue enqueue mail-load "\"after the backup\""' && follow "Restore a backup" && has_confirmed_jobs
 }
 
-# The first attempt keeps the default anti-affinity and names a missing image, so no node runs and the budget allows nothing.
+keeps_pods_apart() {
+  session "$install --set antiAffinity.required=true"'
+    until [ "$(kubectl get pods --output json | grep -c "match pod anti-affinity rules")" = 2 ]; do sleep 1; done
+    helm uninstall raftqueue --cascade foreground --wait'
+}
+
+# The first revision names a missing image, so no node runs and the script has no majority to ask.
 reinstalls_without_tls() {
-  session 'helm install raftqueue "$chart" --values raftqueue-values.yaml --set image.tag=missing,antiAffinity.required=true \
-      --set tls.httpsSecretName=,tls.peerSecretName=,faktory=true --set-json "settings={\"Limits:PayloadBytes\":4194304}"
-    until [ "$(kubectl get pods --output json | grep -c "match pod anti-affinity rules")" = 2 ]; do sleep 1; done' &&
-    session "$upgrade --set image.tag=,antiAffinity.required=false; $update_pods" && has_confirmed_jobs
+  session "$install --set image.tag=missing,tls.httpsSecretName=,tls.peerSecretName=,faktory=true \
+      --set-json 'settings={\"Limits:PayloadBytes\":4194304}'
+    for id in 1 2 3; do kubectl wait pod/raftqueue-\$id --for create --timeout 5m; done
+    $upgrade --set image.tag=; $update_pods" && has_confirmed_jobs
 }
 
 faktory_greets() {
@@ -95,6 +102,7 @@ recover_from_outages() {
   check "the backup is intact" session '../out/raftqueue check backup.rq'
   require "guide: Restore a backup" restores_backup
   step "Uninstall"
+  require "the required anti-affinity admits only one pod to a machine" keeps_pods_apart
   require "a corrected reinstallation without TLS has all jobs" reinstalls_without_tls
   check "the service leads to the Faktory port" faktory_greets
   check "for comparison, RollingUpdate loses the majority while pod 2 is down" rolling_update_loses_majority

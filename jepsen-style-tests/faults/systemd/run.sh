@@ -4,11 +4,15 @@
 # renewed and a machine is added. Every confirmed job must exist at the end. Also checks the unit's sandbox and restart rules, and
 # that curl, Python and Prometheus accept the certificates.
 #
-# Needs root, cgroup2, a merged /usr, and the Debian packages systemd, iproute2, curl, jq, python3 and prometheus. The machines
+# Usage: run.sh [--short]. The short form ends after step 8 of the guide, and does not need Prometheus.
+#
+# Needs root, cgroup2, a merged /usr, and the Debian packages systemd, iproute2, curl, jq and python3. The machines
 # live in namespaces and a cgroup that are removed at the end. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/prometheus.sh
 . jepsen-style-tests/faults/systemd/machines.sh
+case "$*" in "" | --short) short="${1:-}" ;; *) abort "usage: run.sh [--short]" ;; esac
 guide=docs/operations/three-machines.md
 unit=/etc/systemd/system/raftqueue.service
 teams=(billing search)
@@ -31,7 +35,7 @@ on_failure() { tail -30 "$scratch/output" | sed 's/^/        /'; }
 
 # Runs commands in the guide's Bash session, whose variables and functions are kept in a file between calls.
 session() { # session COMMANDS
-  on_workstation timeout 180 bash -eo pipefail -c ". ../session; $1
+  on_workstation timeout 400 bash -eo pipefail -c "trap 'jobs -p | xargs -r kill || true' EXIT; . ../session; $1
     { declare -p hosts job PATH \${!RAFTQUEUE_@} 2>/dev/null || true; declare -f; } >../session" \
     >"$scratch/output" 2>&1 </dev/null
 }
@@ -103,22 +107,6 @@ context.verify_flags |= ssl.VERIFY_X509_STRICT # the default since Python 3.13
 urllib.request.urlopen(\"https://queue1.example.org:8443/healthz/ready\", context=context)"'
 }
 
-prometheus_scrapes() {
-  cat >"$scratch/work/prometheus.yml" <<'END'
-scrape_configs:
-  - job_name: raftqueue
-    scrape_interval: 2s
-    scheme: https
-    tls_config: { ca_file: cluster/client/ca.crt }
-    authorization: { credentials_file: prometheus-token }
-    static_configs: [{ targets: ["queue1.example.org:8443", "queue2.example.org:8443", "queue3.example.org:8443"] }]
-END
-  session 'raftqueue tokens create prometheus --role read --queue "*" >prometheus-token
-    prometheus --config.file prometheus.yml --storage.tsdb.path prometheus-data --web.listen-address 127.0.0.1:9099 &
-    trap "kill $!; wait" EXIT
-    until [ "$(curl -s "127.0.0.1:9099/api/v1/query?query=sum(up)" | jq -r ".data.result[0].value[1]")" = 3 ]; do sleep 1; done'
-}
-
 serves_renewed_certificates() {
   session '/usr/bin/python3 -c "
 import ssl
@@ -151,11 +139,23 @@ stays_stopped_after_removal() {
   session 'raftqueue cluster remove 4' && await 60 has 4 ActiveState inactive && has 4 ExecMainStatus 0 && has 4 NRestarts 0
 }
 
+check_jobs_and_finish() {
+  local team count
+  check "both teams still enqueue jobs" load_continues
+  stop_load
+  for team in "${teams[@]}"; do
+    count="$(wc -l <"$scratch/work/$team.confirmed")"
+    check "the cluster has exactly the $count confirmed jobs of $team" has_exactly_its_jobs "$team"
+  done
+  finish
+}
+
 [ "$(id -u)" -eq 0 ] || abort "this suite needs root to create namespaces"
 [ -n "$cgroup_root" ] || abort "this suite needs a mounted cgroup2 file system"
-for command in systemd-analyze ip curl jq /usr/bin/python3 prometheus; do
+for command in systemd-analyze ip curl jq /usr/bin/python3; do
   command -v "$command" >/dev/null || abort "this suite needs the command $command"
 done
+[ -n "$short" ] || require_prometheus
 publish "$scratch/work/out"
 cp -r cluster-config "$scratch/work"
 touch "$scratch/session" "$scratch/output"
@@ -171,16 +171,20 @@ check "the node's user cannot read /etc/raftqueue" succeeds_on 1 \
   'setpriv --reuid raftqueue --regid raftqueue --clear-groups test ! -r /etc/raftqueue/node.key'
 step "5. Create tokens for two teams" forbidden "rejected, as expected" search-index
 check "Python accepts the certificates" python_connects
-check "Prometheus scrapes all nodes over HTTPS" prometheus_scrapes
 
 start_load
 check "both teams enqueue jobs" load_continues
 step "6. Enqueue a job"
 on_workstation ip link set cable1 down
-step "7. Pull the cable" succeeded '1 +voter.* no' 'leader node [23]'
+step "7. Pull the cable" succeeded 'leader node [23]'
+check "node 1 is listed as unreachable" await 60 session 'raftqueue cluster | grep -E "1 +voter.* no"'
 check "both teams enqueue jobs without node 1" load_continues
 on_workstation ip link set cable1 up
 step "8. Reconnect the cable"
+[ -z "$short" ] || check_jobs_and_finish
+
+step "9. Get an alert when a node dies" '^Node queue3.example.org:8443 of cluster production cannot be scraped'
+check "Prometheus scrapes the other nodes, and raises no alert for them" [ "$(grep -c 'cluster production' "$scratch/output")" = 1 ]
 step "Return to the cluster later"
 # The rest must work in a new session. Only the checks of this suite need as_team.
 echo '. cluster/session.sh; eval "$(. ../load-session; declare -f as_team)"' >"$scratch/session"
@@ -195,10 +199,4 @@ add_machine 4
 step "Add a machine"
 check "the new node is ready" is_ready 4
 check "systemd does not restart a removed node" stays_stopped_after_removal
-check "both teams still enqueue jobs" load_continues
-stop_load
-for team in "${teams[@]}"; do
-  count="$(wc -l <"$scratch/work/$team.confirmed")"
-  check "the cluster has exactly the $count confirmed jobs of $team" has_exactly_its_jobs "$team"
-done
-finish
+check_jobs_and_finish

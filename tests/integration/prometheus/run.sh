@@ -2,11 +2,11 @@
 # Tests cluster-config/prometheus and cluster-config/grafana: first the alert rules with promtool, and then the scrape
 # configuration, the rules and the dashboard's queries with a real Prometheus and three nodes that use TLS and tokens.
 #
-# Usage: run.sh. Needs curl, openssl and python3. Uses prometheus and promtool from the PATH. If they are missing, it unpacks
-# Debian's package into a temporary directory, because installing the package would start a service on port 9090.
+# Usage: run.sh. Needs curl, openssl and python3. Uses prometheus and promtool from the PATH, or from Debian's packages.
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/prometheus.sh
 here=tests/integration/prometheus
 port="${RAFTQUEUE_PROMETHEUS_PORT:-18760}" # Prometheus listens here, and node N on port + N and port + 10 + N
 prometheus_url="http://127.0.0.1:$port"
@@ -32,11 +32,6 @@ holds() { quietly python3 "$here/checks.py" "$prometheus_url" "$@"; } # holds CH
 eventually() { await 120 holds "$@"; } # eventually CHECK [ARGUMENT…]
 
 firing() { echo "ALERTS{alertname=\"RaftQueue$1\", alertstate=\"firing\", raftqueue_cluster=\"production\"}"; } # firing ALERT
-
-unpack() { # unpack PACKAGE
-  env -C "$scratch" apt-get download "$1" || { apt-get update -qq && env -C "$scratch" apt-get download "$1"; } || return 1
-  dpkg-deb -x "$scratch/$1"_*.deb "$scratch/debian"
-}
 
 create_certificates() {
   local request=(env -C "$scratch" openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
@@ -88,10 +83,8 @@ create_data() {
     raftqueue backup "$scratch/backup.rq"
 }
 
-export PATH="$scratch/bin:$PATH:$scratch/debian/usr/bin"
-for program in prometheus promtool; do # Newer Debian releases have a separate package for promtool.
-  command -v "$program" >/dev/null || quietly unpack "$program" || abort "$program is available" "$scratch/output"
-done
+export PATH="$scratch/bin:$PATH"
+require_prometheus
 prometheus --version 2>&1 | head -1
 
 publish "$scratch/bin"

@@ -5,12 +5,13 @@
 # the rest of the guide and broken updates, and it shows that Kubernetes's own rolling update fails the check of the majority.
 #
 # Usage: run.sh [--short]. Needs root, micromamba, and the Debian packages containerd, runc, containernetworking-plugins,
-# iproute2, iptables, procps, curl, openssl, jq, python3 and, without --short, prometheus. Set RAFTQUEUE_KUBERNETES_PREFIX to a
-# directory to keep micromamba's installation between runs. The cluster lives in namespaces and cgroups that are removed at the
-# end. Ends with "N passed, N failed".
+# iproute2, iptables, procps, curl, openssl, jq and python3. Set RAFTQUEUE_KUBERNETES_PREFIX to a directory to keep micromamba's
+# installation between runs. The cluster lives in namespaces and cgroups that are removed at the end. It has been run only on a
+# host with cgroup v1. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 case "$*" in "" | --short) form="${1:-full}" ;; *) echo "usage: run.sh [--short]" >&2 && exit 2 ;; esac
 . tests/scripts/suite.sh
+. tests/scripts/prometheus.sh
 . jepsen-style-tests/faults/kubernetes/cluster.sh
 . jepsen-style-tests/faults/kubernetes/steps.sh
 . jepsen-style-tests/faults/kubernetes/full.sh
@@ -61,11 +62,11 @@ touch "$scratch/output"
 echo "tag=$version-next" >"$scratch/session"
 [ "$(id -u)" -eq 0 ] || abort "this suite needs root to create namespaces"
 commands=(containerd ctr runc /usr/lib/cni/bridge ip iptables pgrep curl openssl jq /usr/bin/python3)
-[ "$form" = --short ] || commands+=(prometheus)
 [ -x "$tools/bin/kubelet" ] || commands+=(micromamba)
 for command in "${commands[@]}"; do
   command -v "$command" >/dev/null || abort "this suite needs the command $command; its header lists what to install"
 done
+[ "$form" = --short ] || require_prometheus
 install_tools >"$scratch/install.log" 2>&1 || abort "micromamba installs Kubernetes and Helm" "$scratch/install.log"
 publish "$scratch/out"
 [ ! -e "$scratch/out/raftqueue.dll" ] || abort "this suite needs a native executable, because its image has no .NET runtime"

@@ -149,7 +149,8 @@ internal static class HttpJob
             Time(attempt, "startedAt"),
             TimeIfAny(attempt, "endedAt"),
             Outcome(attempt),
-            Text(attempt, "error")
+            Text(attempt, "error") ?? Text(attempt, "reason"),
+            attempt.TryGetProperty("count", out JsonElement count) ? count.GetInt32() : 1
         );
 
     private static JobState State(JsonElement job) =>

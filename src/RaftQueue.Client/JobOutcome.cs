@@ -17,8 +17,11 @@ public abstract record JobOutcome
     /// <summary>Returns an outcome that fails the job permanently, even if attempts remain.</summary>
     public static JobOutcome Dead(string error) => new Failure(error, Delay: null, Final: true);
 
-    /// <summary>Returns an outcome that releases the job back to its queue without counting the attempt.</summary>
-    public static JobOutcome Release(TimeSpan? delay = null) => new Return(delay);
+    /// <summary>
+    /// Returns an outcome that releases the job back to its queue without counting the attempt. <paramref name="reason"/> is
+    /// shown in the job's attempts.
+    /// </summary>
+    public static JobOutcome Release(TimeSpan? delay = null, string? reason = null) => new Return(delay, reason);
 
     /// <summary>
     /// Returns an outcome that completes this run successfully and runs the same job again after <paramref name="delay"/>.
@@ -48,7 +51,7 @@ public abstract record JobOutcome
         public Exception? Exception { get; init; }
     }
 
-    internal sealed record Return(TimeSpan? Delay) : JobOutcome;
+    internal sealed record Return(TimeSpan? Delay, string? Reason) : JobOutcome;
 
     internal sealed record Repeat(TimeSpan Delay, JsonText? Payload) : JobOutcome;
 }

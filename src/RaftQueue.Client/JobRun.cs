@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 
 namespace RaftQueue.Client;
 
@@ -6,6 +7,7 @@ namespace RaftQueue.Client;
 public sealed class JobRun
 {
     private ImmutableList<FollowUp> _followUps = [];
+    private RunLog? _log;
     private int _state;
     private volatile string? _progress;
 
@@ -46,6 +48,23 @@ public sealed class JobRun
     }
 
     internal int FollowUpCount => Volatile.Read(ref _followUps).Count;
+
+    /// <summary>The lines to send, or null if the run has logged nothing.</summary>
+    internal RunLog? Logs => Volatile.Read(ref _log);
+
+    /// <summary>
+    /// Adds a line to the job's log, which anyone who may read the job's payload can read. Lines are sent within about a second,
+    /// and with the outcome. The job keeps its newest 64 KiB, and a message is truncated to 16 KiB.
+    /// </summary>
+    /// <param name="message">The text.</param>
+    /// <param name="level">A level of 1 to 32 bytes, such as <c>warning</c> or <c>error</c>. The default is <c>info</c>.</param>
+    public void Log(string message, string? level = null)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        if (level is not null && Encoding.UTF8.GetByteCount(level) is 0 or > RunLog.MaxLevelBytes)
+            throw new ArgumentException($"A level must have 1 to {RunLog.MaxLevelBytes} bytes.", nameof(level));
+        LazyInitializer.EnsureInitialized(ref _log, static () => new RunLog()).Add(message, level);
+    }
 
     /// <summary>
     /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Reschedule"/>), atomically

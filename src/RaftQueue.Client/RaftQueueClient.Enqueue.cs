@@ -172,6 +172,7 @@ public sealed partial class RaftQueueClient
     )
     {
         using Activity? span = Telemetry.StartSend(queue);
+        span?.SetTag(Telemetry.JobTypeTag, job.Type);
         EnqueuedJob enqueued = await SubmitAsync(queue, job, idempotencyKey, wait, cancellationToken).ConfigureAwait(false);
         span?.SetTag("messaging.message.id", enqueued.Id);
         Telemetry.CountSent(queue, 1);

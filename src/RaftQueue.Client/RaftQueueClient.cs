@@ -37,29 +37,29 @@ public sealed partial class RaftQueueClient : IDisposable
             options,
             "ack",
             acks => new LeaseItems { Acks = acks },
-            ack => (ack.Result?.Text.Length ?? 0) + Length(ack.Then)
+            ack => (ack.Result?.Text.Length ?? 0) + Length(ack.Then) + Length(ack.Logs)
         );
         _nack = new(
             _api,
             options,
             "nack",
             nacks => new LeaseItems { Nacks = nacks },
-            nack => (nack.Error?.Length ?? 0) + Length(nack.Then)
+            nack => (nack.Error?.Length ?? 0) + Length(nack.Then) + Length(nack.Logs)
         );
         _extend = new(
             _api,
             options,
             "extend",
             extends => new LeaseItems { Extends = extends },
-            extend => extend.Progress?.Text.Length ?? 0
+            extend => (extend.Progress?.Text.Length ?? 0) + Length(extend.Logs)
         );
-        _release = new(_api, options, "release", releases => new LeaseItems { Releases = releases }, _ => 0);
+        _release = new(_api, options, "release", releases => new LeaseItems { Releases = releases }, release => release.Reason?.Length ?? 0);
         _reschedule = new(
             _api,
             options,
             "reschedule",
             again => new LeaseItems { Reschedules = again },
-            again => (again.Payload?.Text.Length ?? 0) + Length(again.Then)
+            again => (again.Payload?.Text.Length ?? 0) + Length(again.Then) + Length(again.Logs)
         );
     }
 

@@ -48,7 +48,7 @@ public sealed record WorkerOptions
     internal TimeSpan? ExtendInterval { get; init; }
 
     /// <summary>
-    /// How often a running job is checked for new progress. Jobs that finish sooner never send a progress update.
+    /// How often a running job is checked for new progress and log lines. Jobs that finish sooner never send a progress update.
     /// </summary>
     internal TimeSpan ProgressInterval { get; init; } = TimeSpan.FromSeconds(1);
 }

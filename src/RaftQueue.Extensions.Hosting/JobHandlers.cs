@@ -82,6 +82,7 @@ internal sealed class JobHandlers
         CancellationToken cancellationToken
     )
     {
+        using IDisposable capture = JobLoggerProvider.BeginCapture(run);
         await using AsyncServiceScope scope = services.CreateAsyncScope();
         var context = new JobContext(run, scope.ServiceProvider);
         int? followUpsBefore = null;

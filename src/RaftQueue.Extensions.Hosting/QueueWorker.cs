@@ -90,6 +90,7 @@ internal sealed class QueueWorker(
 
     private JobOutcome ReleaseUnhandled(Job job)
     {
+        string kind = job.Type is null ? "without a type" : $"of type {job.Type}";
         if (_unknownTypes.TryAdd(job.Type ?? "", true))
         {
             logger.LogWarning(
@@ -97,12 +98,12 @@ internal sealed class QueueWorker(
                     + "so they are released for other workers. "
                     + "Handled types: {Types}",
                 handlers.Queue,
-                job.Type is null ? "without a type" : $"of type {job.Type}",
+                kind,
                 string.Join(", ", handlers.Types)
             );
         }
 
-        return JobOutcome.Release(GetReleaseDelay(job));
+        return JobOutcome.Release(GetReleaseDelay(job), $"The worker has no handler for jobs {kind}.");
     }
 
     private void TrackLeaseRequest(RaftQueueException? error)

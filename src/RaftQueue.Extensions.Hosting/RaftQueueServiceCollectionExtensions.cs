@@ -91,6 +91,7 @@ public static partial class RaftQueueServiceCollectionExtensions
                 return context.Services.GetRequiredService<THandler>().HandleAsync(job, context, cancellationToken);
             }) { Handler = typeof(THandler), DerivedTypes = derivedTypes });
         services.TryAddSingleton<FailingQueues>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILoggerProvider, JobLoggerProvider>());
         services.AddHostedService<JobWorkers>();
         return services;
     }

@@ -12,6 +12,8 @@ public sealed class NodeServices(Node node) : IDisposable
 
     public JobsService Jobs { get; } = new(node);
 
+    public JobLogService Logs { get; } = new(node);
+
     public LeaseService Leases { get; } = new(node);
 
     public LeaseSearch LeaseSearch { get; } = new(node);

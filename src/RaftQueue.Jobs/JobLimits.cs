@@ -26,6 +26,12 @@ public static class JobLimits
     public const int MaxContentTypeBytes = 512;
     public const int MaxErrorBytes = 4096;
     public const int MaxProgressBytes = 65_536;
+
+    /// <summary>The size of a job's log, as the sum of <see cref="LogLine.Size"/>.</summary>
+    public const int MaxLogBytes = 65_536;
+    public const int MaxLogMessageBytes = 16_384;
+    public const int MaxLogLevelBytes = 32;
+    public const int MaxLogLinesPerCall = 10_000;
     public const int MaxTags = 1_000;
     public const int MaxPayloadBytes = 14 * 1024 * 1024;
 

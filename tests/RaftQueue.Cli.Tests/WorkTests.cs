@@ -17,6 +17,23 @@ public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
+    public async Task StandardErrorIsPrintedAndStoredInTheJobsLog()
+    {
+        const string Script = @"echo result; printf 'one\r\n\ntwo' >&2";
+        string id = await EnqueueAsync("logged");
+        Run.Result work = await cluster.CommandAsync("work", "logged", "--once", "--", "sh", "-c", Script);
+        Assert.EndsWith("two", work.Error, StringComparison.Ordinal);
+        Assert.Matches(
+            @"^\S+Z attempt 1 info: one\n\S+Z attempt 1 info: two$",
+            (await cluster.CommandAsync("job", "logs", id)).Ok()
+        );
+
+        (await cluster.CommandAsync("job", "retry", id)).Ok();
+        (await cluster.CommandAsync("work", "logged", "--once", "--no-logs", "--", "sh", "-c", Script)).Ok();
+        Assert.Equal(2, (await cluster.JsonAsync("job", "logs", id)).GetProperty("logs").GetArrayLength());
+    }
+
+    [Fact]
     public async Task ACommandThatPrintsTooMuchStillSucceeds()
     {
         string id = await EnqueueAsync("much");

@@ -47,6 +47,10 @@ public sealed class HostedWorkerTests
         Assert.Empty(queue.Calls("ack"));
         Assert.Empty(queue.Calls("nack"));
         Assert.Equal([1000, 1000], queue.Calls("release").Select(release => release.GetProperty("delayMs").GetInt32()));
+        Assert.Equal(
+            "The worker has no handler for jobs of type ChargeCard.",
+            queue.Calls("release")[0].GetProperty("reason").GetString()
+        );
         LogLines.Line warning = Assert.Single(_log.From(LogLevel.Warning));
         Assert.Contains("ChargeCard", warning.Text, StringComparison.Ordinal);
     }

@@ -33,6 +33,27 @@ public sealed class TelemetryTests
     }
 
     [Fact]
+    public async Task AHandlersSpanHasTheJobTypeTheAttemptAndTheException()
+    {
+        var spans = new ConcurrentQueue<Activity>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == Name,
+            Sample = (ref _) => ActivitySamplingResult.AllData,
+            ActivityStopped = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(listener);
+        using RaftQueueClient client = new FakeQueue("1,\"type\":\"Mail\"").Servers.Client();
+        var options = new WorkerOptions { Queues = ["q"], StopWhenEmpty = true };
+        await new Worker(client, options, (_, _) => throw new FormatException("no address")).RunAsync(CancellationToken.None);
+        Activity span = Assert.Single(spans);
+        Assert.Equal("Mail", span.GetTagItem("raftqueue.job.type"));
+        Assert.Equal(1, span.GetTagItem("raftqueue.job.attempt"));
+        Assert.Equal("System.FormatException", span.GetTagItem("error.type"));
+        Assert.Contains(new("exception.message", "no address"), Assert.Single(span.Events).Tags);
+    }
+
+    [Fact]
     public async Task EnqueuesAndHandlersAreCounted()
     {
         var counts = new ConcurrentQueue<string>();

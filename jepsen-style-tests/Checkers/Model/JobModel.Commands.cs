@@ -243,8 +243,8 @@ public sealed partial class JobModel
         );
         if (job.Spec.Until == UniqueUntil.Leased && job.Spec.Key is not null)
             ReleaseKey(job);
-        if (job.Attempts.Count == JobLimits.RetainedAttempts)
-            job.Attempts.RemoveAt(0);
+        if (job.Attempts.Count == JobLimits.RetainedAttempts && !IsMergeable(job.Attempts[^1]))
+            DisplaceAttempt(job);
         job.Attempts.Add(
             new ModelAttempt
             {
@@ -356,6 +356,7 @@ public sealed partial class JobModel
         holder.Priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
         holder.Given = holder.Given with { Priority = spec.Priority };
         holder.FiredBy = _firing;
+        holder.Log = owner != 0 && owner != holder.Owner ? ModelLog.Empty : holder.Log;
         holder.Owner = owner;
         holder.Version++;
         holder.ReplacedAt.Add(Index);

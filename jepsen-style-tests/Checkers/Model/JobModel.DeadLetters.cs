@@ -97,6 +97,7 @@ public sealed partial class JobModel
         job.Reason = letter.Reason;
         job.Origin = letter.Origin;
         job.DiedIn = letter.DiedIn;
+        job.Log = HasJobLogs ? letter.Log : ModelLog.Empty;
         job.Attempts.AddRange(
             letter.Attempts.Select(attempt => new ModelAttempt
             {
@@ -106,6 +107,7 @@ public sealed partial class JobModel
                 EndedAt = Math.Min(attempt.EndedAt!.Value, Now),
                 Outcome = attempt.Outcome,
                 Error = attempt.Error,
+                Count = HasJobLogs ? attempt.Count : 1,
             })
         );
         return ViewText.Reference(job.Sequence, job.Queue.Name);

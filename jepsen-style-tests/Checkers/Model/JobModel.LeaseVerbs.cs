@@ -29,14 +29,14 @@ public sealed partial class JobModel
         });
 
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
-        EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item.DelayMs ?? 0));
+        EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item.DelayMs ?? 0, item.Text));
 
     /// <summary>
     /// Returns jobs to their queues because the node that requested the leases could not deliver them to its client. Clients
     /// cannot send this command.
     /// </summary>
     public string Revoke(IReadOnlyList<ModelItem> items) =>
-        EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0));
+        EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0, null));
 
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "reschedule", (job, item) =>
@@ -85,6 +85,7 @@ public sealed partial class JobModel
                 job!.LeaseEnd = Math.Min(Now + item.LeaseMs, job.LatestEnd);
                 job.Version++;
                 job.Progress = item.Text ?? job.Progress;
+                AppendLog(job, item, endsLease: false);
                 OnJobChanged(job);
             }
 
@@ -140,6 +141,7 @@ public sealed partial class JobModel
             }
 
             HoldDependencies(item.FollowUps);
+            AppendLog(job!, item, endsLease: true);
             end(job!, item);
             OnJobChanged(job!);
             rows.Add("Ok" + EnqueueFollowUps(item.FollowUps));
@@ -149,9 +151,9 @@ public sealed partial class JobModel
         return Accept(key, Rows(rows), isRepeatable: true);
     }
 
-    private void ReturnToQueue(ModelJob job, string by, long delayMs)
+    private void ReturnToQueue(ModelJob job, string by, long delayMs, string? reason)
     {
-        EndAttempt(job, by, job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Released, null);
+        EndAttempt(job, by, job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Released, HasJobLogs && !job.CancelRequested ? reason : null);
         job.Attempt--;
         if (job.CancelRequested)
         {

@@ -71,7 +71,7 @@ internal sealed class JobRunner(
                 LeaseResult result;
                 try
                 {
-                    object item = ItemOf(job.Run.Token, job.Outcome);
+                    object item = ItemOf(job.Run.Token, job.Outcome, job.Run.Logs?.FinalBatch());
                     result = (job.Outcome.IsRelease ? null : await done.ReportAsync(job.Run.Token, item).ConfigureAwait(false))
                         ?? await SendAsync(item, timeout.Token).ConfigureAwait(false);
                 }
@@ -110,11 +110,16 @@ internal sealed class JobRunner(
             : Telemetry.RecordsHandlers ? await HandleAndRecordAsync(job.Run, cancellationToken).ConfigureAwait(false)
             : await HandleAsync(job.Run, cancellationToken).ConfigureAwait(false);
         job.Timer.OnHandled(job, outcome);
-        if (job.Keeper is not { } keeper)
-            return;
-        await keeper.StopAsync().ConfigureAwait(false);
-        if (!job.Run.IsLeaseLost && !outcome.IsRelease)
-            await keeper.ReportFinalProgressAsync(abortToken).ConfigureAwait(false);
+        if (job.Keeper is { } keeper)
+        {
+            await keeper.StopAsync().ConfigureAwait(false);
+            if (!job.Run.IsLeaseLost && !outcome.IsRelease)
+                await keeper.ReportFinalProgressAsync(abortToken).ConfigureAwait(false);
+        }
+
+        // A release cannot carry log lines, so they are sent with a last extension.
+        if (outcome.IsRelease && !job.Run.IsLeaseLost && job.Run.Logs?.FinalBatch() is not null)
+            await (job.Keeper ??= job.Timer.CreateKeeper(job)).ReportFinalLogsAsync(_abortTimeout.Token).ConfigureAwait(false);
     }
 
     private ValueTask<JobOutcome> HandleAndRecordAsync(JobRun run, CancellationToken cancellationToken) =>
@@ -212,21 +217,23 @@ internal sealed class JobRunner(
         };
     }
 
-    private static object ItemOf(string token, JobOutcome outcome) =>
+    private static object ItemOf(string token, JobOutcome outcome, IReadOnlyList<NewLogLine>? logs) =>
         outcome switch
         {
-            JobOutcome.Success success => new Ack(token, success.Result) { Then = outcome.FollowUps },
+            JobOutcome.Success success => new Ack(token, success.Result) { Then = outcome.FollowUps, Logs = logs },
             JobOutcome.Failure failure => new Nack(token, failure.Error)
             {
                 Delay = failure.Delay,
                 Dead = failure.Final ? true : null,
+                Logs = logs,
                 Then = outcome.FollowUps,
             },
-            JobOutcome.Return back => new Release(token) { Delay = back.Delay },
+            JobOutcome.Return back => new Release(token) { Delay = back.Delay, Reason = back.Reason },
             JobOutcome.Repeat again => new Reschedule(token)
             {
                 Delay = again.Delay,
                 Payload = again.Payload,
+                Logs = logs,
                 Then = outcome.FollowUps,
             },
             _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),

@@ -2,7 +2,7 @@ namespace RaftQueue.Client;
 
 /// <summary>
 /// Keeps a lease alive until the handler finishes. The lease is extended at intervals of a third of its duration, and sooner to
-/// report progress. Extensions continue after the lease expires, because a late extension succeeds as long as the job has not
+/// report progress or log lines. Extensions continue after the lease expires, because a late one succeeds unless the job has
 /// been leased again. The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease
 /// duration after the expiry, if the lease expires while the client's token is rejected, or if cancellation of the job is
 /// requested.
@@ -86,7 +86,7 @@ internal sealed class LeaseKeeper(
     {
         while (!handled.IsCancellationRequested)
         {
-            if (Environment.TickCount64 >= _extendAt || run.Progress != _reportedProgress)
+            if (Environment.TickCount64 >= _extendAt || run.Progress != _reportedProgress || run.Logs?.HasUnconfirmed == true)
             {
                 bool isKept = await ExtendAsync(handled).ConfigureAwait(false);
                 if (!isKept && !await MayFinishWithoutLeaseAsync(handled).ConfigureAwait(false))
@@ -142,6 +142,8 @@ internal sealed class LeaseKeeper(
     public Task ReportFinalProgressAsync(CancellationToken cancellationToken) =>
         _reportedProgress is null || run.Progress == _reportedProgress ? Task.CompletedTask : ExtendAsync(cancellationToken);
 
+    public Task ReportFinalLogsAsync(CancellationToken cancellationToken) => ExtendAsync(cancellationToken);
+
     private void ScheduleExtension()
     {
         long now = Environment.TickCount64;
@@ -159,11 +161,12 @@ internal sealed class LeaseKeeper(
         timeout.CancelAfter(TimeSpan.FromMilliseconds(Math.Max(MinCallTimeoutMs, IntervalMs)));
         long sent = Environment.TickCount64;
         _reportedProgress = run.Progress; // If the call fails, the progress is sent with the next extension.
+        var extend = new Extend(run.Token, _duration, _reportedProgress) { Logs = run.Logs?.NextBatch() };
         try
         {
-            LeaseResult result = await client
-                .ExtendAsync(new Extend(run.Token, _duration, _reportedProgress), timeout.Token)
-                .ConfigureAwait(false);
+            LeaseResult result = await client.ExtendAsync(extend, timeout.Token).ConfigureAwait(false);
+            if (result.Status == LeaseStatus.Ok)
+                run.Logs?.Confirm();
             if (result.Status == LeaseStatus.Ok)
                 _expiresAt = sent + (long)(result.Remaining ?? _duration).TotalMilliseconds;
             if (result.Status == LeaseStatus.LeaseLost)

@@ -51,12 +51,16 @@ internal sealed class LeaseVerb<TItem>(
         )
         {
             LeaseItems sent = body(pending.Select(i => items[i]));
-            var request = new ApiRequest(HttpMethod.Post, "v1/leases/" + name)
+            ApiResponse response;
+            try
             {
-                Body = RequestBody.Serialize(sent, ClientJson.Relaxed.LeaseItems),
-                IsWorkerRequest = true,
-            };
-            ApiResponse response = await api.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                response = await api.SendAsync(RequestOf(sent), cancellationToken).ConfigureAwait(false);
+            }
+            catch (RaftQueueException exception) when (MayConcernDiagnostics(exception) && sent.WithoutDiagnostics() is { } plain)
+            {
+                response = await api.SendAsync(RequestOf(plain), cancellationToken).ConfigureAwait(false);
+            }
+
             IReadOnlyList<LeaseResult> received = response.Consume(json => ReplyReader.Results(json, sent.Tokens()));
             if (received.Count != pending.Count)
                 throw new RaftQueueException("bad_reply", $"Expected {pending.Count} results, but received {received.Count}.")
@@ -73,4 +77,18 @@ internal sealed class LeaseVerb<TItem>(
 
         return results;
     }
+
+    /// <summary>
+    /// Returns whether log lines or a release reason may have caused a rejection, because the node's release does not know them
+    /// or they made the request too large. Neither may keep a job from finishing.
+    /// </summary>
+    private static bool MayConcernDiagnostics(RaftQueueException exception) =>
+        exception.Status == 413 || exception.Errors.Any(error => error.Pointer.Split('/') is [.., "logs" or "reason"]);
+
+    private ApiRequest RequestOf(LeaseItems items) =>
+        new(HttpMethod.Post, "v1/leases/" + name)
+        {
+            Body = RequestBody.Serialize(items, ClientJson.Relaxed.LeaseItems),
+            IsWorkerRequest = true,
+        };
 }

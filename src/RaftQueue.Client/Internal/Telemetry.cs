@@ -9,6 +9,8 @@ namespace RaftQueue.Client;
 /// </summary>
 internal static class Telemetry
 {
+    public const string JobTypeTag = "raftqueue.job.type";
+
     private const string Name = "RaftQueue.Client";
     private const string TraceParent = "traceparent";
     private const string TraceState = "tracestate";
@@ -69,13 +71,19 @@ internal static class Telemetry
         );
         using Activity? span = Start("process", job.Queue, ActivityKind.Consumer, isKnown ? parent : default);
         span?.SetTag("messaging.message.id", job.Id);
+        span?.SetTag(JobTypeTag, job.Type);
+        span?.SetTag("raftqueue.job.attempt", job.Attempt);
         TagList tags = Tags("process", job.Queue);
         Consumed.Add(1, tags);
         long start = Stopwatch.GetTimestamp();
         JobOutcome outcome = await handle().ConfigureAwait(false);
         if (outcome.ErrorMessage is { } failure)
         {
+            Exception? exception = (outcome as JobOutcome.Failure)?.Exception;
             tags.Add("error.type", "_OTHER");
+            span?.SetTag("error.type", exception?.GetType().FullName ?? "_OTHER");
+            if (exception is not null)
+                span?.AddException(exception);
             span?.SetStatus(ActivityStatusCode.Error, failure);
         }
 

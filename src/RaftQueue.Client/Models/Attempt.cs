@@ -17,4 +17,13 @@ public sealed record Attempt
     public string? Outcome { get; init; }
 
     public string? Error { get; init; }
+
+    /// <summary>The reason that the worker gave for a release.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>
+    /// The number of consecutive releases that this entry represents, or null for any other outcome. <see cref="StartedAt"/> is
+    /// that of the first release, and the other members describe the latest.
+    /// </summary>
+    public int? Count { get; init; }
 }

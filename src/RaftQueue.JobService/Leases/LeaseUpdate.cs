@@ -20,7 +20,11 @@ public ref struct LeaseUpdate
     /// <summary>The result of an ack or the progress of an extend, as JSON text. Empty if not given.</summary>
     public ReadOnlySpan<byte> Json;
 
+    /// <summary>The error of a nack or the reason of a release.</summary>
     public ReadOnlySpan<byte> Error;
+
+    /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>). Empty if there are none.</summary>
+    public ReadOnlySpan<byte> Logs;
 
     public long? LeaseMs;
 
@@ -39,6 +43,7 @@ public ref struct LeaseUpdate
                 {
                     Lease = lease,
                     Result = Json,
+                    Logs = Logs,
                     FollowUps = FollowUps,
                 }.Write(writer);
                 break;
@@ -49,6 +54,7 @@ public ref struct LeaseUpdate
                     Error = Error,
                     DelayMs = Job.DelayMs,
                     Dead = Dead,
+                    Logs = Logs,
                     FollowUps = FollowUps,
                 }.Write(writer);
                 break;
@@ -58,10 +64,11 @@ public ref struct LeaseUpdate
                     Lease = lease,
                     LeaseMs = LeaseMs ?? 0,
                     Progress = Json,
+                    Logs = Logs,
                 }.Write(writer);
                 break;
             case LeaseVerb.Release:
-                new ReleaseItem { Lease = lease, DelayMs = Job.DelayMs }.Write(writer);
+                new ReleaseItem { Lease = lease, DelayMs = Job.DelayMs, Reason = Error }.Write(writer);
                 break;
             default:
                 WriteReschedule(lease, writer);
@@ -79,6 +86,7 @@ public ref struct LeaseUpdate
             Payload = Job.Payload,
             ContentType = Job.ContentType,
             Priority = Job.Priority,
+            Logs = Logs,
             FollowUps = FollowUps,
         }.Write(writer);
 }

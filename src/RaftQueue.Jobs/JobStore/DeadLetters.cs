@@ -59,9 +59,11 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         _jobs.Run.Load(job.Run);
         QueueState queue = _queues.At(job.Queue);
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
-        DeadLetterCommand.WriteContentStart(writer, name, origin, job.Reason, DiedIn(queue, job));
+        RecordWriter record = DeadLetterCommand.WriteContentStart(writer, name, origin, job.Reason, DiedIn(queue, job));
         views.WriteAttempts(writer, _jobs.Run.AttemptCount);
         JobCopies.SpecOf(_jobs, job).Write(writer);
+        if (record.BeginOptional(!_jobs.Run.Log.IsNone))
+            writer.WriteRaw(new JobLogs(_state).Read());
     }
 
     /// <summary>
@@ -126,8 +128,8 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     }
 
     /// <summary>
-    /// Copies the attempt history of a dead job. Its times are capped at the current time, because the clock of the shard where
-    /// the job died may be ahead, and the next attempt must not start before the copied ones.
+    /// Copies the attempt history and the log of a dead job. The attempts' times are capped at the current time, because the
+    /// clock of the shard where the job died may be ahead, and the next attempt must not start before the copied ones.
     /// </summary>
     private BlobRef CopyAttempts(scoped in DeadLetterCommand letter, int district)
     {
@@ -139,9 +141,11 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         {
             Invariant.That(AttemptView.TryRead(ref attempts, out AttemptView attempt), "the attempts were already validated");
             _jobs.Run.Begin((uint)attempt.Attempt, attempt.Worker, Math.Min(attempt.StartedAtMs, _entry.Now), leaseKey: 0);
-            _jobs.Run.End(attempt.Outcome, attempt.Error, Math.Min(attempt.EndedAtMs!.Value, _entry.Now));
+            uint repeats = _state.HasJobLogs ? (uint)attempt.Count - 1 : 0;
+            _jobs.Run.End(attempt.Outcome, attempt.Error, Math.Min(attempt.EndedAtMs!.Value, _entry.Now), repeats);
         }
 
+        new JobLogs(_state).Inherit(letter.Log);
         _jobs.Run.Restart();
         return _jobs.Run.Save(BlobRef.None, district);
     }

@@ -462,6 +462,8 @@ internal sealed class Enqueues(
         rare.Schedule = schedule;
         rare.ScheduledForMs = scheduledForMs;
         rare.FiredAtSequence = _state.Root.LastSequence;
+        if (owner != 0 && owner != rare.Owner)
+            new JobLogs(_state).Delete(ref job, district); // the log may quote the former payload
         rare.Owner = owner; // the former owner must not read the new payload
         if (dependsOn is not null)
             rare.DependsOn = dependsOn;

@@ -18,6 +18,8 @@ internal sealed class LeaseVerbs(
     FollowUps followUps
 ) : JobStorePart(state)
 {
+    private readonly JobLogs _logs = new(state);
+
     private bool _wasLate; // Whether the lease of the current item had expired.
 
     // The due time that a change gave the current item's job after its lease had expired, or 0. A late call never shortens it.
@@ -51,7 +53,7 @@ internal sealed class LeaseVerbs(
         bool isForbidden = false;
         for (int i = 0; i < command.Count; i++)
         {
-            if (!TItem.TryRead(ref items, out TItem item))
+            if (!TItem.TryRead(ref items, out TItem item) || (_state.HasJobLogs && !item.HasValidOptionalFields))
                 return ResultCode.InvalidCommand;
             isForbidden |= _state.Caller.IsForbiddenJob(item.Lease.Slot, item.Lease.Sequence);
         }
@@ -79,6 +81,7 @@ internal sealed class LeaseVerbs(
         if (!TryEnd(item.Lease, LeaseEnd.Ack, item.FollowUps, writer, out JobRecord job, out QueueState queue))
             return;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Ack, AttemptOutcome.Succeeded, default);
+        _logs.Append(job, item.Logs, endsLease: true);
         _jobs.Run.SetResult(item.Result);
         queue.Record.SucceededTotal++;
         _state.Recent.Now.Succeeded++;
@@ -92,6 +95,7 @@ internal sealed class LeaseVerbs(
             return;
         long slot = item.Lease.Slot;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Nack, AttemptOutcome.Failed, item.Error);
+        _logs.Append(job, item.Logs, endsLease: true);
         if (!_wasLate)
             lifecycle.CountFailure(queue);
         if (!lifecycle.TryFinishFailed(queue, slot, ref job, item.Dead))
@@ -114,10 +118,12 @@ internal sealed class LeaseVerbs(
             job.Time = Math.Min(_entry.Now + item.LeaseMs, lifecycle.AttemptDeadline(job));
             _timers.Insert(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
             job.Version++;
-            if (!item.Progress.IsEmpty)
+            if (!item.Progress.IsEmpty || (!item.Logs.IsEmpty && _state.HasJobLogs))
             {
                 _jobs.Run.Load(job.Run);
-                _jobs.Run.SetProgress(item.Progress);
+                if (!item.Progress.IsEmpty)
+                    _jobs.Run.SetProgress(item.Progress);
+                _logs.Append(job, item.Logs, endsLease: false);
                 lifecycle.SaveRun(ref job);
             }
 
@@ -142,7 +148,8 @@ internal sealed class LeaseVerbs(
         if (!TryEnd(item.Lease, end, next: default, writer, out JobRecord job, out QueueState queue))
             return;
         long slot = item.Lease.Slot;
-        lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Released, default);
+        bool keepsReason = _state.HasJobLogs && !job.Has(JobFlags.CancelRequested);
+        lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Released, keepsReason ? item.Reason : default);
         job.Attempt--;
         if (lifecycle.TryFinishCancelled(queue, slot, ref job))
             return;
@@ -171,6 +178,7 @@ internal sealed class LeaseVerbs(
         if (!TryEnd(item.Lease, LeaseEnd.Reschedule, item.FollowUps, writer, out JobRecord job, out QueueState queue))
             return;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Reschedule, AttemptOutcome.Rescheduled, default);
+        _logs.Append(job, item.Logs, endsLease: true);
         if (!lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job))
             RunAgain(queue, item, ref job);
         followUps.Enqueue(item.FollowUps, writer);

@@ -136,13 +136,15 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         {
             ref readonly RunAttempt attempt = ref _jobs.Run.Attempt(i);
             bool ended = attempt.Outcome != AttemptOutcome.Running;
-            writer.WriteRecordHeader(AttemptView.RequiredFields);
+            RecordWriter record = writer.WriteRecordHeader(AttemptView.RequiredFields);
             writer.WriteInt64(attempt.Number);
             writer.WriteStringOrNil(_jobs.Run.Bytes(attempt.Worker));
             writer.WriteInt64(attempt.StartedAt);
             writer.WriteInt64OrNil(ended ? attempt.EndedAt : null);
             writer.WriteInt64((byte)attempt.Outcome);
             writer.WriteStringOrNil(_jobs.Run.Bytes(attempt.Error));
+            if (record.BeginOptional(attempt.Repeats != 0))
+                writer.WriteInt64(attempt.Repeats + 1L);
         }
     }
 

@@ -72,6 +72,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
             _jobs.Run.RemoveRescheduled();
         _jobs.Run.End(outcome, error, _entry.Now);
+        _jobs.Run.Compact();
         if (outcome != AttemptOutcome.Released)
             _entry.Output.Ran.Add((queue.Name, _entry.Now - _jobs.Run.StartedAt));
     }
@@ -301,7 +302,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (!job.State.IsFinished())
             job.State = JobState.Cancelled;
         _jobs.SetPayload(ref job, PayloadKind.None, default);
-        _jobs.FreeBlob(job.Run);
+        _jobs.FreeRun(job.Run);
         job.Run = default;
         _jobs.Move(slot, ref job, district: 0, isPacked: false);
         _jobs.Save(slot, job);

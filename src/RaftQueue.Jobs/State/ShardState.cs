@@ -26,6 +26,7 @@ internal sealed class ShardState
             new BlobStore(pages, PageNumber.Root, RootPage.JobBlobsHeader),
             () => IsLarge
         );
+        Jobs.Run.MergesReleases = () => HasJobLogs;
         Keys = new UniqueKeys(new HashIndex(pages, PageNumber.Root, RootPage.UniqueKeysHeader), Jobs);
         Idempotency = new IdempotencyKeys(
             new RecordSlab(pages, PageNumber.Root, RootPage.IdempotencyHeader, IdempotencyRecord.RecordSize),
@@ -107,6 +108,9 @@ internal sealed class ShardState
     /// Whether the state exceeds its high-water mark. New jobs are then rejected, so that existing ones can still finish.
     /// </summary>
     public bool IsFull => Settings.StateHighWaterPages > 0 && Pages.AllocatedPages > Settings.StateHighWaterPages;
+
+    /// <summary>Whether the cluster version has job logs and merged releases. An earlier version ignores their fields.</summary>
+    public bool HasJobLogs => Root.ClusterVersion >= ClusterVersions.JobLogs;
 
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 

@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
-/// One attempt in a <see cref="JobView"/>: <c>[ attempt, worker|nil, startedAt, endedAt|nil, outcome, error|nil ]</c>.
+/// One attempt in a <see cref="JobView"/>: <c>[ attempt, worker|nil, startedAt, endedAt|nil, outcome, error|nil ; count ]</c>.
 /// </summary>
 public ref struct AttemptView
 {
@@ -16,11 +16,16 @@ public ref struct AttemptView
     /// <summary>When the attempt ended, in Unix ms, or null while it is running.</summary>
     public long? EndedAtMs;
     public AttemptOutcome Outcome;
+
+    /// <summary>The error, or the reason of a release.</summary>
     public ReadOnlySpan<byte> Error;
+
+    /// <summary>The number of consecutive releases that this entry represents, or 1 for any other outcome.</summary>
+    public int Count;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out AttemptView view)
     {
-        view = default;
+        view = new AttemptView { Count = 1 };
         return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadInt64(out view.Attempt)
             && reader.TryReadStringOrNil(out view.Worker)
@@ -28,6 +33,7 @@ public ref struct AttemptView
             && reader.TryReadInt64OrNil(out view.EndedAtMs)
             && reader.TryReadEnum(out view.Outcome)
             && reader.TryReadStringOrNil(out view.Error)
+            && (reader.TryReadAbsent(ref rest) || (reader.TryReadInt32(out view.Count) && view.Count > 0))
             && reader.TryEndRecord(rest);
     }
 }

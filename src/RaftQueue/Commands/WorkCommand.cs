@@ -55,11 +55,16 @@ internal static class WorkCommand
         HelpName = "NAME",
     };
 
+    private static readonly Option<bool> NoLogs = new("--no-logs")
+    {
+        Description = "Do not store the command's standard error in the job's log.",
+    };
+
     public static Command Build(string[] childCommand) =>
         ClientCommand.Build(
             "work",
             "Run a command for each job in a queue, with the payload on its standard input.",
-            [Queues, Concurrency, LeaseMs, Grace, Once, Drain, Name],
+            [Queues, Concurrency, LeaseMs, Grace, Once, Drain, Name, NoLogs],
             run => RunAsync(run, childCommand)
         );
 
@@ -74,7 +79,7 @@ internal static class WorkCommand
         if (grace > MaxGrace)
             throw new UsageException("--grace must be at most 1d.");
         using var followUps = new FollowUpFiles();
-        var child = new ChildCommand(childCommand, followUps);
+        var child = new ChildCommand(childCommand, followUps, sendsLogs: !parsed.GetValue(NoLogs));
         child.Check();
         using var signals = new StopSignals();
         using var abort = CancellationTokenSource.CreateLinkedTokenSource(signals.Abort);

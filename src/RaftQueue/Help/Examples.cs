@@ -34,6 +34,11 @@ internal static class Examples
             "raftqueue work urgent mail --concurrency 4 --drain -- wc -c",
         ],
         ["raftqueue job"] = ["raftqueue job 0000000000000g000000000001", "raftqueue job 0000000000000g000000000001 --wait 30s"],
+        ["raftqueue job logs"] =
+        [
+            "raftqueue job logs 0000000000000g000000000001",
+            "raftqueue job logs 0000000000000g000000000001 --json",
+        ],
         ["raftqueue job cancel"] =
         [
             "raftqueue job cancel 0000000000000g000000000001",

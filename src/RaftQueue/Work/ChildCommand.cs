@@ -12,7 +12,7 @@ namespace RaftQueue.Work;
 /// unchanged) and replaces {} in its arguments. The command can be terminated with all its descendants; see
 /// <see cref="ProcessSession"/>.
 /// </summary>
-internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles followUps)
+internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles followUps, bool sendsLogs)
 {
     private const int MaxOutputBytes = 1 << 20;
     private const int MaxErrorBytes = 4096;
@@ -35,8 +35,10 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
     /// <summary>Runs the command for a job.</summary>
     /// <exception cref="Win32Exception">The command cannot be started.</exception>
     /// <exception cref="OperationCanceledException">The command and its descendants were terminated.</exception>
-    public async Task<ChildResult> RunAsync(Job job, CancellationToken cancellationToken)
+    public async Task<ChildResult> RunAsync(JobRun run, CancellationToken cancellationToken)
     {
+        Job job = run.Job;
+        LineSplitter? log = sendsLogs ? new LineSplitter(line => run.Log(line)) : null;
         byte[] input = Input(job, out string placeholder);
         using Process process = Start(job, placeholder);
         var output = new ByteHead(MaxOutputBytes);
@@ -47,6 +49,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
             ReadAsync(process.StandardError.BaseStream, bytes =>
             {
                 error.Add(bytes);
+                log?.Add(bytes);
                 ownError.Write(bytes);
             }),
             WriteAsync(process.StandardInput.BaseStream, input)
@@ -58,9 +61,11 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
         // the next attempt.
         if (!hasExited || process.ExitCode != 0)
             await TerminateAsync(process);
+        if (hasExited)
+            await Task.WhenAny(reading, Task.Delay(PipeTimeout, CancellationToken.None));
+        log?.Flush();
         if (!hasExited)
             throw new OperationCanceledException(cancellationToken);
-        await Task.WhenAny(reading, Task.Delay(PipeTimeout, CancellationToken.None));
         return new ChildResult(process.ExitCode, output.ToArray(), output.IsTruncated, error.ToArray());
     }
 

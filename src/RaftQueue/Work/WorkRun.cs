@@ -41,7 +41,7 @@ internal sealed class WorkRun(
         Interlocked.Increment(ref Running);
         try
         {
-            JobOutcome outcome = ToOutcome(run.Job, await command.RunAsync(run.Job, cancellationToken));
+            JobOutcome outcome = ToOutcome(run.Job, await command.RunAsync(run, cancellationToken));
             return await AddFollowUpsAsync(run, outcome);
         }
         catch (Win32Exception exception)
@@ -51,7 +51,7 @@ internal sealed class WorkRun(
             // using up its attempts.
             CannotStart = exception.Message;
             await abort.CancelAsync();
-            return JobOutcome.Release();
+            return JobOutcome.Release(reason: $"The command could not be started: {exception.Message}");
         }
         catch (Exception exception) when (exception is Win32Exception or ArgumentException)
         {

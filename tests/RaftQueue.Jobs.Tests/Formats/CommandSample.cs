@@ -54,7 +54,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
                 Rows(Bodies.Ack(tokens, followUps: [new(Work, conflict)]), "/1", "/1/*/4"),
             ],
             CommandType.Nack => [Rows(Bodies.Nack(tokens, "e", 5, followUps: s_followUps), "/1", "/1/*/6")],
-            CommandType.Extend => [Rows(Bodies.Extend(tokens, 5_000, "1"), "/1")],
+            CommandType.Extend => [Rows(Bodies.Extend(tokens, 5_000, "1", logs: [new("line")]), "/1", "/1/*/5")],
             CommandType.Release or CommandType.Revoke => [Rows(Bodies.Release(tokens), "/1")],
             CommandType.Reschedule => [Rows(Bodies.Reschedule(tokens, 5, payload: "2", followUps: s_followUps), "/1", "/1/*/9")],
             CommandType.Cancel => [new(Bodies.CancelOrRetry(state.Child, idempotency: s_key))],

@@ -45,6 +45,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.UseManyQueues();
         workload.UseManyOrigins();
         workload.RunRareCases();
+        workload.UseJobLogs();
         workload.UseAccessTokens();
         workload.RunAround(trafficSteps: 700, () =>
         {

@@ -65,6 +65,7 @@ internal static class CommandExamples
             .. OfJobs()
                 .Concat(OfOtherResources())
                 .Concat(version >= ClusterVersions.AccessTokens ? OfAccess() : [])
+                .Concat(version >= ClusterVersions.JobLogs ? OfLogs() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
         ];
@@ -90,6 +91,15 @@ internal static class CommandExamples
             (CommandType.StopMove, [Bodies.StopMove(1)]),
             (CommandType.HoldDependencies, [Bodies.HoldDependencies(Id)]),
             (CommandType.Delivered, [Bodies.Delivered(Id, null), Bodies.Delivered(Id, Id)]),
+        ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfLogs() =>
+        [
+            (CommandType.Ack, [Bodies.Ack(Tokens, logs: [new("plain"), new("full", 1, "error")])]),
+            (CommandType.Nack, [Bodies.Nack(Tokens, logs: [new("line")])]),
+            (CommandType.Extend, [Bodies.Extend(Tokens, 1, logs: [new("line")])]),
+            (CommandType.Reschedule, [Bodies.Reschedule(Tokens, logs: [new("line")])]),
+            (CommandType.Release, [Bodies.Release(Tokens, reason: "reason")]),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfAccess() =>

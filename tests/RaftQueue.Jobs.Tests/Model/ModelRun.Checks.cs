@@ -33,6 +33,10 @@ public sealed partial class ModelRun
                 _local.Store.IsFinished(_ids[job.Sequence], out bool exists)
             );
             Assert.Equal(expected is not null, exists);
+            if (_local.Log(_ids[job.Sequence]) is not { } log)
+                continue;
+            Assert.Equal(job.Log.Dropped, log.Dropped);
+            Assert.Equal(job.Log.Lines, log.Lines);
         }
 
         foreach (string name in QueueNames)

@@ -44,14 +44,31 @@ public sealed partial class ModelRun
         return followUps;
     }
 
+    /// <summary>Picks log lines from so few that calls often repeat or continue each other. Some overflow the log.</summary>
+    private static List<ModelLog.Line> Logs(Choices choices)
+    {
+        if (choices.OneIn(2))
+            return [];
+        bool isTimed = !choices.OneIn(3);
+        string? level = choices.OneIn(4) ? "error" : null;
+        int length = choices.OneIn(8) ? JobLimits.MaxLogMessageBytes : 3;
+        return
+        [
+            .. Enumerable
+                .Range(0, 1 + choices.Below(4))
+                .Select(i => new ModelLog.Line(new string((char)('a' + i), length), isTimed ? i : null, level)),
+        ];
+    }
+
     private void Ack(Choices choices)
     {
         List<LeaseToken> tokens = Pick(choices);
         string? result = choices.OneIn(2) ? "{\"ok\":true}" : null;
         (int, int)? key = Key(choices, 5);
         List<ModelFollowUp> followUps = FollowUps(choices);
-        Add(CommandType.Ack, Bodies.Ack(tokens, result, key, followUps), () =>
-            _model.Ack(Items(tokens, token => new(token) { Text = result, FollowUps = followUps }), key)
+        List<ModelLog.Line> logs = Logs(choices);
+        Add(CommandType.Ack, Bodies.Ack(tokens, result, key, followUps, logs), () =>
+            _model.Ack(Items(tokens, token => new(token) { Text = result, FollowUps = followUps, Logs = logs }), key)
         );
     }
 
@@ -63,12 +80,14 @@ public sealed partial class ModelRun
         bool dead = choices.OneIn(6);
         (int, int)? key = Key(choices, 7);
         List<ModelFollowUp> followUps = FollowUps(choices);
-        Add(CommandType.Nack, Bodies.Nack(tokens, error, delay, dead, key, followUps), () =>
+        List<ModelLog.Line> logs = Logs(choices);
+        Add(CommandType.Nack, Bodies.Nack(tokens, error, delay, dead, key, followUps, logs), () =>
             _model.Nack(Items(tokens, token => new(token)
                     {
                         Text = error,
                         DelayMs = delay,
                         Dead = dead,
+Logs = logs,
                         FollowUps = followUps,
                     }), key)
         );
@@ -80,8 +99,9 @@ public sealed partial class ModelRun
         long leaseMs = choices.Of(1, 100, 3000);
         string? progress = choices.OneIn(2) ? "50" : null;
         (int, int)? key = Key(choices, 9);
-        Add(CommandType.Extend, Bodies.Extend(tokens, leaseMs, progress, key), () =>
-            _model.Extend(Items(tokens, token => new(token) { LeaseMs = leaseMs, Text = progress }), key)
+        List<ModelLog.Line> logs = Logs(choices);
+        Add(CommandType.Extend, Bodies.Extend(tokens, leaseMs, progress, key, logs), () =>
+            _model.Extend(Items(tokens, token => new(token) { LeaseMs = leaseMs, Text = progress, Logs = logs }), key)
         );
     }
 
@@ -90,8 +110,9 @@ public sealed partial class ModelRun
         List<LeaseToken> tokens = Pick(choices);
         long? delay = choices.OneIn(3) ? choices.Of(0, 400) : null;
         (int, int)? key = Key(choices, 11);
-        Add(CommandType.Release, Bodies.Release(tokens, delay, key), () =>
-            _model.Release(Items(tokens, token => new(token) { DelayMs = delay }), key)
+        string? reason = choices.OneIn(2) ? "no handler" : null;
+        Add(CommandType.Release, Bodies.Release(tokens, delay, key, reason), () =>
+            _model.Release(Items(tokens, token => new(token) { DelayMs = delay, Text = reason }), key)
         );
     }
 
@@ -105,6 +126,7 @@ public sealed partial class ModelRun
         int? priority = choices.OneIn(3) ? choices.Below(3) : null;
         (int, int)? key = Key(choices, 13);
         List<ModelFollowUp> followUps = FollowUps(choices);
+        List<ModelLog.Line> logs = Logs(choices);
         ModelItem Item(LeaseToken token) =>
             new(token)
             {
@@ -113,9 +135,10 @@ public sealed partial class ModelRun
                 PayloadKind = payload is null ? null : PayloadKind.Json,
                 Payload = payload,
                 Priority = priority,
+Logs = logs,
                 FollowUps = followUps,
             };
-        byte[] body = Bodies.Reschedule(tokens, delay, runAt, payload, priority, key, followUps);
+        byte[] body = Bodies.Reschedule(tokens, delay, runAt, payload, priority, key, followUps, logs);
         Add(CommandType.Reschedule, body, () => _model.Reschedule(Items(tokens, Item), key));
     }
 

@@ -44,6 +44,8 @@ internal sealed class TwoShards : IDisposable
 
     public JobDetails Read(JobId id) => _shards[id.Shard.Value].Replica.Snapshot(id)!;
 
+    public ModelLog? Log(JobId id) => _shards[id.Shard.Value].Replica.Log(id);
+
     public void Advance(long milliseconds)
     {
         foreach (Shard shard in _shards)

@@ -47,10 +47,12 @@ public static class Bodies
         IReadOnlyList<LeaseToken> tokens,
         string? result = null,
         (int Key, int Body)? idempotency = null,
-        IReadOnlyList<ModelFollowUp>? followUps = null
+        IReadOnlyList<ModelFollowUp>? followUps = null,
+        IReadOnlyList<ModelLog.Line>? logs = null
     ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new AckItem
             {
                 Lease = LeaseReference.Of(token),
+                Logs = ModelLog.Encode(logs),
                 Result = Utf8(result),
                 FollowUps = ModelFollowUp.Encode(followUps ?? []),
             }.Write(writer));
@@ -61,10 +63,12 @@ public static class Bodies
         long? delayMs = null,
         bool dead = false,
         (int Key, int Body)? idempotency = null,
-        IReadOnlyList<ModelFollowUp>? followUps = null
+        IReadOnlyList<ModelFollowUp>? followUps = null,
+        IReadOnlyList<ModelLog.Line>? logs = null
     ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new NackItem
             {
                 Lease = LeaseReference.Of(token),
+                Logs = ModelLog.Encode(logs),
                 Error = Utf8(error),
                 DelayMs = delayMs,
                 Dead = dead,
@@ -75,10 +79,12 @@ public static class Bodies
         IReadOnlyList<LeaseToken> tokens,
         long leaseMs,
         string? progress = null,
-        (int Key, int Body)? idempotency = null
+        (int Key, int Body)? idempotency = null,
+        IReadOnlyList<ModelLog.Line>? logs = null
     ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new ExtendItem
             {
                 Lease = LeaseReference.Of(token),
+                Logs = ModelLog.Encode(logs),
                 LeaseMs = leaseMs,
                 Progress = Utf8(progress),
             }.Write(writer));
@@ -86,10 +92,11 @@ public static class Bodies
     public static byte[] Release(
         IReadOnlyList<LeaseToken> tokens,
         long? delayMs = null,
-        (int Key, int Body)? idempotency = null
+        (int Key, int Body)? idempotency = null,
+        string? reason = null
     ) =>
         Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) =>
-            new ReleaseItem { Lease = LeaseReference.Of(token), DelayMs = delayMs }.Write(writer)
+            new ReleaseItem { Lease = LeaseReference.Of(token), DelayMs = delayMs, Reason = Utf8(reason) }.Write(writer)
         );
 
     public static byte[] Reschedule(
@@ -99,10 +106,12 @@ public static class Bodies
         string? payload = null,
         int? priority = null,
         (int Key, int Body)? idempotency = null,
-        IReadOnlyList<ModelFollowUp>? followUps = null
+        IReadOnlyList<ModelFollowUp>? followUps = null,
+        IReadOnlyList<ModelLog.Line>? logs = null
     ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new RescheduleItem
             {
                 Lease = LeaseReference.Of(token),
+                Logs = ModelLog.Encode(logs),
                 DelayMs = delayMs,
                 RunAtMs = runAtMs,
                 PayloadKind = payload is null ? null : PayloadKind.Json,

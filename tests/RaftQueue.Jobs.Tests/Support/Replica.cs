@@ -95,6 +95,13 @@ public sealed class Replica : IDisposable
         return ViewText.Of(view);
     }
 
+    /// <summary>Returns the job's log, or null if the job does not exist.</summary>
+    public ModelLog? Log(JobId id)
+    {
+        using var buffer = new PooledBuffer();
+        return Store.TryWriteLog(id, buffer) ? ModelLog.Decode(buffer.WrittenSpan) : null;
+    }
+
     /// <summary>Returns the queue as text, or null if it does not exist.</summary>
     public string? Queue(string name)
     {

@@ -33,6 +33,7 @@ internal static class RoleMatrix
         new("DELETE /v1/session", Any),
         new("POST /v1/queues/{queue}/jobs", Enqueue, "{}", "$queue"),
         new("GET /v1/jobs", Read),
+        new("GET /v1/jobs/{id}/logs", Enqueue, null, "$job"), // The read role also needs the payloads permission.
         new("GET /v1/jobs/{id}", "read enqueue", null, "$job"),
         new("GET /v1/jobs/{id}/dependencies", "read enqueue work", null, "$leasedJob"),
         new("PATCH /v1/jobs/{id}", Operate, """{"priority":1}""", "$job"),

@@ -8,7 +8,7 @@ namespace RaftQueue.Dashboard.Tests;
 /// <summary>Tests inspecting dead jobs and managing jobs and queues in the dashboard.</summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
-public sealed class JobsTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
+public sealed partial class JobsTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     [Fact]
     public async Task DeadJobsShowTheirErrorAndCanBeRetried()

@@ -8,11 +8,15 @@ public sealed class ModelAttempt
 
     public string? Worker { get; init; }
 
-    public long StartedAt { get; init; }
+    public long StartedAt { get; set; }
 
     public long? EndedAt { get; set; }
 
     public AttemptOutcome Outcome { get; set; }
 
+    /// <summary>The error, or the reason of a release.</summary>
     public string? Error { get; set; }
+
+    /// <summary>The number of consecutive releases that this entry represents.</summary>
+    public int Count { get; set; } = 1;
 }

@@ -18,6 +18,8 @@ public sealed record ModelDeadLetter(
     PlainJob Job
 )
 {
+    public ModelLog Log { get; init; } = ModelLog.Empty;
+
     public static ModelDeadLetter Of(ModelJob job)
     {
         ArgumentNullException.ThrowIfNull(job);
@@ -28,7 +30,10 @@ public sealed record ModelDeadLetter(
             [.. job.DiedIn, HashOf(job.Queue.Name)],
             [.. job.Attempts],
             job.Copy()
-        );
+        )
+        {
+            Log = new ModelLog(job.Log.Dropped, job.Log.Lines),
+        };
     }
 
     public static ulong HashOf(string queue) => Jobs.Structures.StableHash.Hash64(System.Text.Encoding.UTF8.GetBytes(queue));

@@ -7,8 +7,11 @@ namespace RaftQueue.Checkers.Model;
 /// </summary>
 public sealed record ModelItem(LeaseToken Token)
 {
-    /// <summary>The result of an ack, the error of a nack or the progress of an extend.</summary>
+    /// <summary>The result of an ack, the error of a nack, the progress of an extend or the reason of a release.</summary>
     public string? Text { get; init; }
+
+    /// <summary>For all calls but releases: the lines to add to the job's log.</summary>
+    public IReadOnlyList<ModelLog.Line> Logs { get; init; } = [];
 
     public long? DelayMs { get; init; }
 

@@ -272,6 +272,8 @@ public sealed class ModelJob
 
     public string? Progress { get; set; }
 
+    public ModelLog Log { get; set; } = ModelLog.Empty;
+
     public List<ModelAttempt> Attempts { get; } = [];
 
     /// <summary>The job's timers in the model, by kind; <see cref="long.MaxValue"/> if a timer is not set.</summary>
@@ -321,7 +323,7 @@ public sealed class ModelJob
             CancelRequested = CancelRequested,
             Attempts = string.Join(
                 ";",
-                Attempts.Select(a => ViewText.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error))
+                Attempts.Select(a => ViewText.Attempt(a.Number, a.Worker, a.StartedAt, a.EndedAt, a.Outcome, a.Error, a.Count))
             ),
             Lease = State == JobState.Leased ? $"{Worker}/{Fence}/{LeaseEnd}" : null,
             Schedule = Schedule,
@@ -391,6 +393,7 @@ public sealed class ModelJob
             .AsEnumerable()
             .Reverse()
             .TakeWhile(a => a.Outcome is not (AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled))
+            .Where(a => a.Outcome != AttemptOutcome.Released)
             .Select(a => a.Error)
             .FirstOrDefault(e => e is not null);
 }

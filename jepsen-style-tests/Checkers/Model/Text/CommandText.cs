@@ -217,6 +217,7 @@ internal static class CommandText
                     EndedAt = attempt.EndedAtMs,
                     Outcome = attempt.Outcome,
                     Error = ViewText.Text(attempt.Error),
+                    Count = attempt.Count,
                 }
             );
         }
@@ -224,7 +225,7 @@ internal static class CommandText
         string origin = ViewText.Reference(command.Origin.Id.Sequence, Text(command.Origin.Queue))!;
         ulong[] diedIn = System.Runtime.InteropServices.MemoryMarshal.Cast<byte, ulong>(command.DiedIn).ToArray();
         return model.DeadLetter(
-            new ModelDeadLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job)),
+            new ModelDeadLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job)) { Log = ModelLog.Decode(command.Log) },
             KeyOf(command.Envelope)
         );
     }
@@ -367,7 +368,7 @@ internal static class CommandText
         {
             case CommandType.Ack:
                 Require.Readable(AckItem.TryRead(ref reader, out AckItem ack));
-                return new ModelItem(TokenOf(ack.Lease)) { Text = ViewText.Text(ack.Result), FollowUps = Plain(ack.FollowUps) };
+                return new ModelItem(TokenOf(ack.Lease)) { Text = ViewText.Text(ack.Result), FollowUps = Plain(ack.FollowUps), Logs = ModelLog.DecodeLines(ack.Logs) };
             case CommandType.Nack:
                 Require.Readable(NackItem.TryRead(ref reader, out NackItem nack));
                 return new ModelItem(TokenOf(nack.Lease))
@@ -376,13 +377,14 @@ internal static class CommandText
                     DelayMs = nack.DelayMs,
                     Dead = nack.Dead,
                     FollowUps = Plain(nack.FollowUps),
+Logs = ModelLog.DecodeLines(nack.Logs),
                 };
             case CommandType.Extend:
                 Require.Readable(ExtendItem.TryRead(ref reader, out ExtendItem extend));
-                return new ModelItem(TokenOf(extend.Lease)) { LeaseMs = extend.LeaseMs, Text = ViewText.Text(extend.Progress) };
+                return new ModelItem(TokenOf(extend.Lease)) { LeaseMs = extend.LeaseMs, Text = ViewText.Text(extend.Progress), Logs = ModelLog.DecodeLines(extend.Logs) };
             case CommandType.Release or CommandType.Revoke:
                 Require.Readable(ReleaseItem.TryRead(ref reader, out ReleaseItem release));
-                return new ModelItem(TokenOf(release.Lease)) { DelayMs = release.DelayMs };
+                return new ModelItem(TokenOf(release.Lease)) { DelayMs = release.DelayMs, Text = ViewText.Text(release.Reason) };
             default:
                 Require.Readable(RescheduleItem.TryRead(ref reader, out RescheduleItem reschedule));
                 return new ModelItem(TokenOf(reschedule.Lease))
@@ -396,6 +398,7 @@ internal static class CommandText
                     ContentType = ViewText.Text(reschedule.ContentType),
                     Priority = reschedule.Priority,
                     FollowUps = Plain(reschedule.FollowUps),
+Logs = ModelLog.DecodeLines(reschedule.Logs),
                 };
         }
     }

@@ -83,7 +83,8 @@ public static class ViewText
                     attempt.StartedAtMs,
                     attempt.EndedAtMs,
                     attempt.Outcome,
-                    Text(attempt.Error)
+                    Text(attempt.Error),
+                    attempt.Count
                 )
             );
         }
@@ -158,8 +159,8 @@ public static class ViewText
     internal static bool IsLong(string text) =>
         text.Contains(TruncationMarker, StringComparison.Ordinal) || Encoding.UTF8.GetByteCount(text) > JobLimits.MaxInlineBytes;
 
-    public static string Attempt(long number, string? worker, long started, long? ended, AttemptOutcome outcome, string? error) =>
-        $"{number}:{worker}:{started}-{ended}:{outcome}:{error}";
+    public static string Attempt(long number, string? worker, long started, long? ended, AttemptOutcome outcome, string? error, int count = 1) =>
+        $"{number}:{worker}:{started}-{ended}:{outcome}:{error}{(count == 1 ? "" : $" x{count}")}";
 
     public static string Dependency(ulong sequence, ShardId shard, JobState? state, bool isOpen, string? result) =>
         $"{sequence} of shard {shard.Value} {state}{(isOpen ? " open" : "")}{(result is null ? "" : $": {result}")}";

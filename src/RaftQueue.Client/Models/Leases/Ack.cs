@@ -8,4 +8,7 @@ public sealed record Ack(string Token, JsonText? Result = null)
     /// if and only if this operation takes effect.
     /// </summary>
     public IReadOnlyList<NewJob>? Then { get; init; }
+
+    /// <summary>Lines to add to the job's log. A cluster that has not been upgraded to job logs does not store them.</summary>
+    public IReadOnlyList<NewLogLine>? Logs { get; init; }
 }

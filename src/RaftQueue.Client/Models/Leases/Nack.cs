@@ -14,4 +14,7 @@ public sealed record Nack(string Token, string? Error = null)
 
     /// <inheritdoc cref="Ack.Then"/>
     public IReadOnlyList<NewJob>? Then { get; init; }
+
+    /// <inheritdoc cref="Ack.Logs"/>
+    public IReadOnlyList<NewLogLine>? Logs { get; init; }
 }

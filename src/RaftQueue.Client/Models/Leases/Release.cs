@@ -7,4 +7,7 @@ public sealed record Release(string Token)
 {
     [JsonPropertyName("delayMs")]
     public TimeSpan? Delay { get; init; }
+
+    /// <summary>Why the job is released, which is shown as <see cref="Attempt.Reason"/>.</summary>
+    public string? Reason { get; init; }
 }

@@ -18,4 +18,7 @@ public sealed record Reschedule(string Token)
 
     /// <inheritdoc cref="Ack.Then"/>
     public IReadOnlyList<NewJob>? Then { get; init; }
+
+    /// <inheritdoc cref="Ack.Logs"/>
+    public IReadOnlyList<NewLogLine>? Logs { get; init; }
 }

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in an ack command: <c>[ slot, sequence, fence, result|nil, followUps|nil ]</c>.</summary>
+/// <summary>One lease in an ack command: <c>[ slot, sequence, fence, result|nil, followUps|nil ; logs ]</c>.</summary>
 public ref struct AckItem : ILeaseVerbItem<AckItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 2;
@@ -15,14 +15,21 @@ public ref struct AckItem : ILeaseVerbItem<AckItem>
     /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
+    /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
+    public ReadOnlySpan<byte> Logs;
+
+    public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
+
     readonly LeaseReference ILeaseVerbItem<AckItem>.Lease => Lease;
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteRecordHeader(RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteBinaryOrNil(Result);
         writer.WriteRawOrNil(FollowUps);
+        if (record.BeginOptional(!Logs.IsEmpty))
+            writer.WriteRaw(Logs);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out AckItem item)
@@ -32,6 +39,7 @@ public ref struct AckItem : ILeaseVerbItem<AckItem>
             && LeaseReference.TryRead(ref reader, out item.Lease)
             && reader.TryReadBinaryOrNil(JobLimits.MaxPayloadBytes, out item.Result)
             && FollowUp.TryReadAll(ref reader, out item.FollowUps)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
             && reader.TryEndRecord(rest);
     }
 }

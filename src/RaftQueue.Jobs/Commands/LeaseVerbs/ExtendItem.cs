@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ]</c>.</summary>
+/// <summary>One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ; logs ]</c>.</summary>
 public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 2;
@@ -13,14 +13,21 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
     /// <summary>The progress as JSON text, or empty if there is none.</summary>
     public ReadOnlySpan<byte> Progress;
 
+    /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
+    public ReadOnlySpan<byte> Logs;
+
+    public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
+
     readonly LeaseReference ILeaseVerbItem<ExtendItem>.Lease => Lease;
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteRecordHeader(RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteInt64(LeaseMs);
         writer.WriteBinaryOrNil(Progress);
+        if (record.BeginOptional(!Logs.IsEmpty))
+            writer.WriteRaw(Logs);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ExtendItem item)
@@ -31,6 +38,7 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
             && reader.TryReadDuration(out item.LeaseMs)
             && item.LeaseMs > 0
             && reader.TryReadBinaryOrNil(JobLimits.MaxProgressBytes, out item.Progress)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
             && reader.TryEndRecord(rest);
     }
 }

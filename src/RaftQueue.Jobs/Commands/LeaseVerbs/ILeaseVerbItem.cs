@@ -10,5 +10,10 @@ public interface ILeaseVerbItem<TSelf>
 {
     LeaseReference Lease { get; }
 
+    /// <summary>
+    /// Whether the optional fields are valid. <see cref="TryRead"/> does not check this, because cluster version 1 skips them.
+    /// </summary>
+    bool HasValidOptionalFields { get; }
+
     static abstract bool TryRead(scoped ref MessagePackReader reader, out TSelf item);
 }

@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ]</c>.</summary>
+/// <summary>
+/// One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ; logs ]</c>.
+/// </summary>
 public ref struct NackItem : ILeaseVerbItem<NackItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 4;
@@ -21,16 +23,23 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
     /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
+    /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
+    public ReadOnlySpan<byte> Logs;
+
+    public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
+
     readonly LeaseReference ILeaseVerbItem<NackItem>.Lease => Lease;
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteRecordHeader(RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteStringOrNil(Error);
         writer.WriteInt64OrNil(DelayMs);
         writer.WriteBool(Dead);
         writer.WriteRawOrNil(FollowUps);
+        if (record.BeginOptional(!Logs.IsEmpty))
+            writer.WriteRaw(Logs);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out NackItem item)
@@ -42,6 +51,7 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
             && reader.TryReadDurationOrNil(out item.DelayMs)
             && reader.TryReadBool(out item.Dead)
             && FollowUp.TryReadAll(ref reader, out item.FollowUps)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
             && reader.TryEndRecord(rest);
     }
 }

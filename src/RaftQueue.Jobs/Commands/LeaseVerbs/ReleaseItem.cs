@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ]</c>.</summary>
+/// <summary>One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ; reason ]</c>.</summary>
 public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 1;
@@ -12,13 +12,22 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
     /// <summary>The delay. If it is null or 0, the job returns to the front of the queue.</summary>
     public long? DelayMs;
 
+    /// <summary>Why the job is released, in at most <see cref="JobLimits.MaxErrorBytes"/> bytes of UTF-8, or empty.</summary>
+    public ReadOnlySpan<byte> Reason;
+
+    private bool _isReasonInvalid;
+
+    public readonly bool HasValidOptionalFields => !_isReasonInvalid;
+
     readonly LeaseReference ILeaseVerbItem<ReleaseItem>.Lease => Lease;
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteRecordHeader(RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteInt64OrNil(DelayMs);
+        if (record.BeginOptional(!Reason.IsEmpty))
+            writer.WriteString(Reason);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ReleaseItem item)
@@ -27,6 +36,15 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
         return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && LeaseReference.TryRead(ref reader, out item.Lease)
             && reader.TryReadDurationOrNil(out item.DelayMs)
+            && (reader.TryReadAbsent(ref rest) || TryReadReason(ref reader, out item.Reason, out item._isReasonInvalid))
             && reader.TryEndRecord(rest);
+    }
+
+    private static bool TryReadReason(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> reason, out bool isInvalid)
+    {
+        bool isRead = reader.TryReadRaw(out ReadOnlySpan<byte> encoded);
+        var value = new MessagePackReader(encoded);
+        isInvalid = !value.TryReadStringOrNil(JobLimits.MaxErrorBytes, out reason);
+        return isRead;
     }
 }

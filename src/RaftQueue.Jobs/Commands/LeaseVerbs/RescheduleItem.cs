@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// One lease in a reschedule command: <c>[ slot, sequence, fence, delayMs|nil, runAtMs|nil, payloadKind|nil, payload|nil,
-/// contentType|nil, priority|nil, followUps|nil ]</c>.
+/// contentType|nil, priority|nil, followUps|nil ; logs ]</c>.
 /// </summary>
 public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
 {
@@ -27,11 +27,16 @@ public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
     /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
+    /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
+    public ReadOnlySpan<byte> Logs;
+
+    public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
+
     readonly LeaseReference ILeaseVerbItem<RescheduleItem>.Lease => Lease;
 
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteRecordHeader(RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         Lease.Write(writer);
         writer.WriteInt64OrNil(DelayMs);
         writer.WriteInt64OrNil(RunAtMs);
@@ -39,6 +44,8 @@ public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
         writer.WriteStringOrNil(ContentType);
         writer.WriteInt64OrNil(Priority);
         writer.WriteRawOrNil(FollowUps);
+        if (record.BeginOptional(!Logs.IsEmpty))
+            writer.WriteRaw(Logs);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out RescheduleItem item)
@@ -53,6 +60,7 @@ public ref struct RescheduleItem : ILeaseVerbItem<RescheduleItem>
             && reader.TryReadStringOrNil(JobLimits.MaxContentTypeBytes, out item.ContentType)
             && reader.TryReadInt32OrNil(0, JobLimits.MaxPriority, out item.Priority)
             && FollowUp.TryReadAll(ref reader, out item.FollowUps)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
             && reader.TryEndRecord(rest);
     }
 }

@@ -5,9 +5,9 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Adds a dead job to a dead-letter queue: <c>[ envelope, [ queue, origin, reason, diedIn, [ attempt, … ], job ] ]</c>. See
-/// <see cref="JobReference"/>, <see cref="AttemptView"/> and <see cref="JobSpec"/>. To write it, call <see cref="WriteStart"/>,
-/// then write the attempts and the job.
+/// Adds a dead job to a dead-letter queue: <c>[ envelope, [ queue, origin, reason, diedIn, [ attempt, … ], job ; log ] ]</c>.
+/// See <see cref="JobReference"/>, <see cref="AttemptView"/> and <see cref="JobSpec"/>. To write it, call
+/// <see cref="WriteStart"/>, then write the attempts and the job.
 /// </summary>
 public ref struct DeadLetterCommand
 {
@@ -33,6 +33,9 @@ public ref struct DeadLetterCommand
     public MessagePackReader Attempts;
     public JobSpec Job;
 
+    /// <summary>The dead job's <see cref="LogView"/>, or empty if it has no log.</summary>
+    public ReadOnlySpan<byte> Log;
+
     public static void WriteStart(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
@@ -47,7 +50,7 @@ public ref struct DeadLetterCommand
     }
 
     /// <summary>Writes the fields between the envelope and the attempts.</summary>
-    internal static void WriteContentStart(
+    internal static RecordWriter WriteContentStart(
         in MessagePackWriter writer,
         ReadOnlySpan<byte> queue,
         scoped in JobReference origin,
@@ -55,11 +58,12 @@ public ref struct DeadLetterCommand
         scoped ReadOnlySpan<byte> diedIn
     )
     {
-        writer.WriteRecordHeader(RequiredContentFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteString(queue);
         origin.Write(writer);
         writer.WriteInt64((byte)reason);
         writer.WriteBinary(diedIn);
+        return record;
     }
 
     /// <summary>
@@ -92,6 +96,8 @@ public ref struct DeadLetterCommand
             && read.TryReadAttempts(ref reader)
             && JobSpec.TryRead(ref reader, out read.Job)
             && read.Job.DependsOn.IsEmpty
+            && (reader.TryReadAbsent(ref contentRest) || reader.TryReadRaw(out read.Log))
+            && LogView.TryRead(read.Log, out _)
             && reader.TryEndRecord(contentRest)
             && reader.TryEndRecord(rest);
         command = read;

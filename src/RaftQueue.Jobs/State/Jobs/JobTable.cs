@@ -90,7 +90,7 @@ internal sealed class JobTable : IDisposable
     {
         FreeBlob(job.Payload);
         FreeBlob(job.Rare);
-        FreeBlob(job.Run);
+        FreeRun(job.Run);
         Blobs.Free(LocationOf(slot));
         _locations.Free(slot);
     }
@@ -117,6 +117,13 @@ internal sealed class JobTable : IDisposable
     /// with similar due times; see <see cref="DueTimeClustering"/>.
     /// </summary>
     public int DistrictOf(long slot) => Blobs.DistrictOf(LocationOf(slot));
+
+    /// <summary>Frees a job's run data and the log that it references.</summary>
+    public void FreeRun(BlobRef run)
+    {
+        FreeBlob(Run.LogOf(run));
+        FreeBlob(run);
+    }
 
     public void FreeBlob(BlobRef blob)
     {

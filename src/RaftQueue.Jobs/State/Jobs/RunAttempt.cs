@@ -14,5 +14,10 @@ internal struct RunAttempt
     public long EndedAt;
     public AttemptOutcome Outcome;
     public ByteRange Worker;
+
+    /// <summary>The error, or the reason of a release.</summary>
     public ByteRange Error;
+
+    /// <summary>The number of earlier releases that have been merged into this one.</summary>
+    public uint Repeats;
 }

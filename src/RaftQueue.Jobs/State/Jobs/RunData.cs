@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
 
@@ -13,17 +14,20 @@ namespace RaftQueue.Jobs.State;
 /// </remarks>
 internal sealed class RunData(BlobStore blobs)
 {
-    private const int HeaderBytes = 1 + (4 * VarInt.MaxBytes);
+    private const int HeaderBytes = 1 + sizeof(ulong) + (4 * VarInt.MaxBytes);
 
-    // The first byte holds the attempt count and two flags: whether StartedAt is set, and whether LeaseKey is.
+    // The first byte holds the attempt count and flags for whether Log, StartedAt and LeaseKey are set.
     private const byte CountMask = 0x0f;
+    private const byte HasLog = 1 << 4;
     private const byte HasStarted = 1 << 6;
     private const byte HasLeaseKey = 1 << 7;
-    private const int AttemptBytes = 1 + (5 * VarInt.MaxBytes);
+    private const byte HasRepeats = 1 << 3; // in the outcome of an attempt
+    private const int AttemptBytes = 1 + (6 * VarInt.MaxBytes);
+    private const uint MaxRepeats = int.MaxValue - 1;
     private const ulong SameWorker = 0;
     private const int InitialBytes = 1024;
     private const int RetainedBytes = 64 * 1024;
-    private readonly RunAttempt[] _attempts = new RunAttempt[JobLimits.RetainedAttempts];
+    private readonly RunAttempt[] _attempts = new RunAttempt[JobLimits.RetainedAttempts + 1];
     private readonly ScratchBuffer _encoded = new();
     private byte[] _bytes = new byte[InitialBytes];
     private int _used;
@@ -44,6 +48,14 @@ internal sealed class RunData(BlobStore blobs)
 
     public int AttemptCount { get; private set; }
 
+    /// <summary>The blob that holds the job's log. See <see cref="JobLogs"/>.</summary>
+    public BlobRef Log { get; set; }
+
+    /// <summary>
+    /// Returns whether consecutive releases are merged, and releases are displaced from a full history before other attempts.
+    /// </summary>
+    public Func<bool> MergesReleases { get; set; } = static () => false;
+
     public ReadOnlySpan<byte> Progress => Bytes(_progress);
 
     public ReadOnlySpan<byte> Result => Bytes(_result);
@@ -59,7 +71,7 @@ internal sealed class RunData(BlobStore blobs)
             {
                 if (_attempts[i].Outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
                     break;
-                if (_attempts[i].Error.Length > 0)
+                if (_attempts[i].Error.Length > 0 && _attempts[i].Outcome != AttemptOutcome.Released)
                     return Bytes(_attempts[i].Error);
             }
 
@@ -82,6 +94,7 @@ internal sealed class RunData(BlobStore blobs)
         _hasStarted = false;
         FinishedAt = 0;
         LeaseKey = 0;
+        Log = default;
         AttemptCount = 0;
         _progress = default;
         _result = default;
@@ -92,6 +105,16 @@ internal sealed class RunData(BlobStore blobs)
         blobs.Read(blob, _bytes);
         _used = length;
         Decode();
+    }
+
+    /// <summary>Returns the log that a blob of run data references, without loading the data.</summary>
+    public BlobRef LogOf(BlobRef blob)
+    {
+        if (blob.IsNone)
+            return default;
+        Span<byte> start = stackalloc byte[1 + sizeof(ulong)];
+        blobs.Read(blob, start);
+        return LogIn(start);
     }
 
     /// <summary>
@@ -110,12 +133,9 @@ internal sealed class RunData(BlobStore blobs)
     /// </summary>
     public void Begin(uint number, ReadOnlySpan<byte> worker, long now, long leaseKey)
     {
-        if (AttemptCount == _attempts.Length)
-        {
-            _attempts.AsSpan(1).CopyTo(_attempts);
-            AttemptCount--;
-        }
-
+        // An attempt that follows a release may be merged into it, so it displaces nothing until it has ended.
+        if (AttemptCount == JobLimits.RetainedAttempts && !(IsReleased(AttemptCount - 1) && MergesReleases()))
+            Displace();
         _attempts[AttemptCount++] = new RunAttempt
         {
             Number = number,
@@ -128,7 +148,7 @@ internal sealed class RunData(BlobStore blobs)
         _progress = default;
     }
 
-    public void End(AttemptOutcome outcome, ReadOnlySpan<byte> error, long now)
+    public void End(AttemptOutcome outcome, ReadOnlySpan<byte> error, long now, uint repeats = 0)
     {
         Invariant.That(AttemptCount > 0, "an attempt has started before it ends");
         ByteRange stored = Store(error);
@@ -137,7 +157,25 @@ internal sealed class RunData(BlobStore blobs)
         attempt.Outcome = outcome;
         attempt.EndedAt = now;
         attempt.Error = stored;
+        attempt.Repeats = repeats;
         LeaseKey = 0;
+    }
+
+    /// <summary>
+    /// Merges the attempt that has just ended into the previous one if both are releases, and otherwise makes room for it. The
+    /// merged entry keeps the earlier start.
+    /// </summary>
+    public void Compact()
+    {
+        if (AttemptCount > 1 && IsReleased(AttemptCount - 1) && IsReleased(AttemptCount - 2) && MergesReleases())
+        {
+            RunAttempt last = _attempts[--AttemptCount];
+            ref RunAttempt earlier = ref _attempts[AttemptCount - 1];
+            earlier = last with { StartedAt = earlier.StartedAt, Repeats = Math.Min(earlier.Repeats + 1, MaxRepeats) };
+        }
+
+        if (AttemptCount > JobLimits.RetainedAttempts)
+            Displace();
     }
 
     /// <summary>Removes the attempts that ended with a reschedule from the history. The last attempt must be running.</summary>
@@ -193,12 +231,30 @@ internal sealed class RunData(BlobStore blobs)
         return blobs.Write(encoded, district);
     }
 
+    private static BlobRef LogIn(ReadOnlySpan<byte> bytes) =>
+        (bytes[0] & HasLog) == 0 ? default : new BlobRef(BinaryPrimitives.ReadUInt64LittleEndian(bytes[1..]));
+
+    private bool IsReleased(int index) => _attempts[index].Outcome == AttemptOutcome.Released;
+
+    /// <summary>Removes the oldest release from the history, or the oldest attempt if there is none.</summary>
+    private void Displace()
+    {
+        int index = 0;
+        while (index < AttemptCount && !IsReleased(index))
+            index++;
+        if (index == AttemptCount || !MergesReleases())
+            index = 0;
+        _attempts.AsSpan(index + 1).CopyTo(_attempts.AsSpan(index));
+        AttemptCount--;
+    }
+
     private void Decode()
     {
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _used);
         AttemptCount = bytes[0] & CountMask;
         _hasStarted = (bytes[0] & HasStarted) != 0;
-        int offset = 1;
+        Log = LogIn(bytes);
+        int offset = Log.IsNone ? 1 : 1 + sizeof(ulong);
         if ((bytes[0] & HasLeaseKey) != 0)
             LeaseKey = (long)VarInt.Read(bytes, ref offset);
         ulong finished = VarInt.Read(bytes, ref offset);
@@ -209,7 +265,9 @@ internal sealed class RunData(BlobStore blobs)
         for (int i = 0; i < AttemptCount; i++)
         {
             ref RunAttempt attempt = ref _attempts[i];
-            attempt.Outcome = (AttemptOutcome)bytes[offset++];
+            byte outcome = bytes[offset++];
+            attempt.Outcome = (AttemptOutcome)(outcome & ~HasRepeats);
+            attempt.Repeats = (outcome & HasRepeats) == 0 ? 0 : (uint)VarInt.Read(bytes, ref offset);
             attempt.Number = (uint)VarInt.Read(bytes, ref offset);
             attempt.StartedAt = previous += (long)VarInt.Read(bytes, ref offset);
             attempt.EndedAt = DecodeEnd(previous, VarInt.Read(bytes, ref offset));
@@ -235,6 +293,13 @@ internal sealed class RunData(BlobStore blobs)
         Span<byte> bytes = _encoded.Take(size);
         bytes[0] = (byte)(AttemptCount | (_hasStarted ? HasStarted : 0) | (LeaseKey == 0 ? 0 : HasLeaseKey));
         int offset = 1;
+        if (!Log.IsNone)
+        {
+            bytes[0] |= HasLog;
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes[offset..], Log.Value);
+            offset += sizeof(ulong);
+        }
+
         if (LeaseKey != 0)
             VarInt.Write(bytes, ref offset, (ulong)LeaseKey);
         VarInt.Write(bytes, ref offset, EncodeEnd(StartedAt, FinishedAt));
@@ -246,7 +311,9 @@ internal sealed class RunData(BlobStore blobs)
         {
             ref readonly RunAttempt attempt = ref _attempts[i];
             Invariant.That(attempt.StartedAt >= previous, "attempts are in chronological order");
-            bytes[offset++] = (byte)attempt.Outcome;
+            bytes[offset++] = (byte)((byte)attempt.Outcome | (attempt.Repeats == 0 ? 0 : HasRepeats));
+            if (attempt.Repeats != 0)
+                VarInt.Write(bytes, ref offset, attempt.Repeats);
             VarInt.Write(bytes, ref offset, attempt.Number);
             VarInt.Write(bytes, ref offset, (ulong)(attempt.StartedAt - previous));
             VarInt.Write(

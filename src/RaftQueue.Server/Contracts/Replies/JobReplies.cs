@@ -438,7 +438,10 @@ public static class JobReplies
             Time(reply, JsonNames.EndedAt, ended);
         reply.Name(JsonNames.Outcome);
         reply.Value(JsonNames.Of(attempt.Outcome));
-        Text(reply, JsonNames.Error, attempt.Error);
+        bool isRelease = attempt.Outcome == AttemptOutcome.Released;
+        Text(reply, isRelease ? JsonNames.Reason : JsonNames.Error, attempt.Error);
+        if (isRelease)
+            reply.Member("count"u8, attempt.Count);
         reply.EndObject();
     }
 

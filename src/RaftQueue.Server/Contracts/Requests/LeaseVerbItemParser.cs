@@ -13,10 +13,10 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
     private static readonly Dictionary<LeaseVerb, Fields> Names = new()
     {
-        [LeaseVerb.Ack] = new("token", "result", "then"),
-        [LeaseVerb.Nack] = new("token", "error", "delayMs", "dead", "then"),
-        [LeaseVerb.Extend] = new("token", "leaseMs", "progress"),
-        [LeaseVerb.Release] = new("token", "delayMs"),
+        [LeaseVerb.Ack] = new("token", "result", "then", "logs"),
+        [LeaseVerb.Nack] = new("token", "error", "delayMs", "dead", "then", "logs"),
+        [LeaseVerb.Extend] = new("token", "leaseMs", "progress", "logs"),
+        [LeaseVerb.Release] = new("token", "delayMs", "reason"),
         [LeaseVerb.Reschedule] = new(
             "token",
             "delayMs",
@@ -26,7 +26,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             "payloadBytes",
             "contentType",
             "priority",
-            "then"
+            "then",
+            "logs"
         ),
     };
 
@@ -35,6 +36,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     private readonly JobParser _jobs = new(limits, scratch, default);
     private Dictionary<string, Problem>? _refusals;
     private FollowUpParser? _followUps;
+    private LogParser? _logs;
 
     /// <summary>The operations that take a lease token: ack, nack, extend, release and reschedule.</summary>
     public static IReadOnlyCollection<LeaseVerb> Verbs => Names.Keys;
@@ -73,7 +75,11 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         return _errors.Count == before;
     }
 
-    public void Dispose() => _followUps?.Dispose();
+    public void Dispose()
+    {
+        _followUps?.Dispose();
+        _logs?.Dispose();
+    }
 
     /// <summary>
     /// Returns a shared instance for errors with the same message. This saves memory if a thousand lease tokens are rejected for
@@ -109,7 +115,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             case "progress":
                 ReadJson(ref reader, ref draft, name, limits.ProgressBytes);
                 break;
-            case "error":
+            case "error" or "reason":
                 if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
                     draft.Update.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
@@ -131,6 +137,12 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 if (_followUps.Errors.Any)
                     draft.Refusal = Problem.Invalid(_followUps.Errors);
                 break;
+            case "logs":
+                _logs ??= new LogParser();
+                draft.Update.Logs = _logs.Read(ref reader);
+                if (_logs.Errors.Any)
+                    draft.Refusal = Problem.Invalid(_logs.Errors);
+                break;
             case "priority":
                 draft.Update.Job.Priority = (int?)FieldReading.Integer(ref reader, _values, name, 0, JobLimits.MaxPriority);
                 break;
@@ -148,7 +160,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         return name switch
         {
             "delayMs" or "leaseMs" or "priority" when kind != ValueKind.Number => "Must be an integer.",
-            "runAt" or "token" or "error" or "payloadBase64" or "contentType" when kind != ValueKind.String =>
+            "runAt" or "token" or "error" or "reason" or "payloadBase64" or "contentType" when kind != ValueKind.String =>
                 "Must be a string.",
             "result" or "progress" or "payload" when format == BodyFormat.MessagePack && kind != ValueKind.String =>
                 "Must be a str that contains JSON text.",

@@ -3,6 +3,7 @@ import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
 import { count, dateTime, duration, headline, plural } from '../format.js';
+import { JobLog, ReleaseNotice } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
@@ -30,6 +31,8 @@ export function Job({ id }) {
       <section class="card"><h2>Failure reason</h2><strong class="error">${headline(job.error)}</strong>
         ${job.error.trim().includes('\n')
           && html`<pre tabindex="0" aria-label="Failure reason">${job.error.trim()}</pre>`}</section>`}
+    <${ReleaseNotice} job=${job} />
+    <${JobLog} key=${job.id} job=${job} path=${path} />
     <div class="columns">
       <${Facts} job=${job} />
       <div>
@@ -164,11 +167,12 @@ function Attempts({ job }) {
     </section>`;
 }
 
-const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, error }, isOpen }) => html`
+const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, error, reason, count: releases }, isOpen }) => html`
   <li>
     <strong>Attempt ${attempt}</strong> <${State} of=${outcome} /> <span>started <${Time} at=${startedAt} /></span>
-    ${endedAt && html`, <span>took ${duration(new Date(endedAt) - new Date(startedAt))}</span>`}
+    ${releases > 1 ? html`, <span>${count(releases)} times, most recently <${Time} at=${endedAt} /></span>` : endedAt && html`, <span>took ${duration(new Date(endedAt) - new Date(startedAt))}</span>`}
     ${worker && html`, by <a href=${to('jobs', '', { worker })}>${worker}</a>`}
+    ${reason && html`<div class="quiet">${reason}</div>`}
     ${error && html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><pre tabindex="0"
       aria-label="Error">${error.trim()}</pre></details>`}
   </li>`;

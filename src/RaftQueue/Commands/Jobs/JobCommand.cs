@@ -29,6 +29,7 @@ internal static class JobCommand
     public static Command Build()
     {
         Command command = ClientCommand.Build("job", "Show a job.", [Ids, Wait], ShowAllAsync);
+        command.Add(JobLogsCommand.Build());
         command.Add(
             BuildChange("cancel", "Cancel a job. A running job is asked to stop.", static (run, id) => run.Client.CancelAsync(id))
         );
@@ -127,7 +128,7 @@ internal static class JobCommand
         }
     }
 
-    private static int NotFound(string id) => ExitCode.Fail($"there is no job {id}.");
+    internal static int NotFound(string id) => ExitCode.Fail($"there is no job {id}.");
 
     private static void Write(Job job)
     {
@@ -187,10 +188,11 @@ internal static class JobCommand
 
         foreach (Attempt attempt in job.Attempts)
         {
+            string? outcome = attempt.Count > 1 ? $"{attempt.Outcome} {attempt.Count} times" : attempt.Outcome;
             Colored.WriteLine(
                 Console.Out,
                 $"attempt {attempt.Number}: ",
-                $"{attempt.Worker} {Times.Text(attempt.StartedAt)} {attempt.Outcome} {attempt.Error}".TrimEnd(),
+                $"{attempt.Worker} {Times.Text(attempt.StartedAt)} {outcome} {attempt.Error ?? attempt.Reason}".TrimEnd(),
                 color: null
             );
         }

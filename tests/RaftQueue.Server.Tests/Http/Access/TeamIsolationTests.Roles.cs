@@ -24,6 +24,22 @@ public sealed partial class TeamIsolationTests
     }
 
     [Fact]
+    public async Task ALogNeedsTheSamePermissionAsThePayload()
+    {
+        string queue = teams.NewQueue(1);
+        string producer = await teams.TokenAsync("enqueue");
+        string job = await teams.EnqueueAsync(producer, queue, new { });
+        var ack = new { token = await teams.LeaseAsync(Teams.Admin, queue), logs = new[] { new { message = "line" } } };
+        await teams.OkAsync(Teams.Admin, "POST /v1/leases/ack", new { acks = new[] { ack } });
+
+        foreach (string token in List(producer, Red))
+            Assert.Equal("line", (string?)(await teams.OkAsync(token, $"GET /v1/jobs/{job}/logs"))["logs"]![0]!["message"]);
+        foreach (string role in List("read", "enqueue", "work"))
+            Assert.Equal(403, (await teams.SendAsync(await teams.TokenAsync(role), $"GET /v1/jobs/{job}/logs")).Status);
+        await teams.OkAsync(Red, $"DELETE /v1/queues/{queue}?force=true");
+    }
+
+    [Fact]
     public async Task ATokenWithoutPayloadsSeesNoneInItsOwnQueues()
     {
         string queue = teams.NewQueue(0);

@@ -28,6 +28,7 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
             foreach (string rest in List("", "?consistency=stale", "?waitMs=60000", "/dependencies"))
                 await ForbiddenAsync($"GET /v1/jobs/{job}{rest}");
             await ForbiddenAsync($"HEAD /v1/jobs/{job}");
+            await ForbiddenAsync($"GET /v1/jobs/{job}/logs");
             await ForbiddenAsync($"DELETE /v1/jobs/{job}");
             await ForbiddenAsync($"POST /v1/jobs/{job}/retry");
             await ForbiddenAsync($"PATCH /v1/jobs/{job}", new { priority = 9 });

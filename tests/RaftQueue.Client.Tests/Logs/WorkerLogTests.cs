@@ -1,0 +1,141 @@
+using System.Text.Json;
+
+namespace RaftQueue.Client.Tests;
+
+/// <summary>Tests how a worker sends the lines of a run.</summary>
+public sealed class WorkerLogTests
+{
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
+
+    [Theory]
+    [InlineData("ack")]
+    [InlineData("nack")]
+    [InlineData("reschedule")]
+    [InlineData("release")]
+    public async Task TheLastLinesAreSentWhenTheRunEnds(string verb)
+    {
+        var queue = new FakeQueue("1") { RemainingMs = 3_600_000 };
+        await RunAsync(queue, TimeSpan.FromHours(1), (run, _) =>
+        {
+            run.Log("last", "error");
+            return Task.FromResult(verb switch
+            {
+                "ack" => JobOutcome.Done(),
+                "nack" => throw new FormatException(),
+                "reschedule" => JobOutcome.Reschedule(TimeSpan.Zero),
+                _ => JobOutcome.Release(),
+            });
+        });
+        Assert.Single(queue.Calls(verb));
+        Assert.Equal(["error last"], Lines(queue.Calls(verb == "release" ? "extend" : verb)[^1]));
+    }
+
+    [Fact]
+    public async Task ARunThatLogsNothingSendsNothing()
+    {
+        var queue = new FakeQueue("1") { RemainingMs = 3_600_000 };
+        await RunAsync(queue, TimeSpan.FromHours(1), (_, _) => Task.FromResult(JobOutcome.Done()));
+        Assert.Equal("""{"token":"t1"}""", Assert.Single(queue.Calls("ack")).GetRawText());
+    }
+
+    [Fact]
+    public async Task LinesAreSentWhileTheJobRunsAndNotAgain()
+    {
+        var queue = new FakeQueue("1") { RemainingMs = 3_600_000 };
+        await RunAsync(queue, TimeSpan.FromMilliseconds(5), async (run, cancellationToken) =>
+        {
+            run.Log("first");
+            while (run.Logs!.HasUnconfirmed)
+                await Task.Delay(5, cancellationToken);
+            return JobOutcome.Done();
+        });
+        Assert.Equal([" first"], queue.Calls("extend").SelectMany(Lines));
+        Assert.Empty(Lines(Assert.Single(queue.Calls("ack"))));
+    }
+
+    [Fact]
+    public void AnUnconfirmedBatchIsRepeatedUnchangedAndStartsTheFinalOne()
+    {
+        var log = new RunLog();
+        log.Add("same", level: null);
+        NewLogLine first = Assert.Single(log.NextBatch()!);
+        log.Add("same", level: null);
+        Assert.Equal([first], log.NextBatch()!);
+        IReadOnlyList<NewLogLine> final = log.FinalBatch()!;
+        Assert.Equal((2, first), (final.Count, final[0]));
+        Assert.NotEqual(first, final[1]);
+        Assert.Equal(final, log.FinalBatch());
+    }
+
+    [Fact]
+    public void TheBufferKeepsTheNewestLinesAndCountsTheOthers()
+    {
+        var log = new RunLog();
+        for (int i = 0; i < 100; i++)
+            log.Add($"{i} {new string('€', 20_000)}", level: null);
+        IReadOnlyList<NewLogLine> lines = log.FinalBatch()!;
+        Assert.Equal(["97 li", "97 €€", "98 €€", "99 €€"], lines.Select(line => line.Message[..5]));
+        Assert.Equal(3 + ((16_384 - 3) / 3), lines[1].Message.Length);
+    }
+
+    [Theory]
+    [InlineData("ack", 400)]
+    [InlineData("release", 400)]
+    [InlineData("ack", 413)]
+    public async Task AJobFinishesAlthoughTheNodeRejectsItsLinesOrReason(string verb, int status)
+    {
+        string rejection =
+            status == 413
+                ? """{"code":"payload_too_large"}"""
+                : """{"code":"invalid_request","errors":[{"pointer":"/items/0/FIELD","detail":"Unknown field"}]}""";
+        string[] fields = ["logs", "reason"];
+        var queue = new FakeQueue("1")
+        {
+            Before = request =>
+                fields.FirstOrDefault(field => request.Body.Contains($"\"{field}\"", StringComparison.Ordinal)) is { } unknown
+                    ? FakeServers.Json(status, rejection.Replace("FIELD", unknown, StringComparison.Ordinal))
+                    : null,
+        };
+        await RunAsync(queue, TimeSpan.FromHours(1), (run, _) =>
+        {
+            run.Log("line");
+            return Task.FromResult(verb == "ack" ? JobOutcome.Done() : JobOutcome.Release(reason: "busy"));
+        });
+        Assert.Single(queue.Calls(verb));
+    }
+
+    [Fact]
+    public async Task ALogIsReadAsTypedLines()
+    {
+        const string Log = """{"logs":[{"attempt":2,"at":"1970-01-01T00:00:00.000Z","level":"info","message":"a"}],"dropped":3}""";
+        var servers = new FakeServers(request =>
+            request.Path == "/v1/jobs/j/logs" ? FakeServers.Json(200, Log) : FakeServers.Problem(404, "job_not_found")
+        );
+        using RaftQueueClient client = servers.Client();
+        JobLog log = (await client.GetJobLogsAsync("j"))!;
+        Assert.Equal([new JobLogLine(2, DateTimeOffset.UnixEpoch, "info", "a")], log.Lines);
+        Assert.Equal(3, log.Dropped);
+        Assert.Null(await client.GetJobLogsAsync("other"));
+    }
+
+    internal static string[] Lines(JsonElement item) =>
+        item.TryGetProperty("logs", out JsonElement logs)
+            ? [.. logs.EnumerateArray().Select(line =>
+                $"{(line.TryGetProperty("level", out JsonElement level) ? level.GetString() : "")} {line.GetProperty("message")}")]
+            : [];
+
+    private static async Task RunAsync(FakeQueue queue, TimeSpan interval, JobHandler handler)
+    {
+        using RaftQueueClient client = queue.Servers.Client();
+        var errors = new List<RaftQueueException>();
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            StopWhenEmpty = true,
+            ProgressInterval = interval,
+            OnError = errors.Add,
+        };
+        await new Worker(client, options, handler).RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
+        Assert.Empty(errors);
+    }
+}

@@ -53,7 +53,13 @@ public sealed partial class RaftQueueClient : IDisposable
             extends => new LeaseItems { Extends = extends },
             extend => (extend.Progress?.Text.Length ?? 0) + Length(extend.Logs)
         );
-        _release = new(_api, options, "release", releases => new LeaseItems { Releases = releases }, release => release.Reason?.Length ?? 0);
+        _release = new(
+            _api,
+            options,
+            "release",
+            releases => new LeaseItems { Releases = releases },
+            release => release.Reason?.Length ?? 0
+        );
         _reschedule = new(
             _api,
             options,

@@ -16,8 +16,7 @@ public sealed class JobLoggerProvider : ILoggerProvider
 
     private static readonly AsyncLocal<Capture?> Current = new();
 
-    public ILogger CreateLogger(string categoryName) =>
-        categoryName == ClientCategory ? NullLogger.Instance : JobLogger.Instance;
+    public ILogger CreateLogger(string categoryName) => categoryName == ClientCategory ? NullLogger.Instance : JobLogger.Instance;
 
     public void Dispose() { }
 

@@ -153,7 +153,12 @@ public sealed partial class JobModel
 
     private void ReturnToQueue(ModelJob job, string by, long delayMs, string? reason)
     {
-        EndAttempt(job, by, job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Released, HasJobLogs && !job.CancelRequested ? reason : null);
+        EndAttempt(
+            job,
+            by,
+            job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Released,
+            HasJobLogs && !job.CancelRequested ? reason : null
+        );
         job.Attempt--;
         if (job.CancelRequested)
         {

@@ -91,13 +91,26 @@ internal sealed record LeaseItems
     /// <summary>Returns the items of one operation without log lines or release reasons, or null if they have none.</summary>
     public LeaseItems? WithoutDiagnostics() =>
         Acks?.Any(ack => ack.Logs is not null) == true ? this with { Acks = Acks.Select(ack => ack with { Logs = null }) }
-        : Nacks?.Any(nack => nack.Logs is not null) == true ? this with { Nacks = Nacks.Select(nack => nack with { Logs = null }) }
+        : Nacks?.Any(nack => nack.Logs is not null) == true
+            ? this with
+            {
+                Nacks = Nacks.Select(nack => nack with { Logs = null }),
+            }
         : Extends?.Any(extend => extend.Logs is not null) == true
-            ? this with { Extends = Extends.Select(extend => extend with { Logs = null }) }
+            ? this with
+            {
+                Extends = Extends.Select(extend => extend with { Logs = null }),
+            }
         : Reschedules?.Any(again => again.Logs is not null) == true
-            ? this with { Reschedules = Reschedules.Select(again => again with { Logs = null }) }
+            ? this with
+            {
+                Reschedules = Reschedules.Select(again => again with { Logs = null }),
+            }
         : Releases?.Any(release => release.Reason is not null) == true
-            ? this with { Releases = Releases.Select(release => release with { Reason = null }) }
+            ? this with
+            {
+                Releases = Releases.Select(release => release with { Reason = null }),
+            }
         : null;
 
     /// <summary>Returns the lease tokens of all items, in the order of their results.</summary>

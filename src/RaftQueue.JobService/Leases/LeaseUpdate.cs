@@ -68,7 +68,12 @@ public ref struct LeaseUpdate
                 }.Write(writer);
                 break;
             case LeaseVerb.Release:
-                new ReleaseItem { Lease = lease, DelayMs = Job.DelayMs, Reason = Error }.Write(writer);
+                new ReleaseItem
+                {
+                    Lease = lease,
+                    DelayMs = Job.DelayMs,
+                    Reason = Error,
+                }.Write(writer);
                 break;
             default:
                 WriteReschedule(lease, writer);

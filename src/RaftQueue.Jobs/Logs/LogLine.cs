@@ -37,6 +37,7 @@ public ref struct LogLine
         line = default;
         return reader.TryReadRecordHeader(RequiredFields, out int rest)
             && reader.TryReadTimeOrNil(out line.AtMs)
+            && line.AtMs is null or >= 0
             && reader.TryReadStringOrNil(JobLimits.MaxLogLevelBytes, out line.Level)
             && reader.TryReadString(out line.Message)
             && line.Message.Length <= JobLimits.MaxLogMessageBytes

@@ -48,7 +48,12 @@ public sealed class LoggerCaptureTests
         builder.Services.AddSingleton<Gateway>();
         builder.Services.AddRaftQueue(_ => queue.Servers.Options());
         builder.Services.AddJobHandler<int, Handler>("q", worker =>
-            worker with { StopWhenEmpty = true, ProgressInterval = TimeSpan.FromHours(1), ExtendInterval = TimeSpan.FromHours(1) }
+            worker with
+            {
+                StopWhenEmpty = true,
+                ProgressInterval = TimeSpan.FromHours(1),
+                ExtendInterval = TimeSpan.FromHours(1),
+            }
         );
         using IHost host = builder.Build();
         await host.StartAsync();

@@ -18,13 +18,15 @@ public sealed class WorkerLogTests
         await RunAsync(queue, TimeSpan.FromHours(1), (run, _) =>
         {
             run.Log("last", "error");
-            return Task.FromResult(verb switch
-            {
-                "ack" => JobOutcome.Done(),
-                "nack" => throw new FormatException(),
-                "reschedule" => JobOutcome.Reschedule(TimeSpan.Zero),
-                _ => JobOutcome.Release(),
-            });
+            return Task.FromResult(
+                verb switch
+                {
+                    "ack" => JobOutcome.Done(),
+                    "nack" => throw new FormatException(),
+                    "reschedule" => JobOutcome.Reschedule(TimeSpan.Zero),
+                    _ => JobOutcome.Release(),
+                }
+            );
         });
         Assert.Single(queue.Calls(verb));
         Assert.Equal(["error last"], Lines(queue.Calls(verb == "release" ? "extend" : verb)[^1]));
@@ -107,7 +109,8 @@ public sealed class WorkerLogTests
     [Fact]
     public async Task ALogIsReadAsTypedLines()
     {
-        const string Log = """{"logs":[{"attempt":2,"at":"1970-01-01T00:00:00.000Z","level":"info","message":"a"}],"dropped":3}""";
+        const string Log =
+            """{"logs":[{"attempt":2,"at":"1970-01-01T00:00:00.000Z","level":"info","message":"a"}],"dropped":3}""";
         var servers = new FakeServers(request =>
             request.Path == "/v1/jobs/j/logs" ? FakeServers.Json(200, Log) : FakeServers.Problem(404, "job_not_found")
         );
@@ -120,8 +123,13 @@ public sealed class WorkerLogTests
 
     internal static string[] Lines(JsonElement item) =>
         item.TryGetProperty("logs", out JsonElement logs)
-            ? [.. logs.EnumerateArray().Select(line =>
-                $"{(line.TryGetProperty("level", out JsonElement level) ? level.GetString() : "")} {line.GetProperty("message")}")]
+            ?
+            [
+                .. logs.EnumerateArray()
+                    .Select(line =>
+                        $"{(line.TryGetProperty("level", out JsonElement level) ? level.GetString() : "")} {line.GetProperty("message")}"
+                    ),
+            ]
             : [];
 
     private static async Task RunAsync(FakeQueue queue, TimeSpan interval, JobHandler handler)

@@ -7,7 +7,10 @@ namespace RaftQueue.Jobs.Tests.Logs;
 
 public sealed class JobLogTests : IDisposable
 {
-    private static readonly ModelLog.Line[] Large = [.. Enumerable.Range(0, 3).Select(i => new ModelLog.Line(new('x', 9_000), i))];
+    private static readonly ModelLog.Line[] Large =
+    [
+        .. Enumerable.Range(0, 3).Select(i => new ModelLog.Line(new('x', 9_000), i)),
+    ];
 
     private readonly Shard _shard = new();
 
@@ -201,13 +204,13 @@ public sealed class JobLogTests : IDisposable
             job = job with { Key = "k", Until = UniqueUntil.Window, WindowMs = 1_000_000 };
         JobId id = shard.Enqueue("q", job)[0];
         List<LeaseToken> lease = shard.Lease("q");
-        shard.Run(CommandType.Extend, Bodies.Extend(lease, 60_000, logs: logs));
+        shard.Run(CommandType.Extend, Bodies.Extend(lease, 50, logs: logs));
         if (removal == "delete queue")
             shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("q", force: true));
         else if (removal.StartsWith("retention", StringComparison.Ordinal))
             shard.Run(CommandType.Ack, Bodies.Ack(lease));
         else
-            shard.Run(CommandType.Nack, Bodies.Nack(lease));
+            shard.Run(CommandType.Nack, Bodies.Nack(lease, dead: removal == "delete"));
         if (removal == "purge")
             shard.Run(CommandType.Purge, Bodies.Operation("q"));
         if (removal == "delete")
@@ -222,5 +225,6 @@ public sealed class JobLogTests : IDisposable
     private void Extend(List<LeaseToken> lease, params ModelLog.Line[] lines) =>
         _shard.Run(CommandType.Extend, Bodies.Extend(lease, 1_000, logs: lines));
 
-    private string Text(JobId id) => string.Join(' ', _shard.Replica.Log(id)!.Lines.Select(line => $"{line.Attempt}{line.Message}"));
+    private string Text(JobId id) =>
+        string.Join(' ', _shard.Replica.Log(id)!.Lines.Select(line => $"{line.Attempt}{line.Message}"));
 }

@@ -67,9 +67,12 @@ public sealed partial class ModelRun
         (int, int)? key = Key(choices, 5);
         List<ModelFollowUp> followUps = FollowUps(choices);
         List<ModelLog.Line> logs = Logs(choices);
-        Add(CommandType.Ack, Bodies.Ack(tokens, result, key, followUps, logs), () =>
-            _model.Ack(Items(tokens, token => new(token) { Text = result, FollowUps = followUps, Logs = logs }), key)
-        );
+        Add(CommandType.Ack, Bodies.Ack(tokens, result, key, followUps, logs), () => _model.Ack(Items(tokens, token => new(token)
+                    {
+                        Text = result,
+                        FollowUps = followUps,
+                        Logs = logs,
+                    }), key));
     }
 
     private void Nack(Choices choices)
@@ -87,7 +90,7 @@ public sealed partial class ModelRun
                         Text = error,
                         DelayMs = delay,
                         Dead = dead,
-Logs = logs,
+                        Logs = logs,
                         FollowUps = followUps,
                     }), key)
         );
@@ -101,7 +104,12 @@ Logs = logs,
         (int, int)? key = Key(choices, 9);
         List<ModelLog.Line> logs = Logs(choices);
         Add(CommandType.Extend, Bodies.Extend(tokens, leaseMs, progress, key, logs), () =>
-            _model.Extend(Items(tokens, token => new(token) { LeaseMs = leaseMs, Text = progress, Logs = logs }), key)
+            _model.Extend(Items(tokens, token => new(token)
+                    {
+                        LeaseMs = leaseMs,
+                        Text = progress,
+                        Logs = logs,
+                    }), key)
         );
     }
 
@@ -135,7 +143,7 @@ Logs = logs,
                 PayloadKind = payload is null ? null : PayloadKind.Json,
                 Payload = payload,
                 Priority = priority,
-Logs = logs,
+                Logs = logs,
                 FollowUps = followUps,
             };
         byte[] body = Bodies.Reschedule(tokens, delay, runAt, payload, priority, key, followUps, logs);

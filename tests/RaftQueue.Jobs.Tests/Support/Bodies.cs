@@ -94,10 +94,12 @@ public static class Bodies
         long? delayMs = null,
         (int Key, int Body)? idempotency = null,
         string? reason = null
-    ) =>
-        Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) =>
-            new ReleaseItem { Lease = LeaseReference.Of(token), DelayMs = delayMs, Reason = Utf8(reason) }.Write(writer)
-        );
+    ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new ReleaseItem
+            {
+                Lease = LeaseReference.Of(token),
+                DelayMs = delayMs,
+                Reason = Utf8(reason),
+            }.Write(writer));
 
     public static byte[] Reschedule(
         IReadOnlyList<LeaseToken> tokens,

@@ -19,7 +19,6 @@ public sealed partial class JobsTests
             await Expect(page.GetByText($"This job was released 3 times. {Reason}")).ToBeVisibleAsync();
             await Expect(page.Locator(".attempts li")).ToHaveCountAsync(1);
             await Expect(log).ToHaveCountAsync(0);
-            foreach (int w in new[] { 1280, 390 }) { await page.SetViewportSizeAsync(w, 900); await page.ScreenshotAsync(new() { Path = $"/tmp/logs-w/released-{w}.png" }); } //SHOT
 
             object[] failure =
             [
@@ -27,25 +26,43 @@ public sealed partial class JobsTests
                 new { message = "The mail server is slow", level = "warning" },
                 new { message = "Sending failed\nSmtpException: mailbox full\n   at Mailer.SendAsync()", level = "error" },
             ];
-            await CallAsync("nack", new { token = await LeaseAsync(), delayMs = 0, error = "mailbox full", logs = failure });
+            await CallAsync(
+                "nack",
+                new
+                {
+                    token = await LeaseAsync(),
+                    delayMs = 0,
+                    error = "mailbox full",
+                    logs = failure,
+                }
+            );
             string token = await LeaseAsync();
-            await CallAsync("extend", new { token, leaseMs = 600_000, logs = new[] { new { message = "Connecting" } } });
+            await CallAsync(
+                "extend",
+                new
+                {
+                    token,
+                    leaseMs = 600_000,
+                    logs = new[] { new { message = "Connecting" } },
+                }
+            );
             await Expect(log.Locator("section")).ToContainTextAsync(["Rendering <b>invoice</b>", "Connecting"]);
             await Expect(log.GetByRole(AriaRole.Heading)).ToContainTextAsync(["Attempt 1", "Attempt 2"]);
             await Chromium.AssertAccessibleAsync(page);
-            foreach (int w in new[] { 1280, 390 }) { await page.SetViewportSizeAsync(w, 900); await page.ScreenshotAsync(new() { Path = $"/tmp/logs-w/live-{w}.png" }); } //SHOT
 
             var many = Enumerable.Range(1, 300).Select(i => new { message = $"Row {i}: {new string('x', 250)}" });
             await CallAsync("ack", new { token, logs = many });
             await Expect(page.GetByText("earlier lines did not fit")).ToBeVisibleAsync();
             await log.ScrollIntoViewIfNeededAsync();
             await Expect(log.GetByText("Row 300:")).ToBeInViewportAsync();
-            foreach (int w in new[] { 1280, 390 }) { await page.SetViewportSizeAsync(w, 900); await page.ScreenshotAsync(new() { Path = $"/tmp/logs-w/large-{w}.png" }); } //SHOT
         });
 
         async Task<string> LeaseAsync()
         {
-            JsonElement reply = await cluster.PostAsync("v1/leases", """{"queues":["logged"],"worker":"host-7","leaseMs":600000}""");
+            JsonElement reply = await cluster.PostAsync(
+                "v1/leases",
+                """{"queues":["logged"],"worker":"host-7","leaseMs":600000}"""
+            );
             return reply.GetProperty("jobs")[0].GetProperty("lease").GetProperty("token").GetString()!;
         }
 

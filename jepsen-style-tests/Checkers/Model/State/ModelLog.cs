@@ -66,7 +66,11 @@ public sealed record ModelLog(long Dropped, IReadOnlyList<ModelLog.Line> Lines)
             .Max();
         if (repeated == sent.Count || (Calls is [.., var last] && last.Fence == job.Fence && last.Lines.SequenceEqual(sent)))
             return this;
-        Line[] all = [.. Lines, .. sent.Skip(repeated).Select(line => line with { AtMs = line.AtMs ?? nowMs, Attempt = job.Attempt })];
+        Line[] all =
+        [
+            .. Lines,
+            .. sent.Skip(repeated).Select(line => line with { AtMs = line.AtMs ?? nowMs, Attempt = job.Attempt }),
+        ];
         int size = 0;
         int kept = all.AsEnumerable().Reverse().TakeWhile(line => (size += line.Size) <= JobLimits.MaxLogBytes).Count();
         return new ModelLog(Dropped + all.Length - kept, all[^kept..])

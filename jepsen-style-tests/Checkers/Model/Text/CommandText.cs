@@ -225,7 +225,10 @@ internal static class CommandText
         string origin = ViewText.Reference(command.Origin.Id.Sequence, Text(command.Origin.Queue))!;
         ulong[] diedIn = System.Runtime.InteropServices.MemoryMarshal.Cast<byte, ulong>(command.DiedIn).ToArray();
         return model.DeadLetter(
-            new ModelDeadLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job)) { Log = ModelLog.Decode(command.Log) },
+            new ModelDeadLetter(Text(command.Queue), origin, command.Reason, diedIn, attempts, Plain(command.Job))
+            {
+                Log = ModelLog.Decode(command.Log),
+            },
             KeyOf(command.Envelope)
         );
     }
@@ -368,7 +371,12 @@ internal static class CommandText
         {
             case CommandType.Ack:
                 Require.Readable(AckItem.TryRead(ref reader, out AckItem ack));
-                return new ModelItem(TokenOf(ack.Lease)) { Text = ViewText.Text(ack.Result), FollowUps = Plain(ack.FollowUps), Logs = ModelLog.DecodeLines(ack.Logs) };
+                return new ModelItem(TokenOf(ack.Lease))
+                {
+                    Text = ViewText.Text(ack.Result),
+                    FollowUps = Plain(ack.FollowUps),
+                    Logs = ModelLog.DecodeLines(ack.Logs),
+                };
             case CommandType.Nack:
                 Require.Readable(NackItem.TryRead(ref reader, out NackItem nack));
                 return new ModelItem(TokenOf(nack.Lease))
@@ -377,11 +385,16 @@ internal static class CommandText
                     DelayMs = nack.DelayMs,
                     Dead = nack.Dead,
                     FollowUps = Plain(nack.FollowUps),
-Logs = ModelLog.DecodeLines(nack.Logs),
+                    Logs = ModelLog.DecodeLines(nack.Logs),
                 };
             case CommandType.Extend:
                 Require.Readable(ExtendItem.TryRead(ref reader, out ExtendItem extend));
-                return new ModelItem(TokenOf(extend.Lease)) { LeaseMs = extend.LeaseMs, Text = ViewText.Text(extend.Progress), Logs = ModelLog.DecodeLines(extend.Logs) };
+                return new ModelItem(TokenOf(extend.Lease))
+                {
+                    LeaseMs = extend.LeaseMs,
+                    Text = ViewText.Text(extend.Progress),
+                    Logs = ModelLog.DecodeLines(extend.Logs),
+                };
             case CommandType.Release or CommandType.Revoke:
                 Require.Readable(ReleaseItem.TryRead(ref reader, out ReleaseItem release));
                 return new ModelItem(TokenOf(release.Lease)) { DelayMs = release.DelayMs, Text = ViewText.Text(release.Reason) };
@@ -398,7 +411,7 @@ Logs = ModelLog.DecodeLines(nack.Logs),
                     ContentType = ViewText.Text(reschedule.ContentType),
                     Priority = reschedule.Priority,
                     FollowUps = Plain(reschedule.FollowUps),
-Logs = ModelLog.DecodeLines(reschedule.Logs),
+                    Logs = ModelLog.DecodeLines(reschedule.Logs),
                 };
         }
     }

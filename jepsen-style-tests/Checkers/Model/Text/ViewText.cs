@@ -159,8 +159,15 @@ public static class ViewText
     internal static bool IsLong(string text) =>
         text.Contains(TruncationMarker, StringComparison.Ordinal) || Encoding.UTF8.GetByteCount(text) > JobLimits.MaxInlineBytes;
 
-    public static string Attempt(long number, string? worker, long started, long? ended, AttemptOutcome outcome, string? error, int count = 1) =>
-        $"{number}:{worker}:{started}-{ended}:{outcome}:{error}{(count == 1 ? "" : $" x{count}")}";
+    public static string Attempt(
+        long number,
+        string? worker,
+        long started,
+        long? ended,
+        AttemptOutcome outcome,
+        string? error,
+        int count = 1
+    ) => $"{number}:{worker}:{started}-{ended}:{outcome}:{error}{(count == 1 ? "" : $" x{count}")}";
 
     public static string Dependency(ulong sequence, ShardId shard, JobState? state, bool isOpen, string? result) =>
         $"{sequence} of shard {shard.Value} {state}{(isOpen ? " open" : "")}{(result is null ? "" : $": {result}")}";

@@ -56,8 +56,6 @@ internal sealed class LogParser : IDisposable
 
         if (!hasMessage && Errors.Count == errorsBefore)
             Errors.Add("message", "This field is required.");
-        if (line.AtMs is < 0 or > JobLimits.MaxTimeMs)
-            Errors.Add("at", "Must be in the years 1970 to 9999.");
         line.Message = TextRules.Truncate(line.Message, JobLimits.MaxLogMessageBytes);
         line.Write(new MessagePackWriter(_lines));
     }

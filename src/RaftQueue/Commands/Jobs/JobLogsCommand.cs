@@ -38,7 +38,13 @@ internal static class JobLogsCommand
                 "warning" or "warn" => ConsoleColor.Yellow,
                 _ => null,
             };
-            Colored.WriteLine(Console.Out, $"{Times.Text(line.At)} attempt {line.Attempt} ", line.Level, color, $": {line.Message}");
+            Colored.WriteLine(
+                Console.Out,
+                $"{Times.Text(line.At)} attempt {line.Attempt} ",
+                line.Level,
+                color,
+                $": {line.Message}"
+            );
         }
     }
 }

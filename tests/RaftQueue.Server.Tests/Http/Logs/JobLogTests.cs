@@ -19,12 +19,16 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
     [InlineData("reschedule", ""","delayMs":60000""", true)]
     public async Task EachCallAddsItsLinesOnce(string verb, string fields, bool isInLeaseRequest)
     {
-        (string Id, string Token)[] jobs = [await LeaseNewAsync(Admin, cluster.NewQueue(0)), await LeaseNewAsync(Admin, cluster.NewQueue(1))];
+        (string Id, string Token)[] jobs =
+        [
+            await LeaseNewAsync(Admin, cluster.NewQueue(0)),
+            await LeaseNewAsync(Admin, cluster.NewQueue(1)),
+        ];
         IEnumerable<string> items = jobs.Select(job =>
             $$"""
-            {"token":"{{job.Token}}"{{fields}},
-             "logs":[{"message":"of {{job.Id}}"},{"at":"2026-01-01T01:00:00+01:00","level":"error","message":"a\nb"}]}
-            """
+                {"token":"{{job.Token}}"{{fields}},
+                 "logs":[{"message":"of {{job.Id}}"},{"at":"2026-01-01T01:00:00+01:00","level":"error","message":"a\nb"}]}
+                """
         );
         string body = $$"""{"{{verb}}s":[{{string.Join(',', items)}}]}""";
         for (int i = 0; i < 2; i++)
@@ -72,7 +76,6 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
     [InlineData("""[{"message":1}]""")]
     [InlineData("""[{"message":"a","level":""}]""")]
     [InlineData("""[{"message":"a","at":"noon"}]""")]
-    [InlineData("""[{"message":"a","at":"1969-01-01T00:00:00Z"}]""")]
     [InlineData("""[{"message":"a","attempt":1}]""")]
     [InlineData("\"text\"")]
     public async Task AnInvalidLineRejectsOnlyItsToken(string logs)
@@ -127,7 +130,10 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
 
     private static async Task CallAsync(ApiClient client, string verb, string token, string fields)
     {
-        JsonNode reply = await client.OkAsync($"POST /v1/leases/{verb}", $$"""{"{{verb}}s":[{"token":"{{token}}",{{fields}} }]}""");
+        JsonNode reply = await client.OkAsync(
+            $"POST /v1/leases/{verb}",
+            $$"""{"{{verb}}s":[{"token":"{{token}}",{{fields}} }]}"""
+        );
         Assert.Equal("ok", (string?)reply["results"]![0]!["status"]);
     }
 

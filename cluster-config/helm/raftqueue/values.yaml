@@ -10,6 +10,8 @@ imagePullSecrets: []
 
 # The number of nodes. Changing it does not change the cluster's membership, so follow the guide.
 replicas: 3
+# To lower replicas, remove the members first, and confirm that by setting this to the current number of pods.
+shrinkFrom: 0
 
 # Required. The name of an existing Secret with the keys admin-token and cluster-secret. All its keys are mounted in
 # /etc/raftqueue/secrets. The chart never generates secrets, so no upgrade, reinstallation or "helm template" can change them.
@@ -24,6 +26,7 @@ tls:
   peerSecretName: ""
 
 # Further settings of the RaftQueue section (docs/operations/configuration.md), such as "Limits:PayloadBytes: 4194304".
+# The value null removes a setting.
 settings: {}
 # Further environment variables, such as Logging__Console__FormatterName.
 extraEnv: []
@@ -34,7 +37,7 @@ faktory: false
 # Runs an idle shell instead of the node in each new pod, so that you can restore a backup or check a volume.
 maintenance: false
 
-# Cannot change after the installation. The volumes are kept when the release is uninstalled.
+# Cannot change after the installation; the guide shows how to enlarge volumes. They are kept when the release is uninstalled.
 persistence:
   size: 10Gi
   # Defaults to the default storage class.

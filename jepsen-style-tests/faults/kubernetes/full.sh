@@ -35,6 +35,43 @@ prometheus_scrapes() {
       grep -F "\"3\"]"; do sleep 1; done'
 }
 
+status_with() { # status_with TOKEN: prints the status code of a request to each node
+  session "for id in 1 2 3; do
+      curl -sS --cacert raftqueue-tls/ca.crt -o /dev/null -w '%{http_code} ' -H 'Authorization: Bearer $1' \
+        https://raftqueue-\$id.raftqueue-nodes.raftqueue.svc.cluster.local:8443/v1/queues
+    done" && cat "$output"
+}
+
+admin_token() { kube get secret raftqueue --output 'jsonpath={.data.admin-token}' | base64 --decode; }
+
+# The kubelet updates the Secret's files in running pods, whose nodes still have the old token. An annotation makes it do so now.
+client_outlives_changed_secret() {
+  session 'original="$(kubectl get secret raftqueue --output json | jq -c "{ data }")"
+    kubectl patch secret raftqueue --patch "{ \"stringData\": { \"admin-token\": \"a-token-that-no-node-knows\" } }"
+    await_file() {
+      until [ "$(kubectl exec raftqueue-1 -- cat /etc/raftqueue/secrets/admin-token | grep -c no-node-knows)" = "$1" ]; do
+        kubectl annotate --overwrite pod raftqueue-1 refresh="$SECONDS-$1"; sleep 1
+      done
+    }
+    await_file 1; raftqueue cluster
+    kubectl patch secret raftqueue --patch "$original"; await_file 0'
+}
+
+rotates_admin_token() {
+  local old
+  old="$(admin_token)" && follow "Rotate the admin token" &&
+    [ "$(status_with "$(admin_token)")" = "200 200 200 " ] && [ "$(status_with "$old")" = "401 401 401 " ]
+}
+
+rejects_fewer_replicas() {
+  session '! helm upgrade raftqueue "$chart" --values raftqueue-values.yaml' && output_has "would stop voters"
+}
+
+has_three_members() {
+  session 'raftqueue cluster --json | jq -e "[.shards[0].members[].id] == [1, 2, 3]"
+    kubectl wait statefulset/raftqueue --for "jsonpath={.status.replicas}=3" --timeout 5m'
+}
+
 has_local_data() { [ -d "$machine/volumes/$1/data/shard-0" ]; } # has_local_data VOLUME
 
 change_under_load() {
@@ -47,15 +84,19 @@ change_under_load() {
   require "an update to pods that run but never become ready stops after one pod" stops_after_one_pod maintenance=true
   step "Roll back" "evicted raftqueue-3"
   require "an update waits for a member that does not vote yet" update_waits_for_learner
+  require "the client in a pod still works after the Secret changes" client_outlives_changed_secret
+  require "guide: Rotate the admin token" rotates_admin_token
   check "Prometheus scrapes all nodes" prometheus_scrapes
   for id in 4 5; do create_volume "$id" "data-raftqueue-$id" >/dev/null; done
   check "at least two of three nodes ran so far" kept_running 2
   step "Grow to five nodes" '4 +voter.* yes' '5 +voter.* yes'
   check "at least three nodes ran while the cluster grew" kept_running 3
+  require "Helm rejects an old values file with fewer replicas" rejects_fewer_replicas
   create_volume new data-raftqueue-2 >/dev/null
   step "Replace a lost volume"
   check "node 2 has its data on the new volume" has_local_data new
   step "Shrink to three nodes"
+  require "the cluster has three members and three pods" has_three_members
 }
 
 restores_backup() {
@@ -101,6 +142,7 @@ recover_from_outages() {
   step "Take a backup"
   check "the backup is intact" session '../out/raftqueue check backup.rq'
   require "guide: Restore a backup" restores_backup
+  require "the restore can be repeated" restores_backup
   step "Uninstall"
   require "the required anti-affinity admits only one pod to a machine" keeps_pods_apart
   require "a corrected reinstallation without TLS has all jobs" reinstalls_without_tls

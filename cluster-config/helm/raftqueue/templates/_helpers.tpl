@@ -44,7 +44,7 @@ invalid setting reaches only the pods that have been replaced.
   "DataDirectory" "/var/lib/raftqueue/data"
   "Http" (printf "%s://0.0.0.0:%s" $scheme $port)
   "Peer" "0.0.0.0:9090"
-  "AdminTokenFile" "/etc/raftqueue/secrets/admin-token"
+  "AdminTokenFile" "/etc/raftqueue/admin-token"
   "ClusterSecretFile" "/etc/raftqueue/secrets/cluster-secret" }}
 {{- /* A node uses Members only if all of them are empty, so a pod that is added later needs no Join setting. */}}
 {{- range $index := until (int .Values.replicas) }}
@@ -63,7 +63,7 @@ invalid setting reaches only the pods that have been replaced.
 {{- end }}
 {{- range $key, $value := .Values.settings }}
   {{- if hasKey $settings $key }}{{ fail (printf "settings.%s is set by the chart" $key) }}{{ end }}
-  {{- $_ := set $settings $key $value }}
+  {{- if not (kindIs "invalid" $value) }}{{ $_ := set $settings $key $value }}{{ end }}
 {{- end -}}
 - name: POD_INDEX
   valueFrom:
@@ -76,7 +76,7 @@ invalid setting reaches only the pods that have been replaced.
 {{- end }}
 {{- /* The RAFTQUEUE_ variables configure the command-line client for "kubectl exec". */}}
 - name: RAFTQUEUE_TOKEN_FILE
-  value: /etc/raftqueue/secrets/admin-token
+  value: /etc/raftqueue/admin-token
 - name: RAFTQUEUE_SERVER
   value: {{ $scheme }}://{{ $name }}-$(POD_INDEX).{{ $domain }}:{{ $port }}
 {{- if .Values.tls.httpsSecretName }}

@@ -2,6 +2,12 @@
   "secrets" (required "secretName must name a Secret with the keys admin-token and cluster-secret" .Values.secretName)
   "https" .Values.tls.httpsSecretName
   "peer" .Values.tls.peerSecretName }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "raftqueue.name" .) }}
+{{- $installedReplicas := $installed | dig "spec" "replicas" 0 | int }}
+{{- if and (gt $installedReplicas (int .Values.replicas)) (ne $installedReplicas (int .Values.shrinkFrom)) }}
+  {{- fail (printf "the cluster has %d pods, and fewer replicas would stop voters; remove the members first, and set shrinkFrom=%d"
+    $installedReplicas $installedReplicas) }}
+{{- end }}
 {{- $term := dict
   "topologyKey" .Values.antiAffinity.topologyKey
   "labelSelector" (dict "matchLabels" (include "raftqueue.selectorLabels" . | fromYaml)) -}}
@@ -104,6 +110,8 @@ spec:
               drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /var/lib/raftqueue }
+            # A subPath is not updated, so the client in the pod keeps the token that the node read at its start.
+            - { name: secrets, subPath: admin-token, mountPath: /etc/raftqueue/admin-token, readOnly: true }
             {{- range $volume, $secret := $secrets }}
             {{- if $secret }}
             - { name: {{ $volume }}, mountPath: /etc/raftqueue/{{ $volume }}, readOnly: true }

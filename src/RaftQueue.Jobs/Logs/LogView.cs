@@ -13,7 +13,7 @@ public ref struct LogView
     /// <summary>The lines, oldest first. See <see cref="LogLines"/>.</summary>
     public ReadOnlySpan<byte> Lines;
 
-    /// <summary>An 8-byte hash of the lines of each recent extend, oldest first, by which a repeated call is recognized.</summary>
+    /// <summary>An 8-byte hash of the lines of each recent extend, oldest first, which identifies a repeated call.</summary>
     public ReadOnlySpan<byte> Calls;
 
     /// <summary>Reads and validates a log. An empty span is an empty log.</summary>

@@ -122,15 +122,10 @@ public sealed class WorkerLogTests
     }
 
     internal static string[] Lines(JsonElement item) =>
-        item.TryGetProperty("logs", out JsonElement logs)
-            ?
-            [
-                .. logs.EnumerateArray()
-                    .Select(line =>
-                        $"{(line.TryGetProperty("level", out JsonElement level) ? level.GetString() : "")} {line.GetProperty("message")}"
-                    ),
-            ]
-            : [];
+        item.TryGetProperty("logs", out JsonElement logs) ? [.. logs.EnumerateArray().Select(TextOf)] : [];
+
+    private static string TextOf(JsonElement line) =>
+        $"{(line.TryGetProperty("level", out JsonElement level) ? level.GetString() : "")} {line.GetProperty("message")}";
 
     private static async Task RunAsync(FakeQueue queue, TimeSpan interval, JobHandler handler)
     {

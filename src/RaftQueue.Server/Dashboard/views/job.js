@@ -170,7 +170,8 @@ function Attempts({ job }) {
 const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, error, reason, count: releases }, isOpen }) => html`
   <li>
     <strong>Attempt ${attempt}</strong> <${State} of=${outcome} /> <span>started <${Time} at=${startedAt} /></span>
-    ${releases > 1 ? html`, <span>${count(releases)} times, most recently <${Time} at=${endedAt} /></span>` : endedAt && html`, <span>took ${duration(new Date(endedAt) - new Date(startedAt))}</span>`}
+    ${releases > 1 ? html`, <span>${count(releases)} times, most recently <${Time} at=${endedAt} /></span>`
+      : endedAt && html`, <span>took ${duration(new Date(endedAt) - new Date(startedAt))}</span>`}
     ${worker && html`, by <a href=${to('jobs', '', { worker })}>${worker}</a>`}
     ${reason && html`<div class="quiet">${reason}</div>`}
     ${error && html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><pre tabindex="0"

@@ -106,6 +106,15 @@ public sealed class Worker
         }
     }
 
+    /// <summary>Runs one job that the caller has leased, and reports its outcome.</summary>
+    internal async Task RunLeasedAsync(Job job, CancellationToken abortToken)
+    {
+        var running = new HashSet<Task>();
+        using var runner = new JobRunner(_client, _options, _handler, new PendingOutcomes(), abortToken, abortToken);
+        runner.Start([job], running);
+        await Task.WhenAll(running).ConfigureAwait(false);
+    }
+
     /// <summary>
     /// Returns whether a rate or concurrency limit is temporarily keeping ready jobs from being leased. Paused queues do not
     /// count, because a pause may last indefinitely. Returns false if the token may not read the queues.

@@ -87,6 +87,10 @@ public sealed class Node : IAsyncDisposable
         }
     }
 
+    /// <summary>Whether the applied state has unfinished background work, or a timer that is due by the wall clock.</summary>
+    public bool HasDueWork =>
+        _parts.Applies.Select(shard => shard.Link.Applied).Any(state => state.HasDueWork || state.NextDueMs <= Clock.WallUnixMs);
+
     /// <summary>
     /// Submits a command to a shard's log. <paramref name="body"/> is the output of the command's Write method and is copied
     /// before the call returns.

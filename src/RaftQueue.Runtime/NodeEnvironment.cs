@@ -6,7 +6,8 @@ namespace RaftQueue.Runtime;
 /// <summary>
 /// A node's external dependencies, which are real in production and simulated in tests. With <see cref="InlineCompletions"/>,
 /// continuations run on the loop that completes the request, so that a simulation stays on one thread. With
-/// <see cref="WarmsUpJit"/>, the apply code is JIT-compiled before the first entry.
+/// <see cref="WarmsUpJit"/>, the apply code is JIT-compiled before the first entry. With <see cref="TrustsWallClock"/>, the
+/// cluster time is exactly the wall clock, which is safe only for a single node on a clock that a test controls.
 /// </summary>
 public sealed record NodeEnvironment(
     IDisk Disk,
@@ -16,5 +17,6 @@ public sealed record NodeEnvironment(
     INodeLog Log,
     Func<ITransferSource, NodePeers> Network,
     bool InlineCompletions = false,
-    bool WarmsUpJit = false
+    bool WarmsUpJit = false,
+    bool TrustsWallClock = false
 );

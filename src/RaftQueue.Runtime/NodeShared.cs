@@ -34,6 +34,9 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     /// <summary>Whether the apply code is JIT-compiled before the first entry is applied.</summary>
     public bool WarmsUpJit { get; } = environment.WarmsUpJit;
 
+    /// <summary>Whether the cluster time is exactly this node's wall clock.</summary>
+    public bool TrustsWallClock { get; } = environment.TrustsWallClock;
+
     /// <summary>
     /// The monotonic time at which the apply loop, which all shards share, started its current iteration, or zero while it is
     /// idle. An old value indicates that the loop has stalled.

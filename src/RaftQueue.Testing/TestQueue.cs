@@ -6,99 +6,104 @@ using RaftQueue.Extensions.Hosting;
 namespace RaftQueue.Testing;
 
 /// <summary>
-/// An in-process queue for tests. It records the jobs that the application enqueues and runs the application's handlers, one job
-/// at a time, when the test requests it. Nothing runs in the background, and the test controls the clock.
+/// An in-process queue for tests. It runs the server's job store and API in memory, on the test's clock. The application's
+/// handlers run one job at a time, and only when the test requests it.
 /// </summary>
-public sealed class TestQueue : IDisposable
+public sealed class TestQueue : IDisposable, IAsyncDisposable
 {
-    private readonly IServiceProvider _services;
-    private readonly TestServer _server;
-    private readonly IReadOnlyList<JobHandlers> _queues;
+    private readonly InProcessNode _node;
+    private readonly ProgressFirstHandler _handler;
+    private readonly TestWorker _worker;
+    private bool _isDisposed;
 
     internal TestQueue(IServiceProvider services, TimeProvider time)
     {
-        _services = services;
-        _queues = JobHandlers.Of(services.GetServices<JobHandlers.Registration>());
-        _server = new TestServer(time);
+        IReadOnlyList<JobHandlers> queues = JobHandlers.Of(services.GetServices<JobHandlers.Registration>());
+        _node = new InProcessNode(time);
+        _handler = new ProgressFirstHandler(this, _node.CreateHandler());
         Client = new RaftQueueClient(
             new RaftQueueClientOptions
             {
-                Servers = [new Uri("http://test-queue.invalid/")],
-                Handler = _server,
+                Servers = [new Uri(InProcessNode.Address)],
+                Handler = _handler,
                 EnqueueFilter = JobHandlers.CreateEnqueueFilter(services),
+                // No request is ever lost, so a retry would only delay a rejection, and a timeout would only disturb debugging.
+                RetryFor = TimeSpan.Zero,
+                RequestTimeout = TimeSpan.FromHours(1),
             }
         );
+        _worker = new TestWorker(Client, queues, services);
     }
 
     /// <summary>
-    /// Gets the client that the application uses instead of a real cluster client. It supports enqueuing and reading jobs, and
-    /// creating and running schedules. Other calls fail with an error that says they are unsupported.
+    /// Gets the client that the application uses instead of a real cluster client. Each call first completes the work that is due
+    /// by the test's clock, such as firing schedules and expiring leases, and finishes all bulk operations.
     /// </summary>
     public RaftQueueClient Client { get; }
 
     /// <summary>
-    /// Gets the current state of all jobs, in enqueue order. The progress that a handler reports is visible only while the
-    /// handler runs. A finished job shows no progress, like a short-running job in a real cluster.
+    /// Gets the current state of all jobs, in enqueue order. Finished jobs are kept, unless the job or its queue sets a retention
+    /// period. They show no progress here, like a short-running job in a real cluster.
     /// </summary>
-    public IReadOnlyList<Job> Jobs => _server.Jobs;
+    public IReadOnlyList<Job> Jobs =>
+        ToList(
+            Client
+                .ListJobsAsync(includeContent: false)
+                // A listing omits the dependencies.
+                .Select((Job job, CancellationToken token) => new ValueTask<Job?>(Client.GetJobAsync(job.Id, default, token)))
+                .OfType<Job>()
+                .Select(job => job.IsFinished ? job with { Progress = null } : job)
+        );
 
-    /// <summary>
-    /// Gets the schedules that the application has created, by name. They do not create jobs automatically; call
-    /// <see cref="RaftQueueClient.RunScheduleAsync"/> to create one.
-    /// </summary>
-    public IReadOnlyDictionary<string, NewSchedule> Schedules => _server.Schedules;
+    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        if (Interlocked.Exchange(ref _isDisposed, true))
+            return;
         Client.Dispose();
-        _server.Dispose();
+        _handler.Dispose();
+        await _node.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <summary>Returns the payloads of a queue's jobs, excluding jobs of a type other than <typeparamref name="T"/>.</summary>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public IReadOnlyList<T> Payloads<T>(string queue) =>
-        [.. Jobs.Where(job => job.Queue == queue && HasType(job, typeof(T))).Select(Client.ReadPayload<T>)];
+        ToList(
+            Client
+                .ListJobsAsync(new JobFilter { Queue = queue })
+                .Where(job => HasType(job, typeof(T)))
+                .Select(job => Client.ReadPayload<T>(job))
+        );
 
     /// <summary>
-    /// Runs the handlers of all due jobs, including jobs that those handlers enqueue, until no due job is left. A failed job is
-    /// due again only after its backoff, so advance the clock to run the next attempt. Named limits are not enforced.
+    /// Runs the handlers of all due jobs, including jobs that those handlers enqueue, until no job can start. A failed job is due
+    /// again only after its backoff, and a rate limit frees permits only as time passes, so advance the clock to run such jobs.
+    /// Paused queues are skipped, and so are dead letter queues without a handler.
     /// </summary>
     /// <returns>The number of attempts that ran.</returns>
     /// <exception cref="InvalidOperationException">No handler is registered for a due job.</exception>
-    public async Task<int> RunDueJobsAsync(CancellationToken cancellationToken = default)
-    {
-        int runs = 0;
-        for (; _server.Lease() is { } run; runs++)
-        {
-            JobHandlers.Registration handler = _queues.FirstOrDefault(queue => queue.Queue == run.Job.Queue)?.Find(run.Job.Type)
-                ?? throw new InvalidOperationException(
-                    $"No handler is registered for jobs of type {run.Job.Type ?? "null"} in queue {run.Job.Queue}."
-                );
-            JobOutcome outcome = await HandleAsync(handler, run, cancellationToken).ConfigureAwait(false);
-            while (_server.TryFinish(run, outcome) is { } refusal)
-                outcome = await Client.WithRejectedFollowUpsAsync(run, outcome, refusal).ConfigureAwait(false);
-        }
-
-        return runs;
-    }
+    public Task<int> RunDueJobsAsync(CancellationToken cancellationToken = default) =>
+        Task.Run(() => _worker.RunDueJobsAsync(cancellationToken), cancellationToken);
 
     private static bool HasType(Job job, Type type) =>
         job.Type is null || job.Type == JobTypes.NameOf(type) || JobTypes.DerivedTypesOf(type).ContainsKey(job.Type);
 
-    private async Task<JobOutcome> HandleAsync(JobHandlers.Registration handler, JobRun run, CancellationToken cancellationToken)
+    // Reads on the thread pool, because the caller's synchronization context is blocked.
+    private static List<T> ToList<T>(IAsyncEnumerable<T> items) =>
+        Task.Run(() => items.ToListAsync().AsTask()).GetAwaiter().GetResult();
+
+    /// <summary>Makes every read see the latest progress of the running job.</summary>
+    private sealed class ProgressFirstHandler(TestQueue queue, HttpMessageHandler node) : DelegatingHandler(node)
     {
-        try
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
-            return await Client
-                .WithFollowUpsAsync(
-                    run,
-                    await JobHandlers.HandleAsync(handler, _services, run, cancellationToken).ConfigureAwait(false)
-                )
-                .ConfigureAwait(false);
-        }
-        catch (Exception exception) when (!cancellationToken.IsCancellationRequested)
-        {
-            return await Client.WithFollowUpsAsync(run, JobOutcome.Failed(exception.ToString())).ConfigureAwait(false);
+            if (request.Method == HttpMethod.Get)
+                await queue._worker.ReportProgressAsync().ConfigureAwait(false);
+            return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
         }
     }
 }

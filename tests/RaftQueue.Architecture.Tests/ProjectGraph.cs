@@ -21,7 +21,7 @@ internal static class ProjectGraph
             ["RaftQueue.Server"] = ["RaftQueue.JobService", "RaftQueue.Sqs", "RaftQueue.Faktory"],
             ["RaftQueue.Client"] = [],
             ["RaftQueue.Extensions.Hosting"] = ["RaftQueue.Client"],
-            ["RaftQueue.Testing"] = ["RaftQueue.Extensions.Hosting"],
+            ["RaftQueue.Testing"] = ["RaftQueue.Extensions.Hosting", "RaftQueue.Server"],
             ["RaftQueue.Import"] = ["RaftQueue.Client"],
             ["RaftQueue.Outbox"] = ["RaftQueue.Extensions.Hosting"],
             ["RaftQueue.Outbox.EntityFrameworkCore"] = ["RaftQueue.Outbox"],

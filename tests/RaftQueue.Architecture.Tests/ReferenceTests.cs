@@ -28,6 +28,7 @@ public sealed class ReferenceTests
         ["RaftQueue.Outbox.EntityFrameworkCore"] = ["Microsoft.EntityFrameworkCore.Relational"],
         ["RaftQueue.Runtime"] = ["Cronos"],
         ["RaftQueue.Server"] = ["OpenTelemetry.Exporter.OpenTelemetryProtocol", "OpenTelemetry.Exporter.Prometheus.AspNetCore"],
+        ["RaftQueue.Testing"] = ["Cronos", "MessagePack", "Microsoft.AspNetCore.TestHost", "System.Diagnostics.DiagnosticSource"],
         ["RaftQueue.Transport"] = ["MessagePack"],
     };
 
@@ -77,14 +78,13 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void OnlyTheServerAndTheCommandMayTouchAspNetCore(string projectName)
+    public void OnlyTheServerAndItsHostsMayTouchAspNetCore(string projectName)
     {
-        if (projectName is "RaftQueue.Server" or "RaftQueue")
+        if (projectName is "RaftQueue.Server" or "RaftQueue" or "RaftQueue.Testing")
             return;
         bool mayUseExtensions =
             projectName
             is "RaftQueue.Extensions.Hosting"
-                or "RaftQueue.Testing"
                 or "RaftQueue.Outbox"
                 or "RaftQueue.JobService"
                 or "RaftQueue.Faktory";
@@ -141,6 +141,7 @@ public sealed class ReferenceTests
         [
             .. AllowedPackages["RaftQueue.Extensions.Hosting"],
             .. AllowedPackages["RaftQueue.Outbox.EntityFrameworkCore"],
+            "Microsoft.AspNetCore.TestHost",
         ];
         Assert.All(packages, package => Assert.EndsWith(".0.0", versions[package], StringComparison.Ordinal));
     }

@@ -48,6 +48,9 @@ public sealed class TestQueueTests
         public override DateTimeOffset GetUtcNow() => Now;
     }
 
+    /// <summary>The default delay after the first failure, including the largest jitter.</summary>
+    private static readonly TimeSpan FirstBackoff = TimeSpan.FromSeconds(6);
+
     private readonly ManualClock _clock = new();
 
     [Fact]
@@ -72,7 +75,7 @@ public sealed class TestQueueTests
             queue.Jobs[1].Error!.ReplaceLineEndings("\n"),
             StringComparison.Ordinal
         );
-        _clock.Now += TimeSpan.FromSeconds(5);
+        _clock.Now += FirstBackoff;
         Assert.Equal(1, await queue.RunDueJobsAsync());
         Assert.Equal(
             ("\"Ada\"", JobState.Succeeded, 2),
@@ -82,7 +85,7 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task AScheduleCreatesAJobOnlyWhenTheTestRunsIt()
+    public async Task ATestCanRunAScheduleWithoutAdvancingTheClock()
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
@@ -90,7 +93,7 @@ public sealed class TestQueueTests
             "weekly",
             new NewSchedule("mail") { Cron = "0 8 * * 1", Job = NewJob.Of(new Welcome("Ada")) }
         );
-        Assert.Equal("0 8 * * 1", queue.Schedules["weekly"].Cron);
+        Assert.Equal("0 8 * * 1", (await queue.Client.GetScheduleAsync("weekly"))!.Cron);
         Assert.Empty(queue.Jobs);
         await queue.Client.RunScheduleAsync("weekly");
         Assert.Equal(1, await queue.RunDueJobsAsync());
@@ -124,7 +127,7 @@ public sealed class TestQueueTests
         await queue.Client.EnqueueBatchAsync("mail", [Of("Ada", "a"), Of("Grace", "a") with { Priority = 9 }, Of("Alan", "b")]);
         Assert.Equal(2, await queue.RunDueJobsAsync());
         Assert.Equal([1, 0, 1], queue.Jobs.Select(job => job.Attempt));
-        _clock.Now += TimeSpan.FromSeconds(5);
+        _clock.Now += FirstBackoff;
         Assert.Equal(3, await queue.RunDueJobsAsync());
         Assert.Equal([JobState.Succeeded, JobState.Scheduled, JobState.Succeeded], queue.Jobs.Select(job => job.State));
     }
@@ -147,14 +150,15 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task AnUnsupportedOperationThrowsADescriptiveError()
+    public async Task AQueueWithoutAHandlerIsAnErrorUnlessItIsPaused()
     {
         using IHost host = Build();
         TestQueue queue = host.Services.GetRequiredService<TestQueue>();
-        NotSupportedException error = await Assert.ThrowsAsync<NotSupportedException>(() => queue.Client.PauseAsync("mail"));
-        Assert.Contains("/v1/queues/mail/pause", error.Message, StringComparison.Ordinal);
         await queue.Client.EnqueueAsync("unknown", new NewJob());
         await Assert.ThrowsAsync<InvalidOperationException>(() => queue.RunDueJobsAsync());
+        Assert.Equal((JobState.Ready, 0), (queue.Jobs[0].State, queue.Jobs[0].Attempt));
+        await queue.Client.PauseAsync("unknown");
+        Assert.Equal(0, await queue.RunDueJobsAsync());
     }
 
     /// <summary>
@@ -290,12 +294,12 @@ public sealed class TestQueueTests
         {
             Assert.Empty(queue.Payloads<Report>("parcels"));
             Assert.Equal(1, await queue.RunDueJobsAsync());
-            _clock.Now += TimeSpan.FromSeconds(5);
+            _clock.Now += FirstBackoff;
         }
 
         Assert.Equal([new Report(7)], queue.Payloads<Report>("parcels"));
         Assert.Equal(
-            (_clock.Now - TimeSpan.FromSeconds(5) + TimeSpan.FromDays(3), "acme"),
+            (_clock.Now - FirstBackoff + TimeSpan.FromDays(3), "acme"),
             (queue.Jobs[1].RunAt, queue.Jobs[1].Headers["tenant"])
         );
     }

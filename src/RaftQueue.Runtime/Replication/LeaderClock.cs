@@ -9,7 +9,8 @@ namespace RaftQueue.Runtime;
 /// after machines were suspended, and never steps back. A single wrong clock therefore cannot make a job run early. Written by
 /// the replica loop; <see cref="NowMs"/> may be read from any thread.
 /// </summary>
-internal sealed class LeaderClock(IClock clock)
+/// <param name="trustsWallClock">Whether to use the wall clock as it is, including all its jumps.</param>
+internal sealed class LeaderClock(IClock clock, bool trustsWallClock = false)
 {
     private const long SampleLifeMicroseconds = 10_000_000;
     private const long MaxSlewPercent = 10;
@@ -60,7 +61,7 @@ internal sealed class LeaderClock(IClock clock)
     public void DetectSleep()
     {
         long own = OwnOffset(clock.MonotonicMicroseconds);
-        MayHaveSlept |= own - _ownOffset > StepMicroseconds;
+        MayHaveSlept |= !trustsWallClock && own - _ownOffset > StepMicroseconds;
         _ownOffset = own;
     }
 
@@ -97,12 +98,12 @@ internal sealed class LeaderClock(IClock clock)
     }
 
     /// <summary>The cluster time in Unix milliseconds. Valid only while this node is the leader.</summary>
-    public long NowMs => (clock.MonotonicMicroseconds + Offset) / 1000;
+    public long NowMs => trustsWallClock ? clock.WallUnixMs : (clock.MonotonicMicroseconds + Offset) / 1000;
 
     /// <summary>Returns the monotonic time at which <see cref="NowMs"/> will reach <paramref name="unixMs"/>.</summary>
     public long MonotonicMicrosecondsAt(long unixMs) => unixMs >= long.MaxValue / 1000 ? long.MaxValue : (unixMs * 1000) - Offset;
 
-    private long Offset => Volatile.Read(ref _offsetMicroseconds);
+    private long Offset => trustsWallClock ? OwnOffset(clock.MonotonicMicroseconds) : Volatile.Read(ref _offsetMicroseconds);
 
     private long OwnOffset(long now) => (clock.WallUnixMs * 1000) - now;
 

@@ -55,7 +55,7 @@ internal sealed class ShardReplica
         apply.Replica = this;
         _isRecoveringState = apply.HeldUpTo > LogIndex.Zero;
         Shard = shard;
-        Clock = new LeaderClock(node.Clock);
+        Clock = new LeaderClock(node.Clock, node.TrustsWallClock);
         Reads = new ReadRounds(this, node);
         Router = new RequestRouter(this, node);
         Proposals = new Proposals(this, node);

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.HttpOverrides;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -69,6 +70,13 @@ internal static class WebHosting
             app.UseForwardedHeaders(ForwardedBy(server.Options.TrustedProxies));
         SqsEndpoint.Map(app, server);
         RequestHandler.UseForUnmatchedRoutes(app, server);
+        MetricsEndpoint.Map(app, server);
+        MapApi(app, server);
+    }
+
+    /// <summary>Maps the routes that need only a node and no host. The test queue serves them too.</summary>
+    public static void MapApi(IEndpointRouteBuilder app, ServerContext server)
+    {
         JobEndpoints.Map(app, server);
         DeadReasonsEndpoint.Map(app, server);
         LeaseEndpoints.Map(app, server);
@@ -82,7 +90,6 @@ internal static class WebHosting
         BackupEndpoints.Map(app, server);
         ClusterChangeEndpoints.Map(app, server);
         HealthEndpoints.Map(app, server);
-        MetricsEndpoint.Map(app, server);
         ThroughputEndpoint.Map(app, server);
         EventEndpoint.Map(app, server);
         TokenEndpoints.Map(app, server);

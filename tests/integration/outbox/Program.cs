@@ -7,7 +7,7 @@ using RaftQueue.Client;
 using RaftQueue.Orders;
 
 // A sample shop that enqueues a job for each order. Usage:
-//   Orders write|relay|check|measure CONNECTION-STRING SERVERS [SECONDS or ROWS]
+//   Orders write|relay|check|test-queue|measure CONNECTION-STRING SERVERS [SECONDS or ROWS]
 // Uses PostgreSQL if the connection string starts with "Host=", and MariaDB otherwise.
 string connection = args[1];
 bool isPostgreSql = connection.StartsWith("Host=", StringComparison.Ordinal);
@@ -26,6 +26,8 @@ switch (args[0])
         return 0;
     case "check":
         return await new OutboxChecker(database, client).RunAsync() ? 0 : 1;
+    case "test-queue":
+        return await TestQueueRelay.RunAsync(database) ? 0 : 1;
     case "measure":
         await new Measurement(database, client).RunAsync(int.Parse(args[3]));
         return 0;

@@ -194,6 +194,8 @@ for kind in $kinds; do
   [ "$kind" = postgres ] ||
     sql "$kind" "$dbport" "create user shop@localhost identified by 's3cret'; grant all on test.* to shop@localhost"
   check "the tables are created" sql "$kind" "$dbport" "$("$rq" relay --print-schema "$kind")"
+  [ "$kind" = postgres ] ||
+    check "the relay works with the test queue" capture timeout 60 "$shop" test-queue "$connection" "$RAFTQUEUE_SERVER"
   "$rq" dev --port "$port" --data "$scratch/data-$kind" --restart >"$scratch/dev.log" 2>&1 &
   dev_pid=$!
   await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"

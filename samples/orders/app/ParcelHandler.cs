@@ -1,0 +1,14 @@
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace Orders;
+
+public sealed class ParcelHandler : IJobHandler<Order>
+{
+    public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
+    {
+        // The carrier collects a parcel an hour after it was packed.
+        context.Then("shipments", job, new NewJob { Delay = TimeSpan.FromHours(1) });
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,17 @@
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace Orders;
+
+public sealed class PaymentHandler : IJobHandler<Order>
+{
+    public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
+    {
+        // Call the bank here. A job may run more than once, so pass context.Job.Id as an idempotency key.
+        if (job.Amount > 1000)
+            context.Outcome = JobOutcome.Dead("The card was declined.");
+        else
+            context.Then("parcels", job);
+        return Task.CompletedTask;
+    }
+}

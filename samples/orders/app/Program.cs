@@ -1,0 +1,31 @@
+// The order workflow as a web application. The project in ../tests tests it without a cluster.
+//   POST /orders {"id":7,"amount":20}  → 202 with the id of the payment job; the order is then paid, packed and shipped
+//   DELETE /payments/ID                → cancels a payment that has not run yet
+using Orders;
+using RaftQueue.Client;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder.Services.AddRaftQueue((builder.Configuration["RaftQueueServers"] ?? "http://127.0.0.1:8001").Split(','));
+builder.Services.AddJobHandler<Order, PaymentHandler>("payments");
+builder.Services.AddJobHandler<Order, ParcelHandler>("parcels");
+builder.Services.AddJobHandler<Order, ShipmentHandler>("shipments");
+builder.Services.AddHealthChecks().AddRaftQueue();
+WebApplication app = builder.Build();
+
+RaftQueueClient queue = app.Services.GetRequiredService<RaftQueueClient>();
+await queue.PutLimitAsync("bank", rate: new QueueRate(2, TimeSpan.FromSeconds(1)) { Burst = 2 });
+await queue.PutQueueAsync("payments", new QueueSettings { DeadLetterQueue = "declined" });
+
+app.MapPost("/orders", async (Order order) =>
+{
+    var options = new NewJob { Limits = ["bank"], Unique = new UniqueOptions($"order-{order.Id}") };
+    EnqueuedJob payment = await queue.EnqueueAsync("payments", order, options);
+    return Results.Accepted(value: payment.Id);
+});
+
+app.MapDelete("/payments/{id}", async (string id) =>
+    await queue.CancelAsync(id) is null ? Results.NotFound() : Results.NoContent()
+);
+
+app.MapHealthChecks("/healthz");
+app.Run();

@@ -1,0 +1,13 @@
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace Orders;
+
+public sealed class ShipmentHandler : IJobHandler<Order>
+{
+    public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
+    {
+        context.Outcome = JobOutcome.Done(JsonText.FromString($"tracking-{job.Id}"));
+        return Task.CompletedTask;
+    }
+}

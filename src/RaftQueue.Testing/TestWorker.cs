@@ -1,0 +1,80 @@
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace RaftQueue.Testing;
+
+/// <summary>Leases due jobs one at a time, and passes each to a real <see cref="Worker"/>.</summary>
+internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandlers> queues, IServiceProvider services)
+{
+    /// <summary>The longest possible lease, because a worker cannot extend a lease while the test's clock jumps.</summary>
+    private static readonly TimeSpan Lease = TimeSpan.FromHours(12);
+
+    /// <summary>How often, in real time, a running job is checked for cancellation and timeout.</summary>
+    private static readonly TimeSpan ExtendInterval = TimeSpan.FromMilliseconds(50);
+
+    private volatile JobRun? _running;
+
+    /// <summary>Runs one job of each queue in turn, in order of their names, until none can be leased.</summary>
+    public async Task<int> RunDueJobsAsync(CancellationToken cancellationToken)
+    {
+        int runs = 0;
+        for (int before = -1; runs > before; )
+        {
+            before = runs;
+            IReadOnlyList<QueueInfo> all = await client.GetQueuesAsync(cancellationToken).ConfigureAwait(false);
+            foreach (QueueInfo queue in all.Where(queue => queue.Counts.Ready > 0))
+            {
+                JobHandlers? handlers = queues.FirstOrDefault(each => each.Queue == queue.Name);
+                // A dead letter queue usually has no handler, because it keeps its jobs for an operator.
+                if (handlers is null && all.Any(other => other.Settings.DeadLetterQueue == queue.Name))
+                    continue;
+                if (await TryRunNextAsync(queue.Name, handlers, cancellationToken).ConfigureAwait(false))
+                    runs++;
+            }
+        }
+
+        return runs;
+    }
+
+    /// <summary>Stores the progress of the running job, which a worker would send only after a delay.</summary>
+    public Task ReportProgressAsync() =>
+        _running is { Progress: { } progress } run
+            ? client.ExtendAsync(new Extend(run.Token, Lease, progress))
+            : Task.CompletedTask;
+
+    private async Task<bool> TryRunNextAsync(string queue, JobHandlers? handlers, CancellationToken cancellationToken)
+    {
+        var options = new WorkerOptions { Queues = [queue], Name = "test" };
+        options = (handlers?.Configure(options) ?? options) with { Lease = Lease, ExtendInterval = ExtendInterval };
+        var request = new LeaseRequest([queue]) { Lease = Lease, Worker = options.Name };
+        if (await client.LeaseAsync(request, cancellationToken).ConfigureAwait(false) is not [var job])
+            return false;
+        if (handlers?.Find(job.Type) is not { } handler)
+        {
+            await client.ReleaseAsync(new Release(job.Lease!.Token!), CancellationToken.None).ConfigureAwait(false);
+            throw new InvalidOperationException(
+                $"No handler is registered for jobs of type {job.Type ?? "null"} in queue {queue}."
+            );
+        }
+
+        var worker = new Worker(client, options, (run, token) => HandleAsync(handler, run, token));
+        await worker.RunLeasedAsync(job, cancellationToken).ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return true;
+    }
+
+    private async Task<JobOutcome> HandleAsync(JobHandlers.Registration handler, JobRun run, CancellationToken cancellationToken)
+    {
+        _running = run;
+        try
+        {
+            return await JobHandlers.HandleAsync(handler, services, run, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            // Otherwise the stored progress would depend on how long the handler took in real time.
+            await ReportProgressAsync().ConfigureAwait(false);
+            _running = null;
+        }
+    }
+}

@@ -99,7 +99,8 @@ public sealed class ClockTests : QueueFixture
     public async Task ThousandsOfTimersFireBeforeTheNextCall()
     {
         NewJob delayed = NewJob.Of(1) with { Delay = TimeSpan.FromDays(1) };
-        await Client.EnqueueBatchAsync("work", [.. Enumerable.Repeat(delayed, 5000)]);
+        for (int batch = 0; batch < 5; batch++)
+            await Client.EnqueueBatchAsync("work", [.. Enumerable.Repeat(delayed, 1000)]);
         Clock.Advance(TimeSpan.FromDays(1));
         Assert.Equal(5000, (await Client.GetQueueAsync("work"))!.Counts.Ready);
     }

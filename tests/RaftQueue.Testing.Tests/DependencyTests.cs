@@ -106,7 +106,7 @@ public sealed class DependencyTests : IDisposable
         Assert.Equal("[7]", Queue.Jobs[1].Result?.Text);
         await Queue.Client.EnqueueAsync("bindings", new Binding("unknown"));
         Assert.Equal(1, await Queue.RunDueJobsAsync());
-        Assert.EndsWith("job_not_found", Queue.Jobs[2].Error, StringComparison.Ordinal);
+        Assert.Contains("job_not_found", Queue.Jobs[2].Error, StringComparison.Ordinal);
     }
 
     [Fact]

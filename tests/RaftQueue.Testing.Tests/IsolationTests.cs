@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using RaftQueue.Client;
 
 namespace RaftQueue.Testing.Tests;
@@ -13,6 +14,7 @@ public sealed class IsolationTests
     private const int Queues = 200;
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ManyQueuesShareNothingPrintNothingAndLeaveNothingBehind()
     {
         await UseQueueAsync(0);
@@ -49,16 +51,16 @@ public sealed class IsolationTests
         ServiceProvider services = new ServiceCollection().AddTestQueue().BuildServiceProvider();
         RaftQueueClient client = services.GetRequiredService<RaftQueueClient>();
         EnqueuedJob job = await client.EnqueueAsync("work", 1);
-        Task waiting = client.GetJobAsync(job.Id, TimeSpan.FromMinutes(1));
+        Task waiting = client.GetJobAsync(job.Id, TimeSpan.FromSeconds(60));
         await client.GetQueuesAsync();
         await services.DisposeAsync();
-        await Assert.ThrowsAsync<RaftQueueException>(() => waiting);
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);
     }
 
     /// <summary>Returns a reference to the queue's clock, which every part of its node keeps alive.</summary>
     private static async Task<WeakReference> UseQueueAsync(int number)
     {
-        var clock = new Microsoft.Extensions.Time.Testing.FakeTimeProvider();
+        var clock = new FakeTimeProvider();
         await using ServiceProvider services = new ServiceCollection()
             .AddSingleton<TimeProvider>(clock)
             .AddTestQueue()

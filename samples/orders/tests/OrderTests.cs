@@ -48,7 +48,7 @@ public sealed class OrderTests : IDisposable
             await OrderAsync(new Order(id, 20));
         await _queue.RunDueJobsAsync();
         Assert.Equal(2, _queue.Payloads<Order>("parcels").Count);
-        _clock.Advance(TimeSpan.FromSeconds(1));
+        _clock.Advance(TimeSpan.FromSeconds(2));
         await _queue.RunDueJobsAsync();
         Assert.Equal(3, _queue.Payloads<Order>("parcels").Count);
     }

@@ -9,6 +9,14 @@ using RaftQueue.Benchmarks;
 //   dotnet run -c Release --project tests/benchmarks/micro -- purge DIR JOBS BUDGET_MIB
 // Measures the bytes of pages per scheduled and per rescheduled job, in memory:
 //   dotnet run -c Release --project tests/benchmarks/micro -- size [JOBS]
+// Measures how long a test queue takes to start and to accept its first job:
+//   dotnet run -c Release --project tests/benchmarks/micro -- test-queue
+if (args is ["test-queue"])
+{
+    await TestQueueBenchmark.RunAsync().ConfigureAwait(false);
+    return 0;
+}
+
 if (args is ["size"] or ["size", _])
 {
     SizeBenchmark.Run(args is [_, var jobs] ? long.Parse(jobs, CultureInfo.InvariantCulture) : 100_000);
@@ -23,7 +31,7 @@ if (args is ["client", var servers])
 
 if (args is not [var what, var directory, var count, var budget])
 {
-    Console.Error.WriteLine("usage: client SERVERS, size [JOBS], or state|freeze|purge DIRECTORY COUNT BUDGET_MIB");
+    Console.Error.WriteLine("usage: client SERVERS, size [JOBS], test-queue, or state|freeze|purge DIRECTORY COUNT BUDGET_MIB");
     return 2;
 }
 

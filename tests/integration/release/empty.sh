@@ -63,3 +63,20 @@ check_tool() {
     has_notices "$home/.dotnet/tools/.store/raftqueue/$version/raftqueue/$version" Npgsql Preact
   check "the tool runs the README's first job" runs_first_job
 }
+
+create_tested_application() {
+  local commands
+  commands="$(shell_blocks docs/operations/installing.md "Reference the libraries")" &&
+    cp tests/integration/release/Tested.cs "$home" &&
+    online "dotnet new console -o tested --no-restore; cd tested; $commands
+      dotnet add package RaftQueue.Testing --version $version
+      mv ../Tested.cs Program.cs && dotnet build -warnaserror -o ../built"
+}
+
+prints_only() { offline "$2" && [ "$(cat "$scratch/output")" = "$1" ]; } # prints_only TEXT COMMANDS
+
+check_test_queue() {
+  new_home
+  check "a new project references the test queue" create_tested_application
+  check "the test queue runs a scheduled job, and prints nothing itself" prints_only Succeeded "dotnet built/tested.dll"
+}

@@ -124,6 +124,7 @@ check_archive
 check "a new project references the libraries as the guide describes" create_application
 check "the project enqueues and handles the first job" runs_first_job "dotnet built/app.dll"
 check "the libraries embed their symbols and sources, without this machine's paths" libraries_embed_their_sources
+check_test_queue
 check_tool
 check "the Kafka tool is installed" install_by_guide offline "Install the Kafka tool"
 check "the Kafka tool starts" offline "raftqueue-kafka --help"

@@ -14,8 +14,23 @@ public sealed class ClockTests : QueueFixture
     public async Task DelayBackoffAndRetentionEndAtTheExactMillisecond(long durationMs)
     {
         var duration = TimeSpan.FromMilliseconds(durationMs);
-        var retry = new RetryOptions { Base = duration, Max = duration, Jitter = 0 };
-        await Client.EnqueueAsync("work", -1, new NewJob { Delay = duration, Retry = retry, MaxAttempts = 2, KeepDead = duration });
+        var retry = new RetryOptions
+        {
+            Base = duration,
+            Max = duration,
+            Jitter = 0,
+        };
+        await Client.EnqueueAsync(
+            "work",
+            -1,
+            new NewJob
+            {
+                Delay = duration,
+                Retry = retry,
+                MaxAttempts = 2,
+                KeepDead = duration,
+            }
+        );
         for (int attempt = 1; attempt <= 2; attempt++)
         {
             Clock.Advance(duration - Millisecond);
@@ -90,7 +105,15 @@ public sealed class ClockTests : QueueFixture
     [InlineData(MissedRuns.Skip, "0 8 * * *", 0)]
     public async Task AJumpOfAYearFollowsTheSchedulesPolicyForMissedRuns(MissedRuns missed, string cron, int jobs)
     {
-        await Client.PutScheduleAsync("often", new NewSchedule("work") { Cron = cron, Job = NewJob.Of(1), Missed = missed });
+        await Client.PutScheduleAsync(
+            "often",
+            new NewSchedule("work")
+            {
+                Cron = cron,
+                Job = NewJob.Of(1),
+                Missed = missed,
+            }
+        );
         Clock.Advance(TimeSpan.FromDays(365) + TimeSpan.FromSeconds(30));
         Assert.Equal(jobs, Queue.Payloads<int>("work").Count);
     }

@@ -24,7 +24,14 @@ public sealed class FeatureTests : QueueFixture
     [Fact]
     public async Task QueueSettingsApply()
     {
-        await Client.PutQueueAsync("work", new QueueSettings { MaxJobs = 1, Defaults = new JobDefaults { MaxAttempts = 3 } });
+        await Client.PutQueueAsync(
+            "work",
+            new QueueSettings
+            {
+                MaxJobs = 1,
+                Defaults = new JobDefaults { MaxAttempts = 3 },
+            }
+        );
         await Client.EnqueueAsync("work", 1);
         RaftQueueException full = await Assert.ThrowsAsync<RaftQueueException>(() => Client.EnqueueAsync("work", 2));
         Assert.Equal(("queue_full", 3), (full.Code, Assert.Single(Queue.Jobs).MaxAttempts));

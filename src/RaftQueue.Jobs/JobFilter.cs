@@ -1,5 +1,7 @@
+using System.Buffers.Binary;
 using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -9,6 +11,11 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public ref struct JobFilter
 {
+    /// <summary>The maximum length of <see cref="PayloadContains"/> and <see cref="ErrorContains"/>.</summary>
+    public const int MaxTextBytes = 256;
+    public const int MaxIds = 100;
+
+    private const int IdBytes = sizeof(ushort) + sizeof(ulong);
     private const int RequiredFields = 8;
     internal const int AllStates = (1 << JobStates.Count) - 1;
 
@@ -36,6 +43,15 @@ public ref struct JobFilter
     public bool? Retrying;
     public ReadOnlySpan<byte> Group;
 
+    /// <summary>Text that the job's payload must contain (see <see cref="TextMatcher"/>).</summary>
+    public ReadOnlySpan<byte> PayloadContains;
+
+    /// <summary>Text that the job's current error must contain (see <see cref="TextMatcher"/>).</summary>
+    public ReadOnlySpan<byte> ErrorContains;
+
+    /// <summary>The jobs to which the filter is restricted, as encoded by <see cref="EncodeIds"/>, or empty for all.</summary>
+    public ReadOnlySpan<byte> Ids;
+
     /// <summary>
     /// The <see cref="QueuePatterns"/> to which a search is restricted, or empty for none. It is not part of the encoding.
     /// </summary>
@@ -49,7 +65,25 @@ public ref struct JobFilter
     /// Whether matching a job against this filter requires data that is stored outside the job's fixed-size record.
     /// </summary>
     internal readonly bool NeedsContent =>
-        !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty;
+        !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty || HasText || !Ids.IsEmpty;
+
+    public readonly bool HasText => !PayloadContains.IsEmpty || !ErrorContains.IsEmpty;
+
+    /// <summary>The cluster version that a shard must have before a command may contain this filter.</summary>
+    public readonly byte MinClusterVersion => HasText || !Ids.IsEmpty ? ClusterVersions.SearchFilters : ClusterVersions.None;
+
+    /// <summary>Encodes the shard and the sequence of each job, which together identify it.</summary>
+    public static byte[] EncodeIds(IReadOnlyList<JobId> ids)
+    {
+        byte[] encoded = new byte[ids.Count * IdBytes];
+        for (int i = 0; i < ids.Count; i++)
+        {
+            BinaryPrimitives.WriteUInt16LittleEndian(encoded.AsSpan(i * IdBytes), ids[i].Shard.Value);
+            BinaryPrimitives.WriteUInt64LittleEndian(encoded.AsSpan((i * IdBytes) + sizeof(ushort)), ids[i].Sequence);
+        }
+
+        return encoded;
+    }
 
     public readonly void Write(in MessagePackWriter writer)
     {
@@ -66,6 +100,12 @@ public ref struct JobFilter
             writer.WriteBool(Retrying is true);
         if (record.BeginOptional(!Group.IsEmpty))
             writer.WriteString(Group);
+        if (record.BeginOptional(!PayloadContains.IsEmpty))
+            writer.WriteString(PayloadContains);
+        if (record.BeginOptional(!ErrorContains.IsEmpty))
+            writer.WriteString(ErrorContains);
+        if (record.BeginOptional(!Ids.IsEmpty))
+            writer.WriteBinary(Ids);
     }
 
     /// <summary>Returns false if the encoding is invalid or a value is out of range.</summary>
@@ -86,7 +126,26 @@ public ref struct JobFilter
             && reader.TryReadInt64OrNil(out filter.CreatedBeforeMs)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadBoolOrNil(out filter.Retrying))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out filter.Group))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(MaxTextBytes, out filter.PayloadContains))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(MaxTextBytes, out filter.ErrorContains))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadBinary(out filter.Ids))
+            && filter.Ids.Length % IdBytes == 0
+            && filter.Ids.Length <= MaxIds * IdBytes
             && reader.TryEndRecord(rest);
+    }
+
+    internal readonly bool AllowsId(ShardId shard, ulong sequence)
+    {
+        for (ReadOnlySpan<byte> id = Ids; !id.IsEmpty; id = id[IdBytes..])
+        {
+            if (
+                BinaryPrimitives.ReadUInt64LittleEndian(id[sizeof(ushort)..]) == sequence
+                && BinaryPrimitives.ReadUInt16LittleEndian(id) == shard.Value
+            )
+                return true;
+        }
+
+        return Ids.IsEmpty;
     }
 
     internal readonly bool AllowsState(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;

@@ -404,6 +404,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Equal(["4", "3", "2"], payloads);
         await foreach (Job listed in client.ListJobsAsync(new JobFilter { Queue = "flaky" }, includeContent: false))
             Assert.Equal((null, "flaky"), (listed.Payload?.Text, listed.Queue));
+        Assert.Equal("0 jobs", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--payload-contains", "absent")).Ok());
+        Assert.Equal("0 jobs", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--error-contains", "absent")).Ok());
         Assert.Equal("1 job", (await cluster.CommandAsync("jobs", "cancel", "flaky", "--retrying")).Ok());
         (await cluster.CommandAsync("jobs", "cancel", "--retrying")).Ok();
         Assert.Equal(2, (await cluster.CommandAsync("jobs", "cancel")).Code);

@@ -270,6 +270,7 @@ public sealed partial class JobModel
         bool empty = spec is { Key: not null, Until: UniqueUntil.Window, WindowMs: 0 };
         var job = new ModelJob
         {
+            Shard = Shard,
             Sequence = ++_sequence,
             Queue = queue,
             Given = spec,

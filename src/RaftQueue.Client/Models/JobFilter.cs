@@ -25,6 +25,15 @@ public sealed record JobFilter
     /// <summary>Matches jobs that this worker has leased now or leased last.</summary>
     public string? Worker { get; init; }
 
+    /// <summary>
+    /// Matches jobs whose payload contains this text, ignoring the case of ASCII letters. The token must be allowed to read
+    /// payloads.
+    /// </summary>
+    public string? PayloadContains { get; init; }
+
+    /// <summary>Matches jobs whose <see cref="Job.Error"/> contains this text, ignoring the case of ASCII letters.</summary>
+    public string? ErrorContains { get; init; }
+
     public DateTimeOffset? CreatedAfter { get; init; }
 
     public DateTimeOffset? CreatedBefore { get; init; }

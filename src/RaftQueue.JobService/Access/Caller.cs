@@ -98,6 +98,13 @@ public sealed class Caller
             throw Outside(queue.IsEmpty ? "A request for all queues" : $"The name '{Encoding.UTF8.GetString(queue)}'");
     }
 
+    /// <summary>Requires that the caller may read payloads, because the results of a search reveal their content.</summary>
+    internal void RequirePayloadSearch()
+    {
+        if (!ReadsPayloads)
+            throw AccessDeniedException.Forbidden($"The token '{Name}' may not read payloads, so it cannot search them.");
+    }
+
     internal bool HasEnqueued(scoped in JobView job) => _owner != 0 && job.Owner == _owner;
 
     /// <summary>Creates the exception for something outside the caller's queues. The message starts with the subject.</summary>

@@ -20,19 +20,7 @@ public sealed class TokenService(Node node, AccessService access)
     public async Task<ReadOutcome?> FindUnsupportedAsync(Caller caller)
     {
         caller.Require(Roles.Admin);
-
-        // A version never decreases, so only a shard that seems too old needs its leader's confirmation.
-        foreach (ShardId shard in node.Shards.Where(shard => node.ClusterVersionOf(shard) < ClusterVersions.AccessTokens))
-        {
-            ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Linearizable, 0, static (store, _, _) =>
-                    store.ClusterVersion >= ClusterVersions.AccessTokens
-                )
-                .ConfigureAwait(false);
-            if (!read.Found)
-                return read;
-        }
-
-        return null;
+        return await ShardVersions.FindOlderAsync(node, node.Shards, ClusterVersions.AccessTokens).ConfigureAwait(false);
     }
 
     /// <summary>Generates a secret and adds it to the named token, which is created if it does not exist.</summary>

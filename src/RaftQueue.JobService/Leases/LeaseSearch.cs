@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.InteropServices;
 using RaftQueue.Jobs;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
@@ -46,14 +45,14 @@ public sealed class LeaseSearch(Node node)
             ReadOutcome read = await node.ReadAsync(
                     shard,
                     from == 0 ? ReadConsistency.Linearizable : ReadConsistency.Stale,
-                    new JobSearch.ScanStep(filter, default, JobPosition.End.In(shard), from),
+                    new JobScan.Step(filter, default, JobPosition.End.In(shard), from),
                     static (store, step, into) => step.Run(store, into)
                 )
                 .ConfigureAwait(false);
             if (!read.Decided)
                 return new FoundLease(Token: null, read);
             from = BinaryPrimitives.ReadInt64LittleEndian(read.Result.Span);
-            ListedJob[] jobs = MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[sizeof(long)..]).ToArray();
+            ListedJob[] jobs = JobScan.Step.JobsOf(read).ToArray();
             foreach (JobId[] ids in jobs.Select(job => new JobId(job.Sequence, shard, job.Slot)).Chunk(JobsPerRead))
             {
                 if (await ExamineAsync(caller, query, isExpired, ids, ReadConsistency.Stale).ConfigureAwait(false) is { } found)

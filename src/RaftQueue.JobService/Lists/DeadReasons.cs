@@ -52,16 +52,24 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
     }
 
     /// <summary>
-    /// Matches UUIDs, long words with at least three digits, and numbers. Keep it in sync with the dashboard's format.js.
+    /// Matches UUIDs, long words with at least three digits, and numbers. Its only group matches a status code, which has a label
+    /// before it or an HTTP reason phrase after it. Keep it in sync with the dashboard's format.js.
     /// </summary>
     [GeneratedRegex(
-        "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\b(?=\\w{12})(?:[a-z_]*[0-9]){3}\\w*|#?[0-9]+(?:[.,][0-9]+)*",
+        "(\\b(?:HTTP(?:/[0-9.]+| ?Error)?|(?:status|response|error)[ _]?code|status|indicate success)[ :=\"']{1,4}"
+            + "[1-5][0-9]{2}\\b(?![.,/-][0-9])"
+            + "|\\b[45][0-9]{2}(?=:? \\(?(?:Bad Request|Unauthorized|Payment Required|Forbidden|Method Not Allowed|Conflict"
+            + "|Unprocessable|Too Many Requests|Internal Server|Bad Gateway|Service Unavailable|Gateway Time"
+            + "|(?:Client|Server) Error))|\\b404(?=:? \\(?Not Found)|\\b410(?=:? \\(?Gone))"
+            + "|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\b(?=\\w{12})(?:[a-z_]*[0-9]){3}\\w*"
+            + "|#?[0-9]+(?:[.,][0-9]+)*",
         RegexOptions.ECMAScript | RegexOptions.IgnoreCase,
         matchTimeoutMilliseconds: 1000
     )]
     private static partial Regex IdsAndNumbers();
 
-    private static string WithoutIds(string text) => IdsAndNumbers().Replace(text, "#");
+    private static string WithoutIds(string text) =>
+        IdsAndNumbers().Replace(text, static match => match.Groups[1].Success ? match.Value : "#");
 
     /// <summary>
     /// Returns the most informative line of an error: the last line of a Python traceback, otherwise the first.

@@ -18,8 +18,13 @@ public sealed class JobLists(Node node) : IDisposable
     private const int JobsPerRead = 100;
 
     private readonly JobSearch _search = new(node);
+    private readonly SemaphoreSlim _textSearchTurns = new(1);
 
-    public void Dispose() => _search.Dispose();
+    public void Dispose()
+    {
+        _search.Dispose();
+        _textSearchTurns.Dispose();
+    }
 
     /// <summary>
     /// Waits until this node's state is current enough for the requested read consistency. The pages of the job listing are then
@@ -41,20 +46,22 @@ public sealed class JobLists(Node node) : IDisposable
     )
     {
         var criteria = new SearchCriteria(query.Filter, caller.Queues);
-        if (
-            await _search.FindAsync(criteria, ShardsOf(caller, query), after, cancellationToken).ConfigureAwait(false)
-            is not { } found
-        )
+        IReadOnlyList<ShardId> shards = ShardsOf(caller, query);
+        using var pace = new SearchPace(criteria.Decode().HasText ? _textSearchTurns : null, node.Clock);
+        if (await _search.FindAsync(criteria, shards, after, pace, cancellationToken).ConfigureAwait(false) is not { } found)
             return null;
+        if (found.Progress is not null)
+            return new JobPage([], after.Job, found.Progress);
         var parts = new List<(ShardId Shard, ReadOnlyMemory<byte> Jobs)>();
         ReadOnlyMemory<JobPosition> positions = found.Positions;
         for (int bytes = 0; limit > 0 && positions.Length > 0 && bytes < PageBytes; )
         {
-            ReadOnlyMemory<JobPosition> next = SameShardPrefix(positions, Math.Min(limit, JobsPerRead));
+            await pace.WaitAsync(cancellationToken).ConfigureAwait(false);
+            ReadOnlyMemory<JobPosition> next = SameShardPrefix(positions, JobsPerRead);
             ReadOutcome read = await node.ReadAsync(
                     next.Span[0].Shard,
                     ReadConsistency.Stale,
-                    (criteria, query.Parts, next),
+                    (criteria, query.Parts, next, limit),
                     static (store, request, into) => WriteJobs(store, request, into),
                     cancellationToken
                 )
@@ -65,6 +72,8 @@ public sealed class JobLists(Node node) : IDisposable
             limit -= BinaryPrimitives.ReadInt32LittleEndian(read.Result.Span[sizeof(int)..]);
             parts.Add((read.Shard, read.Result[(2 * sizeof(int))..]));
             bytes += read.Result.Length;
+            if (pace.IsPageOver)
+                break;
         }
 
         int done = found.Positions.Length - positions.Length;
@@ -80,6 +89,8 @@ public sealed class JobLists(Node node) : IDisposable
     {
         if (query.Queue.Length > 0)
             caller.RequireQueue(query.Queue);
+        if (!new SearchCriteria(query.Filter, caller.Queues).Decode().PayloadContains.IsEmpty)
+            caller.RequirePayloadSearch();
         return node.ShardsOf(query.Queue);
     }
 
@@ -100,7 +111,7 @@ public sealed class JobLists(Node node) : IDisposable
     /// </summary>
     private static bool WriteJobs(
         JobStore store,
-        (SearchCriteria Criteria, JobParts Parts, ReadOnlyMemory<JobPosition> Places) request,
+        (SearchCriteria Criteria, JobParts Parts, ReadOnlyMemory<JobPosition> Places, int Limit) request,
         PooledBuffer into
     )
     {
@@ -109,12 +120,15 @@ public sealed class JobLists(Node node) : IDisposable
         JobFilter filter = request.Criteria.Decode();
         int examined = 0;
         int matching = 0;
-        while (examined < positions.Length && into.Length < PageBytes)
+        long textWorkBefore = store.TextWork;
+        while (examined < positions.Length && matching < request.Limit && into.Length < PageBytes)
         {
             JobPosition position = positions[examined++];
             var id = new JobId(position.Job.Sequence, position.Shard, position.Job.Slot);
             if (store.TryWriteListed(filter, id, request.Parts, new MessagePackWriter(into)))
                 matching++;
+            if (filter.HasText && store.IsTextStepOver(textWorkBefore))
+                break;
         }
 
         BinaryPrimitives.WriteInt32LittleEndian(into.Patch(0, sizeof(int)), examined);

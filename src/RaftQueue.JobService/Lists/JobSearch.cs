@@ -1,8 +1,4 @@
-using System.Buffers.Binary;
-using System.Runtime.InteropServices;
 using Microsoft.Extensions.Caching.Memory;
-using RaftQueue.Jobs;
-using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 
@@ -15,17 +11,16 @@ namespace RaftQueue.JobService;
 /// </summary>
 internal sealed class JobSearch(Node node) : IDisposable
 {
-    /// <summary>
-    /// The maximum number of results of one scan. If more jobs match, the scan is repeated when the reader reaches the end.
-    /// </summary>
-    private const int MaxResults = 65_536;
-
     /// <summary>The cache capacity across all searches, in results of about 32 bytes each.</summary>
-    private const int MaxCachedResults = 16 * MaxResults;
+    private const int MaxCachedResults = 16 * JobScan.MaxResults;
+
+    /// <summary>The cache capacity that a suspended scan uses in addition to its results.</summary>
+    private const int SuspendedScanSize = 256;
 
     private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(1);
 
     private readonly MemoryCache _cache = new(new MemoryCacheOptions { SizeLimit = MaxCachedResults });
+    private readonly Lock _taking = new();
 
     public void Dispose() => _cache.Dispose();
 
@@ -37,14 +32,30 @@ internal sealed class JobSearch(Node node) : IDisposable
         SearchCriteria filter,
         IReadOnlyList<ShardId> shards,
         JobListCursor cursor,
+        SearchPace pace,
         CancellationToken cancellationToken
     )
     {
+        if (Take<FoundJobs>(KeyOf(filter, cursor with { ScanId = null })) is { } found)
+            return found;
         (string, JobListCursor) key = KeyOf(filter, cursor);
-        if (!_cache.TryGetValue(key, out FoundJobs? found))
-            return await ScanAsync(filter, shards, cursor, cancellationToken).ConfigureAwait(false);
-        _cache.Remove(key);
-        return found;
+        JobScan scan = Take<JobScan>(key) ?? new JobScan(node, filter, shards, cursor);
+        for (bool maySuspend = cursor.ScanId is not null; !scan.IsDone; )
+        {
+            if (maySuspend && pace.IsPageOver)
+            {
+                var suspended = new FoundJobs(default, IsComplete: false, scan.Progress);
+                if (TrySuspend(key, scan))
+                    return suspended;
+                maySuspend = false;
+            }
+
+            await pace.WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (!await scan.TryStepAsync(cancellationToken).ConfigureAwait(false))
+                return null;
+        }
+
+        return scan.Result();
     }
 
     /// <summary>
@@ -52,7 +63,7 @@ internal sealed class JobSearch(Node node) : IDisposable
     /// </summary>
     public void Cache(SearchCriteria filter, JobListCursor cursor, FoundJobs rest) =>
         _cache.Set(
-            KeyOf(filter, cursor),
+            KeyOf(filter, cursor with { ScanId = null }),
             rest,
             new MemoryCacheEntryOptions { Size = rest.Positions.Length, AbsoluteExpirationRelativeToNow = CacheLifetime }
         );
@@ -60,73 +71,36 @@ internal sealed class JobSearch(Node node) : IDisposable
     private static (string Filter, JobListCursor Behind) KeyOf(SearchCriteria filter, JobListCursor cursor) =>
         (filter.CacheKey, cursor with { Job = cursor.Job with { Job = cursor.Job.Job with { Slot = 0 } } });
 
-    private async Task<FoundJobs?> ScanAsync(
-        SearchCriteria filter,
-        IReadOnlyList<ShardId> shards,
-        JobListCursor cursor,
-        CancellationToken cancellationToken
-    )
+    /// <summary>
+    /// Keeps an incomplete scan for the client's next request. Returns false if the cache is full, in which case the scan must
+    /// continue in this request, or it would never end.
+    /// </summary>
+    private bool TrySuspend((string, JobListCursor) key, JobScan scan)
     {
-        var found = new List<JobPosition>();
-        JobPosition after = cursor.NewestFirst ? default : cursor.Job;
-        JobPosition before = cursor.NewestFirst ? cursor.Job : JobPosition.End;
-        bool isComplete = true;
-        foreach (ShardId shard in shards)
+        lock (_taking)
         {
-            long from = 0;
-            do
-            {
-                var step = new ScanStep(filter, after.In(shard), before.In(shard), from);
-                ReadOutcome read = await node.ReadAsync(
-                        shard,
-                        ReadConsistency.Stale,
-                        step,
-                        static (store, part, into) => part.Run(store, into),
-                        cancellationToken
-                    )
-                    .ConfigureAwait(false);
-                if (!read.Decided)
-                    return null;
-                from = BinaryPrimitives.ReadInt64LittleEndian(read.Result.Span);
-                foreach (ListedJob job in MemoryMarshal.Cast<byte, ListedJob>(read.Result.Span[sizeof(long)..]))
-                    found.Add(new JobPosition(shard, job));
-                if (found.Count >= 2 * MaxResults)
-                    SortAndTruncate();
-            } while (from != 0);
-        }
-
-        SortAndTruncate();
-        return new FoundJobs(found.ToArray(), isComplete);
-
-        void SortAndTruncate()
-        {
-            found.Sort(
-                cursor.NewestFirst ? static (one, other) => other.CompareTo(one) : static (one, other) => one.CompareTo(other)
-            );
-            if (found.Count <= MaxResults)
-                return;
-            found.RemoveRange(MaxResults, found.Count - MaxResults);
-            isComplete = false;
-            if (cursor.NewestFirst)
-                after = found[^1];
-            else
-                before = found[^1];
+            long size = scan.Count + SuspendedScanSize;
+            _cache.Set(key, scan, new MemoryCacheEntryOptions { Size = size, AbsoluteExpirationRelativeToNow = CacheLifetime });
+            return _cache.TryGetValue(key, out _);
         }
     }
 
-    internal sealed record ScanStep(SearchCriteria Filter, ListedJob After, ListedJob Before, long From)
+    /// <summary>Removes a cached value and returns it. Of several concurrent requests, only one receives it.</summary>
+    private T? Take<T>((string, JobListCursor) key)
+        where T : class
     {
-        public bool Run(JobStore store, PooledBuffer into)
+        lock (_taking)
         {
-            into.Write(stackalloc byte[sizeof(long)]);
-            long next = store.FindJobs(Filter.Decode(), After, Before, From, into);
-            BinaryPrimitives.WriteInt64LittleEndian(into.Patch(0, sizeof(long)), next);
-            return true;
+            if (!_cache.TryGetValue(key, out object? value) || value is not T taken)
+                return null;
+            _cache.Remove(key);
+            return taken;
         }
     }
 }
 
 /// <summary>
-/// Matching jobs in list order. If <paramref name="IsComplete"/> is false, more matches may follow the last one.
+/// Matching jobs in list order. If <paramref name="IsComplete"/> is false, more matches may follow the last one. If the scan was
+/// suspended, there are no jobs yet, and <paramref name="Progress"/> is the fraction that is done.
 /// </summary>
-internal sealed record FoundJobs(ReadOnlyMemory<JobPosition> Positions, bool IsComplete);
+internal sealed record FoundJobs(ReadOnlyMemory<JobPosition> Positions, bool IsComplete, double? Progress = null);

@@ -12,6 +12,7 @@ public sealed class BulkChange : EncodedRequest
         : base(buffer)
     {
         (Queue, To) = (filter.Queue.ToArray(), to ?? []);
+        (SearchesPayloads, MinClusterVersion) = (!filter.PayloadContains.IsEmpty, filter.MinClusterVersion);
         buffer.Clear();
         BulkCommand.Write(new MessagePackWriter(buffer), IdempotencyKey.EnvelopeOf(key), action, filter, to);
     }
@@ -21,4 +22,9 @@ public sealed class BulkChange : EncodedRequest
 
     /// <summary>The destination of a move, or empty.</summary>
     internal byte[] To { get; }
+
+    internal bool SearchesPayloads { get; }
+
+    /// <inheritdoc cref="JobFilter.MinClusterVersion"/>
+    internal byte MinClusterVersion { get; }
 }

@@ -14,6 +14,11 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
 {
     private const int SlotsPerStep = 16_384;
 
+    // A search for text reads far more per job and can run for minutes, so its steps are much shorter.
+    private const int SlotsPerTextStep = 512;
+    private const int BytesPerTextStep = 64 * 1024;
+    private const int PagesPerTextStep = 4;
+
     /// <summary>The maximum number of jobs that an indexed search examines. It runs in a single step.</summary>
     private const int MaxIndexedJobs = 8_192;
 
@@ -31,7 +36,16 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     private readonly List<long> _ofKey = [];
     private bool _isKeyKnown; // Whether _ofKey lists every job with the filter's unique key.
 
+    /// <summary>A running total of the searched bytes and the disk reads, for <see cref="IsTextStepOver"/>.</summary>
+    public long TextWork => _state.Text.SearchedBytes + (_pages.Counters.ColdReads * (BytesPerTextStep / PagesPerTextStep));
+
+    /// <summary>Returns whether a step of a text search, which began at the given <see cref="TextWork"/>, must end.</summary>
+    public bool IsTextStepOver(long workBefore) => TextWork - workBefore >= BytesPerTextStep;
+
     /// <summary>Examines the next part of the candidate jobs, and writes a <see cref="ListedJob"/> for each match.</summary>
+    /// <remarks>
+    /// A search through the indexes is a single step, so it leaves the text conditions to <see cref="TryWriteListed"/>.
+    /// </remarks>
     /// <param name="filter">The filter.</param>
     /// <param name="after">The exclusive lower bound.</param>
     /// <param name="before">The exclusive upper bound.</param>
@@ -57,7 +71,9 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         if (from > -MaxIndexedAttempts && CanUseIndexes(search, queue))
         {
             int begin = into.Length;
+            search.Filter = filter with { PayloadContains = default, ErrorContains = default };
             ScanIndexes(ref search, queue);
+            search.Filter = filter;
             if (!IsOverBudget(search))
                 return 0;
             into.Truncate(begin);
@@ -109,11 +125,13 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
 
     private long ScanSlots(scoped ref Search search, QueueState? queue, long from)
     {
-        long last = Math.Min(from + SlotsPerStep, _jobs.HighWater);
+        bool hasText = search.Filter.HasText;
+        long textWorkBefore = TextWork;
+        long last = Math.Min(from + (hasText ? SlotsPerTextStep : SlotsPerStep), _jobs.HighWater);
         for (long slot = from; (slot = _jobs.Next(slot, last)) != 0; )
         {
             Examine(ref search, queue, slot);
-            if (slot % PagesPerStep == 0 && IsSlow(search))
+            if (hasText ? IsTextStepOver(textWorkBefore) : slot % PagesPerStep == 0 && IsSlow(search))
                 return slot;
         }
 
@@ -148,7 +166,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     private bool Matches(scoped in JobFilter filter, in JobRecord job) =>
         filter.Matches(job)
         && (filter.AllowedQueues.IsEmpty || QueuePatterns.Match(filter.AllowedQueues, _queues.At(job.Queue).Name))
-        && (!filter.NeedsContent || _jobs.MatchesDetails(filter, job));
+        && (!filter.NeedsContent || _state.MatchesDetails(filter, job));
 
     /// <summary>
     /// Estimates whether the search has few enough candidate jobs for <see cref="ScanIndexes"/>, which avoids a scan of all job

@@ -362,6 +362,15 @@ public sealed partial class JobStore : IDisposable
     public long FindJobs(scoped in JobFilter filter, in ListedJob after, in ListedJob before, long from, PooledBuffer into) =>
         _finder.Find(filter, after, before, from, into);
 
+    /// <summary>The end of the range of slots that <see cref="FindJobs"/> scans, against which its progress is measured.</summary>
+    public long JobSlots => _jobs.HighWater;
+
+    /// <inheritdoc cref="JobFinder.TextWork"/>
+    public long TextWork => _finder.TextWork;
+
+    /// <inheritdoc cref="JobFinder.IsTextStepOver"/>
+    public bool IsTextStepOver(long workBefore) => _finder.IsTextStepOver(workBefore);
+
     /// <inheritdoc cref="JobFinder.TryWriteListed"/>
     public bool TryWriteListed(scoped in JobFilter filter, in JobId id, JobParts parts, in MessagePackWriter writer) =>
         _finder.TryWriteListed(filter, id, parts, writer);
@@ -422,6 +431,7 @@ public sealed partial class JobStore : IDisposable
         _views.TrimBuffers();
         _idempotency.TrimBuffers();
         _jobs.TrimBuffers();
+        _state.Text.TrimBuffers();
     }
 
     /// <summary>Releases the buffers. The caller owns the pages.</summary>

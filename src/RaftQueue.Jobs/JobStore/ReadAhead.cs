@@ -243,7 +243,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         if (!deletes && !filter.NeedsContent)
             return;
         for (int i = 0; i < count; i++)
-            AddBlobs(_jobs.Load(_upcoming[i].Value), payload: deletes);
+            AddBlobs(_jobs.Load(_upcoming[i].Value), payload: deletes || !filter.PayloadContains.IsEmpty);
         FetchBatch();
     }
 

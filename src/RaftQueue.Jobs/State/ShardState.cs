@@ -51,6 +51,7 @@ internal sealed class ShardState
         Revocations = new Revocations(pages, RootPage.RevocationsHeader, blobs);
         Audit = new AuditLog(this, RootPage.AuditHeader, blobs);
         Caller = new CurrentCaller(this);
+        Text = new TextMatcher(this);
         Shard = new ShardId(root.Shard);
         Events = new RecentEvents(new LogIndex(root.AppliedIndex));
     }
@@ -95,6 +96,8 @@ internal sealed class ShardState
 
     public CurrentCaller Caller { get; }
 
+    public TextMatcher Text { get; }
+
     public RecentJobs Recent { get; } = new();
 
     public RecentEvents Events { get; }
@@ -121,6 +124,10 @@ internal sealed class ShardState
 
     /// <summary>Returns whether the queue is known to belong to this shard.</summary>
     public bool IsOwn(ReadOnlySpan<byte> queue) => Settings.Shards > 0 && ShardOf(queue) == Shard;
+
+    /// <summary>Evaluates the filter conditions that need more than the job's record, the cheapest first.</summary>
+    public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job) =>
+        filter.AllowsId(Shard, job.Sequence) && Jobs.MatchesDetails(filter, job) && Text.Matches(filter, job);
 
     /// <summary>
     /// Queues a command for another shard (see <see cref="Outbox"/>). <paramref name="content"/> is the part of the command that

@@ -11,6 +11,7 @@ import { Queues } from './views/queues.js';
 import { Jobs } from './views/jobs.js';
 import { Job } from './views/job.js';
 import { Schedules } from './views/schedules.js';
+import { NamedLimits } from './views/named-limits.js';
 import { Workers } from './views/workers.js';
 import { Cluster } from './views/cluster.js';
 import { Tokens } from './views/tokens.js';
@@ -23,6 +24,7 @@ const views = [
   { view: 'jobs', title: 'Jobs', Page: ({ address }) =>
     (address.name ? html`<${Job} key=${address.name} id=${address.name} />` : html`<${Jobs} filter=${address.filter} />`) },
   { view: 'schedules', title: 'Schedules', Page: Schedules },
+  { view: 'limits', title: 'Limits', Page: NamedLimits },
   { view: 'workers', title: 'Workers', Page: Workers },
   { view: 'cluster', title: 'Cluster', Page: Cluster },
   { view: 'tokens', title: 'Tokens', Page: Tokens, isAllowed: () => may('admin'), requires: 'the admin role' },

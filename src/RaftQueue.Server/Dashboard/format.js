@@ -51,6 +51,15 @@ export function headline(error) {
   return lines.at(lines[0].startsWith('Traceback') ? -1 : 0).trim();
 }
 
-/** Replaces the IDs and numbers in an error with #, as the cluster does for failure reasons. Must match DeadReasons.cs. */
-export const withoutIds = (error) =>
-  error.replace(/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\b(?=\w{12})(?:[a-z_]*[0-9]){3}\w*|#?[0-9]+(?:[.,][0-9]+)*/gi, '#');
+/** Must match DeadReasons.cs. The only group matches a status code, which has a label before it or a reason phrase after it. */
+const idsAndNumbers = new RegExp(
+  '(\\b(?:HTTP(?:/[0-9.]+| ?Error)?|(?:status|response|error)[ _]?code|status|indicate success)[ :="\']{1,4}'
+  + '[1-5][0-9]{2}\\b(?![.,/-][0-9])'
+  + '|\\b[45][0-9]{2}(?=:? \\(?(?:Bad Request|Unauthorized|Payment Required|Forbidden|Method Not Allowed|Conflict'
+  + '|Unprocessable|Too Many Requests|Internal Server|Bad Gateway|Service Unavailable|Gateway Time'
+  + '|(?:Client|Server) Error))|\\b404(?=:? \\(?Not Found)|\\b410(?=:? \\(?Gone))'
+  + '|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\b(?=\\w{12})(?:[a-z_]*[0-9]){3}\\w*'
+  + '|#?[0-9]+(?:[.,][0-9]+)*', 'gi');
+
+/** Replaces the IDs and numbers in an error, except status codes, with #, as the cluster does for failure reasons. */
+export const withoutIds = (error) => error.replace(idsAndNumbers, (_, statusCode) => statusCode ?? '#');

@@ -3,15 +3,20 @@ import { html, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { count, dateTime, list } from './format.js';
 import { countOf, stateName, states } from './parts.js';
+import { session } from './session.js';
 
 /** The filter fields other than queue and state, which have their own drop-down lists. */
 const fields = {
-  type: 'Type', tag: 'Tag', uniqueKey: 'Unique key', group: 'Group', worker: 'Worker', error: 'Error contains',
+  type: 'Type', payloadContains: 'Payload text', errorContains: 'Error text', tag: 'Tag', uniqueKey: 'Unique key',
+  group: 'Group', worker: 'Worker', error: 'Failure reason',
   createdAfter: 'Enqueued after', createdBefore: 'Enqueued before',
 };
 
 const isId = /^([0-9a-v]{26}|[0-9a-f-]{36})$/; // the second form is an SQS message ID
 const isTime = (name) => name.startsWith('created');
+const isText = (name) => name.endsWith('Contains');
+/** A failure reason is chosen from the list of reasons instead. */
+const isOffered = (name) => name !== 'error' && (name !== 'payloadContains' || session.payloads);
 const shown = (name, value) => (isTime(name) ? dateTime(value) : value);
 
 /** Parses the filter in a URL into { field: [value, …] }, including the sort order but not the page cursor. */
@@ -75,16 +80,18 @@ function AddField({ add }) {
   const submit = (event) => {
     event.preventDefault();
     const { value } = event.target.elements;
-    add(isId.test(value.value.trim()) ? 'id' : name, isTime(name) ? new Date(value.value).toISOString() : value.value.trim());
+    const text = value.value.trim();
+    add(!isText(name) && isId.test(text) ? 'id' : name, isTime(name) ? new Date(text).toISOString() : text);
     value.value = '';
   };
   return html`
     <form onSubmit=${submit}>
       <label>Filter by<select value=${name} onChange=${(event) => setName(event.target.value)}>
-        ${Object.entries(fields).map(([one, title]) => html`<option key=${one} value=${one}>${title}</option>`)}
+        ${Object.entries(fields).filter(([one]) => isOffered(one))
+          .map(([one, title]) => html`<option key=${one} value=${one}>${title}</option>`)}
       </select></label>
       <input name="value" type=${isTime(name) ? 'datetime-local' : 'text'} aria-label="Value"
-        placeholder=${name === 'error' ? 'Error text' : 'Value or job ID'} required />
+        placeholder=${isText(name) ? 'Text to search for' : 'Value or job ID'} required />
       <button>Add filter</button>
     </form>`;
 }

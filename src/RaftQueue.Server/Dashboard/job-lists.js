@@ -10,7 +10,8 @@ const has = (error, text) => [error, withoutIds(error)].some((one) => one.toLowe
 /**
  * Returns the first `wanted` jobs that match a filter, with the given `fields`, and `next`, the cursor after them. The cluster
  * may return a short or empty page even if there are more jobs, so this function keeps reading until it has enough jobs or
- * `isEnough(found)` is true. The cluster does not search error messages, so that filter is applied here.
+ * `isEnough(found, { jobs, searchedPercent })` is true. The `error` filter selects a failure reason, in which # replaces IDs and
+ * numbers, and is applied here.
  */
 export async function readJobs(path, fields, wanted = Infinity, isEnough = () => false) {
   const query = new URLSearchParams(path.split('?')[1]);
@@ -22,14 +23,14 @@ export async function readJobs(path, fields, wanted = Infinity, isEnough = () =>
     query.set('retrying', true);
   }
   const jobs = [];
-  let next;
+  let next, searchedPercent;
   do {
     query.set('limit', error ? Math.min(maxPageSize, 4 * wanted) : Math.min(maxPageSize, wanted - jobs.length));
     if (next) query.set('cursor', next);
     const page = await get(`jobs?${query}`);
     jobs.push(...page.jobs.filter((job) => !error || has(job.error ?? '', error)));
-    next = page.next;
-  } while (next && jobs.length < wanted && !isEnough(jobs.length));
+    ({ next, searchedPercent } = page);
+  } while (next && jobs.length < wanted && !isEnough(jobs.length, { jobs, searchedPercent }));
   return { jobs, next };
 }
 

@@ -4,6 +4,7 @@ import { to } from './address.js';
 import { headline } from './format.js';
 import { retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time } from './parts.js';
+import { SelectJob, SelectionBar, useSelection } from './search/selection.js';
 import { may } from './session.js';
 import { WhyWaiting } from './waiting.js';
 
@@ -13,23 +14,28 @@ export const shownFields = 'type,source,queue,state,limit,attempt,maxAttempts,ve
 
 /**
  * Rows are not added, removed or reordered while the pointer is over them, because a second click could otherwise hit a different
- * job. `children` are shown if there are no rows.
+ * job, or while jobs are selected. `children` are shown if there are no rows.
  */
 export function JobTable({ jobs, refresh, children }) {
   const body = useRef(null);
   const shown = useRef(jobs);
   const [, redraw] = useReducer((n) => n + 1, 0);
-  if (!body.current?.matches(':hover')) shown.current = jobs;
-  if (shown.current.length === 0) return html`<${Empty}>${children}<//>`;
+  const selection = useSelection();
+  if (!body.current?.matches(':hover') && selection.ids.size === 0) shown.current = jobs;
   const newest = new Map(jobs.map((job) => [job.id, job]));
+  const bar = may('operate') && html`<${SelectionBar} jobs=${shown.current.map((job) => newest.get(job.id) ?? job)}
+    selection=${selection} refresh=${refresh} />`;
+  if (shown.current.length === 0) return html`${bar}<${Empty}>${children}<//>`;
   const isHeld = shown.current.length !== jobs.length || shown.current.some((job) => !newest.has(job.id));
   return html`
+    ${bar}
     <div class="scroll"><table class="cards jobs">
       <thead><tr><th>Job</th><th>Queue</th><th>State</th><th>When</th><th class="number">Attempts</th><td></td></tr></thead>
       <tbody ref=${body} onMouseLeave=${redraw}>${shown.current.map((job) =>
-        html`<${Row} key=${job.id} job=${newest.get(job.id) ?? job} refresh=${refresh} />`)}</tbody>
+        html`<${Row} key=${job.id} job=${newest.get(job.id) ?? job} refresh=${refresh} selection=${selection} />`)}</tbody>
     </table></div>
-    ${isHeld && html`<p class="held">The list has changed. Move the pointer off the list to refresh it.</p>`}`;
+    ${isHeld && html`<p class="held">The list has changed. ${selection.ids.size > 0
+      ? 'Clear the selection' : 'Move the pointer off the list'} to refresh it.</p>`}`;
 }
 
 /** The label and field of the most relevant timestamp for each state. */
@@ -38,7 +44,7 @@ const timestamps = {
   succeeded: ['finished', 'finishedAt'], dead: ['finished', 'finishedAt'], cancelled: ['finished', 'finishedAt'],
 };
 
-function Row({ job, refresh }) {
+function Row({ job, refresh, selection }) {
   const [label, field] = timestamps[job.state];
   const [retried, setRetried] = useState({}); // the job version that was retried, and the outcome
   const press = async () => {
@@ -49,6 +55,7 @@ function Row({ job, refresh }) {
   return html`
     <tr>
       <td data-label="Job">
+        ${may('operate') && html`<${SelectJob} job=${job} selection=${selection} />`}
         <${JobName} job=${job} />
         ${job.source && html`<small>from ${job.source}</small>`}
         ${job.error && html`<span class="clip error" title=${job.error}>${headline(job.error)}</span>`}

@@ -3,7 +3,7 @@
 const marks = /"(?:[^"\\]|\\.)*"|[{}[\],:]/g;
 
 /** Returns the direct children of an object or array, each as [name, text]. */
-function inside(text) {
+export function inside(text) {
   const values = [];
   let depth = 0;
   let start = 0;

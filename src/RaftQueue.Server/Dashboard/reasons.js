@@ -31,7 +31,7 @@ export function Reasons({ path, filter, retried }) {
   const all = data.counts.values().reduce((sum, jobs) => sum + jobs, data.others ?? 0);
   return html`
     <section class="card reasons" aria-label="Failure reasons">
-      <h2 title="Errors that differ only in numbers are grouped; # replaces each number.">Failure reasons</h2>
+      <h2 title="Errors that differ only in IDs and numbers, other than status codes, are grouped.">Failure reasons</h2>
       <ul>
         ${text && data.counts.size > 1
           && html`<${Group} key="" reason=${`All matching "${text}"`} jobs=${all} path=${path} finished=${finished} />`}

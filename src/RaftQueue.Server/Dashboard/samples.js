@@ -3,7 +3,10 @@ import { useEffect, useReducer } from './lib/preact.js';
 import { getAll } from './api.js';
 
 const everyMs = 2000;
+const maxHistoryMs = 15 * 60_000;
+const maxUnopenedHistories = 200;
 const listeners = new Set();
+const histories = new Map();
 
 /** The totals across all queues in the latest sample, or null before the first sample. */
 export let now = null;
@@ -25,20 +28,41 @@ function sum(queues) {
   return total;
 }
 
-/** Sets `succeeded` and `failed` on each queue to the rates per second since the previous sample. */
+/** Sets `enqueued`, `succeeded` and `failed` on each queue to the rates per second since the previous sample. */
 function addRates(queues, before, seconds) {
   const earlier = new Map(before.map((queue) => [queue.name, queue]));
   for (const queue of queues) {
     const from = earlier.get(queue.name) ?? queue;
+    queue.enqueued = Math.max(0, queue.enqueuedTotal - from.enqueuedTotal) / seconds;
     queue.succeeded = Math.max(0, queue.succeededTotal - from.succeededTotal) / seconds;
     queue.failed = Math.max(0, queue.failedTotal - from.failedTotal) / seconds;
+  }
+}
+
+/**
+ * Returns a queue's recent samples, oldest first. To bound the memory in a cluster with many queues, only the first queues are
+ * recorded from the start, and the others from the first call.
+ */
+export function historyOf(name) {
+  if (!histories.has(name)) histories.set(name, []);
+  return histories.get(name);
+}
+
+function record({ at, queues }) {
+  for (const { name, enqueued, succeeded, failed, oldestReadyAgeMs } of queues) {
+    if (!histories.has(name) && histories.size >= maxUnopenedHistories) continue;
+    const history = historyOf(name);
+    history.push({ at, enqueued, succeeded, failed, oldestReadyAgeMs });
+    while (history[0].at < at - maxHistoryMs) history.shift();
   }
 }
 
 async function sample() {
   const before = now;
   now = sum(await getAll('queues'));
-  if (before) addRates(now.queues, before.queues, (now.at - before.at) / 1000);
+  if (!before) return;
+  addRates(now.queues, before.queues, (now.at - before.at) / 1000);
+  record(now);
 }
 
 /** Samples in an endless loop, skipping the request while the tab is hidden. */

@@ -13,13 +13,15 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>GET /v1/jobs</c>: the matching jobs, oldest first, or newest first with <c>?order=newest</c>.</summary>
 internal static class JobListing
 {
+    private const char ScanSeparator = '_';
+
     public static async Task<Problem?> ListAsync(RequestContext context)
     {
         var query = new QueryParameters(context.Http.Request);
         int limit = query.Limit();
         ReadConsistency consistency = query.Consistency();
         bool newestFirst = query.OneOf("order", "oldest", "newest") == "newest";
-        var after = new JobListCursor(ReadCursor(query) ?? (newestFirst ? JobPosition.End : default), newestFirst);
+        JobListCursor after = ReadCursor(query, newestFirst);
         JobFields? fields = ReadFields(query);
         var criteria = new JobFilterReader(context.Server.Limits, context.Scratch);
         ReadCriteria(query, criteria, JobFilterReader.Names);
@@ -33,7 +35,7 @@ internal static class JobListing
         JobPage? page = await lists.ReadAsync(context.Caller, jobQuery, after, limit, context.Http.RequestAborted);
         if (page is null)
             return Outcomes.WithoutState;
-        return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, page, fields), TryWrite);
+        return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, page, fields, after.ScanId), TryWrite);
     }
 
     public static void ReadCriteria(QueryParameters query, JobFilterReader criteria, IEnumerable<string> names)
@@ -61,9 +63,9 @@ internal static class JobListing
         return fields;
     }
 
-    private static bool TryWrite(ReplyWriter reply, (Caller Caller, JobPage Page, JobFields? Fields) list)
+    private static bool TryWrite(ReplyWriter reply, (Caller Caller, JobPage Page, JobFields? Fields, Guid? ScanId) list)
     {
-        (Caller caller, JobPage page, JobFields? fields) = list;
+        (Caller caller, JobPage page, JobFields? fields, Guid? scanId) = list;
         reply.BeginObject();
         reply.BeginArray("jobs"u8);
         foreach ((ShardId shard, ReadOnlyMemory<byte> jobs) in page.Parts)
@@ -79,18 +81,26 @@ internal static class JobListing
 
         reply.EndArray();
         if (page.Next is { } next)
-            reply.Member("next"u8, next.ToString());
+            reply.Member("next"u8, page.Progress is null ? next.ToString() : $"{next}{ScanSeparator}{scanId:N}");
+        if (page.Progress is { } progress)
+            reply.Member("searchedPercent"u8, (long)(100 * progress));
         reply.EndObject();
         return true;
     }
 
-    private static JobPosition? ReadCursor(QueryParameters query)
+    /// <summary>Reads a position, which is followed by the id of a scan if the previous page ended during that scan.</summary>
+    private static JobListCursor ReadCursor(QueryParameters query, bool newestFirst)
     {
-        if (query.Text("cursor") is not { } text)
-            return null;
-        if (JobPosition.TryParse(text, out JobPosition place))
-            return place;
-        query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
-        return null;
+        JobPosition position = newestFirst ? JobPosition.End : default;
+        var scanId = Guid.NewGuid();
+        if (
+            query.Text("cursor")?.Split(ScanSeparator, 2) is { } parts
+            && !(
+                JobPosition.TryParse(parts[0], out position)
+                && (parts.Length == 1 || Guid.TryParseExact(parts[1], "N", out scanId))
+            )
+        )
+            query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
+        return new JobListCursor(position, newestFirst, scanId);
     }
 }

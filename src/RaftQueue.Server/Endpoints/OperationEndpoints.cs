@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
@@ -18,6 +19,12 @@ namespace RaftQueue.Server.Endpoints;
 internal static class OperationEndpoints
 {
     private static readonly AccessPolicy ReadProgress = new(Roles.Read | Roles.Operate);
+
+    private static readonly Problem UpgradeRequired = new(
+        ProblemCode.UpgradeRequired,
+        $"A bulk filter with payloadContains, errorContains or id requires cluster version {ClusterVersions.SearchFilters}. "
+            + "Update all nodes, then run 'raftqueue cluster upgrade'."
+    );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
@@ -58,8 +65,15 @@ internal static class OperationEndpoints
         if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
-        return context.Parse(request)
-            ?? await RespondAsync(context, context.Services.Operations.ChangeAsync(context.Caller, request.Change!));
+        if (context.Parse(request) is { } invalid)
+            return invalid;
+        OperationService operations = context.Services.Operations;
+        return await operations.FindUnsupportedAsync(context.Caller, request.Change!) switch
+        {
+            null => await RespondAsync(context, operations.ChangeAsync(context.Caller, request.Change!)),
+            { Decided: true } => UpgradeRequired,
+            _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
+        };
     }
 
     private static async Task<Problem?> RespondAsync(RequestContext context, Task<ShardOutcomes> sent)

@@ -118,8 +118,10 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     {
         Problem? problem = BodyParsing.Run(request, Scratch, BodyFormat);
         // An invalid body could contain anything, including a secret.
-        if (Audit is not null && problem is null && request.IsShownInAudit)
-            Audit.Detail = JsonReply.Compact(Scratch.Body.WrittenSpan, AuditEntry.MaxTextLength);
+        if (Audit is not null && problem is null)
+            Audit.Detail = request.IsShownInAudit
+                ? JsonReply.Compact(Scratch.Body.WrittenSpan, AuditEntry.MaxTextLength)
+                : request.AuditSummary;
         return problem;
     }
 

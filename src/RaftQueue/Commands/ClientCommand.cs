@@ -100,10 +100,15 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
     /// <param name="member">The JSON property that holds the items of a page.</param>
     public async IAsyncEnumerable<JsonElement> ListAsync(string path, string member)
     {
+        var progress = new ProgressLine(period: TimeSpan.FromSeconds(10));
         string? cursor = "";
         while (cursor is not null)
         {
             using JsonDocument page = await Client.GetJsonAsync(path + cursor);
+            if (!page.RootElement.TryGetProperty("searchedPercent", out JsonElement percent))
+                progress.End();
+            else if (progress.IsDue)
+                progress.Show($"searching: {percent}%");
             foreach (JsonElement item in page.RootElement.GetProperty(member).EnumerateArray())
                 yield return item;
             cursor = page.RootElement.TryGetProperty("next", out JsonElement next)

@@ -71,6 +71,9 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             Queue = Work,
             Tags = ["a"],
             Group = "g",
+            PayloadContains = "p",
+            ErrorContains = "e",
+            Ids = [state.Dead],
         };
         var patch = new SettingsPatch { KeepFinished = (true, 5) };
         return type switch

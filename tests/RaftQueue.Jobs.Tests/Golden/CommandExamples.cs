@@ -65,6 +65,7 @@ internal static class CommandExamples
             .. OfJobs()
                 .Concat(OfOtherResources())
                 .Concat(version >= ClusterVersions.AccessTokens ? OfAccess() : [])
+                .Concat(version >= ClusterVersions.SearchFilters ? OfSearchFilters() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
         ];
@@ -102,6 +103,14 @@ internal static class CommandExamples
             (CommandType.ValidTokens, [AccessBodies.Valid(1), AccessBodies.Valid(3, 1, 2)]),
             (CommandType.TokenUsed, [AccessBodies.Used(1)]),
             (CommandType.Audit, [AccessBodies.Audit(AccessBodies.Entry("name", Roles.Admin, "detail"))]),
+        ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfSearchFilters() =>
+        [
+            (
+                CommandType.Bulk,
+                [Bodies.Bulk(BulkAction.Delete, FullFilter with { PayloadContains = "a", ErrorContains = "b", Ids = [Id] })]
+            ),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfOtherResources() =>

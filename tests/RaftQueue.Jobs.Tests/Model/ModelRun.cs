@@ -387,7 +387,20 @@ public sealed partial class ModelRun : IDisposable
         }
     }
 
-    private ModelFilter Filter(Choices choices) =>
+    private ModelFilter Filter(Choices choices)
+    {
+        ModelFilter filter = BasicFilter(choices);
+        if (_local.Store.ClusterVersion < ClusterVersions.SearchFilters)
+            return filter;
+        return filter with
+        {
+            PayloadContains = choices.OneIn(5) ? choices.Of("1", "2", "\"K\": ", "z\":") : null,
+            ErrorContains = choices.OneIn(8) ? choices.Of("BOOM", "such host", "dependency") : null,
+            Ids = choices.OneIn(8) ? [AnyJob(choices), AnyJob(choices), AnyJob(choices) with { Shard = new ShardId(1) }] : [],
+        };
+    }
+
+    private ModelFilter BasicFilter(Choices choices) =>
         new()
         {
             Queue = choices.OneIn(2) ? choices.Of("a", "b", "c") : null,
@@ -442,8 +455,24 @@ public sealed partial class ModelRun : IDisposable
         ];
         ulong[] actual =
         [
-            .. MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan).ToArray().Select(job => job.Sequence).Order(),
+            .. MemoryMarshal
+                .Cast<byte, ListedJob>(found.WrittenSpan)
+                .ToArray()
+                .Where(IsListed)
+                .Select(job => job.Sequence)
+                .Order(),
         ];
+
+        // A search through the indexes leaves the text conditions to the read of each job.
+        bool IsListed(ListedJob job)
+        {
+            if (from != 0 || !filter.Encoded().HasText)
+                return true;
+            using var view = new PooledBuffer();
+            var id = new JobId(job.Sequence, _local.Store.Shard, job.Slot);
+            return _local.Store.TryWriteListed(filter.Encoded(), id, default, new MessagePackWriter(view));
+        }
+
         Assert.True(
             expected.SequenceEqual(actual),
             $"{filter} should match {string.Join(' ', expected)}, but found {string.Join(' ', actual)}"

@@ -99,6 +99,9 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
         Reply refused = await Admin.SendAsync("POST /v1/tokens", ApiClient.TokenBody("early", "read"));
         Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
         Assert.Equal("upgrade_required", await Admin.OutcomeAsync("DELETE /v1/tokens/early"));
+        refused = await Admin.SendAsync("POST /v1/jobs/bulk", """{"action":"delete","filter":{"errorContains":"a"}}""");
+        Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
+        await Admin.OkAsync("GET /v1/jobs?payloadContains=a");
         await Admin.OkAsync($"PUT /v1/queues/{_cluster.NewQueue(shard: 1)}", "{}");
         Assert.Equal(before, await FirstShardIndexAsync());
         Assert.Empty(await Admin.ListAsync("/v1/audit", "entries"));

@@ -37,6 +37,20 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Empty(await GetReasonCountsAsync("queues/never-heard-of/dead/reasons"));
     }
 
+    [Theory]
+    [InlineData("HTTP 410 Gone for order 412 after 500 ms", "HTTP 410 Gone for order # after # ms")]
+    [InlineData("HTTP/1.1 503 at 12:30:01", "HTTP/1.1 503 at #:#:#")]
+    [InlineData("Request 77 failed with status code 429", "Request # failed with status code 429")]
+    [InlineData("Response status code does not indicate success: 404 (Not Found).", null)]
+    [InlineData("502 Bad Gateway on attempt 3", "502 Bad Gateway on attempt #")]
+    [InlineData("Customer 417 not found, status 20260", "Customer # not found, status #")]
+    public async Task StatusCodesAreKeptWhileOtherNumbersAreFolded(string error, string? reason)
+    {
+        string queue = $"codes-{Guid.NewGuid():N}";
+        await CreateDeadJobsAsync(queue, "mail", error);
+        Assert.Equal([$"1 {reason ?? error}"], await GetReasonCountsAsync($"queues/{queue}/dead/reasons"));
+    }
+
     [Fact]
     public async Task EachReasonReportsItsMostRecentJob()
     {

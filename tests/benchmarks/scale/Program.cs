@@ -3,7 +3,7 @@ using RaftQueue.Scale;
 
 // Fills a three-process cluster with scheduled jobs and measures memory, latency, restart time and node replacement. Usage:
 //   RaftQueue.Scale RAFTQUEUE DIRECTORY [--jobs N] [--few N] [--budget MiB] [--rate N] [--seconds N]
-//     [--same-second N] [--port N] [--samples] [--purge]
+//     [--same-second N] [--port N] [--samples] [--purge] [--search]
 var options = new ScaleOptions(args);
 var verdict = new Verdict();
 try
@@ -11,6 +11,10 @@ try
     if (options.PurgeOnly)
     {
         PurgeRun.Run(options, verdict);
+    }
+    else if (options.SearchOnly)
+    {
+        SearchRun.Run(options, verdict);
     }
     else
     {

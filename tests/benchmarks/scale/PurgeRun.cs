@@ -95,7 +95,7 @@ internal static class PurgeRun
     }
 
     /// <summary>Prints the percentiles of sorted latencies, and returns the p99.</summary>
-    private static double Report(string label, double[] latenciesMs)
+    public static double Report(string label, double[] latenciesMs)
     {
         double Percentile(double quantile) => latenciesMs[(int)Math.Ceiling(latenciesMs.Length * quantile) - 1];
         Console.WriteLine(

@@ -15,6 +15,7 @@ internal sealed class ScaleOptions
         Jobs = Number("--jobs", 1_000_000);
         FewJobs = Math.Min(Jobs, Number("--few", 100_000));
         PurgeOnly = Array.IndexOf(arguments, "--purge") >= 0;
+        SearchOnly = Array.IndexOf(arguments, "--search") >= 0;
         BudgetMiB = Number("--budget", PurgeOnly ? 16 : 1024);
         Rate = Number("--rate", 10_000);
         Seconds = Number("--seconds", 60);
@@ -35,6 +36,9 @@ internal sealed class ScaleOptions
 
     /// <summary>Gets whether only the latency of enqueues during a purge is measured.</summary>
     public bool PurgeOnly { get; }
+
+    /// <summary>Gets whether only the latency of enqueues during a search is measured.</summary>
+    public bool SearchOnly { get; }
 
     public long BudgetMiB { get; }
 

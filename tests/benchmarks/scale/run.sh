@@ -8,6 +8,9 @@
 # --same-second N (1000000; 0 skips that part), --port N.
 # --purge runs only a one-minute measurement: with state five times the budget (16 MiB by default), it checks that a purge raises
 # the p99 of enqueues into another queue at most five times. It needs a quiet machine.
+# --search runs only a one-minute measurement: it checks that a search by payload text through --jobs jobs (at least 100000)
+# reports its progress and at most doubles the p99 of enqueues. Add --budget 32 for state larger than memory. It needs a quiet
+# machine.
 # --compare N first measures the size of N such jobs in Redis and PostgreSQL (compare.sh; needs redis-server and postgresql).
 # --keep DIR saves the output, the nodes' logs and one sample of GET /v1/cluster per second (many/clusterN.jsonl), but no data.
 # In CI, the default is a short run. Ends with "N passed, N failed".
@@ -29,7 +32,7 @@ if [ -n "$keep" ]; then
   mkdir -p "$keep"
   work="$(cd "$keep" && pwd)"
   options+=(--samples)
-  trap 'rm -rf "$work"/{few,large,many,purge}/node? "$work"/build "$work"/program' EXIT
+  trap 'rm -rf "$work"/{few,large,many,purge,search}/node? "$work"/build "$work"/program' EXIT
   exec > >(tee "$work/output.txt")
 else
   work="$(mktemp -d)"

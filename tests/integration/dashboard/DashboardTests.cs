@@ -149,6 +149,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
     [InlineData("jobs")]
     [InlineData("jobs?state=dead")]
     [InlineData("schedules")]
+    [InlineData("limits")]
     [InlineData("workers")]
     [InlineData("cluster")]
     public async Task EveryViewIsAccessibleAndFitsAPhone(string view)

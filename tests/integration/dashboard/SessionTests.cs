@@ -45,7 +45,7 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await SignInAsync(page, viewer);
             await Expect(page.GetByLabel("Account")).ToContainTextAsync("viewer");
             await Expect(page.GetByLabel("Views").GetByRole(AriaRole.Listitem))
-                .ToHaveTextAsync(["Overview", "Queues", "Jobs", "Schedules", "Workers", "Cluster"]);
+                .ToHaveTextAsync(["Overview", "Queues", "Jobs", "Schedules", "Limits", "Workers", "Cluster"]);
 
             await ExpectButtonsAsync(page, "overview", "Jobs per second in the whole cluster");
             await ExpectButtonsAsync(page, "queues", "Longest wait", awaitedRow: "billing-eu");

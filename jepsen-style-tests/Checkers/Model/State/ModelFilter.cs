@@ -1,12 +1,14 @@
 using System.Text;
 using System.Text.Json.Serialization;
+using System.Text.RegularExpressions;
 using RaftQueue.Jobs;
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>A job filter in simple types. A null or empty field matches every job.</summary>
-public sealed record ModelFilter
+public sealed partial record ModelFilter
 {
     public string? Queue { get; init; }
 
@@ -31,9 +33,24 @@ public sealed record ModelFilter
 
     public string? Group { get; init; }
 
-    /// <summary>Whether the filter tests the type, key, tags, worker or group.</summary>
+    public string? PayloadContains { get; init; }
+
+    public string? ErrorContains { get; init; }
+
+    /// <summary>The job must be one of these. Their slots are ignored.</summary>
+    public JobId[] Ids { get; init; } = [];
+
+    /// <summary>Whether the filter tests the type, key, tags, worker, group, text or id.</summary>
     [JsonIgnore]
-    public bool TestsDetails => Type is not null || Key is not null || Tags.Length > 0 || Worker is not null || Group is not null;
+    public bool TestsDetails =>
+        Type is not null
+        || Key is not null
+        || Tags.Length > 0
+        || Worker is not null
+        || Group is not null
+        || PayloadContains is not null
+        || ErrorContains is not null
+        || Ids.Length > 0;
 
     public bool MatchesSummary(ModelJob job) => MatchesSummary(job, job.State);
 
@@ -53,7 +70,10 @@ public sealed record ModelFilter
         && (Key is null || Key == job.Key)
         && (Group is null || Group == job.Group)
         && (Worker is null || Worker == job.Attempts.LastOrDefault()?.Worker)
-        && Tags.All(tag => job.Spec.Tags?.Contains(tag) == true);
+        && Tags.All(tag => job.Spec.Tags?.Contains(tag) == true)
+        && (Ids.Length == 0 || Ids.Any(id => id.Sequence == job.Sequence && id.Shard == job.Shard))
+        && (ErrorContains is null || Contains(job.Snapshot(withPayload: false).Error, ErrorContains))
+        && (PayloadContains is null || PayloadForms(job).Any(form => Contains(form, PayloadContains)));
 
     public static ModelFilter Of(scoped in JobFilter filter)
     {
@@ -70,6 +90,15 @@ public sealed record ModelFilter
             CreatedBefore = filter.CreatedBeforeMs,
             Retrying = filter.Retrying,
             Group = ViewText.Text(filter.Group),
+            PayloadContains = ViewText.Text(filter.PayloadContains),
+            ErrorContains = ViewText.Text(filter.ErrorContains),
+            Ids =
+            [
+                .. filter
+                    .Ids.ToArray()
+                    .Chunk(10)
+                    .Select(id => new JobId(BitConverter.ToUInt64(id, 2), new ShardId(BitConverter.ToUInt16(id)), 0)),
+            ],
         };
     }
 
@@ -86,11 +115,36 @@ public sealed record ModelFilter
             CreatedBeforeMs = CreatedBefore,
             Retrying = Retrying,
             Group = Utf8(Group),
+            PayloadContains = Utf8(PayloadContains),
+            ErrorContains = Utf8(ErrorContains),
+            Ids = JobFilter.EncodeIds(Ids),
         };
 
     public override string ToString() =>
         $"{Queue ?? "all queues"} [{string.Join(',', States)}] type {Type} key {Key} worker {Worker} tags "
-        + $"[{string.Join(',', Tags)}] created {CreatedAfter} to {CreatedBefore} retrying {Retrying} group {Group}";
+        + $"[{string.Join(',', Tags)}] created {CreatedAfter} to {CreatedBefore} retrying {Retrying} group {Group} "
+        + $"payload {PayloadContains} error {ErrorContains} ids [{string.Join(',', Ids.Select(id => id.Sequence))}]";
+
+    private static bool Contains(string? content, string text) =>
+        content is not null && Lower(content).Contains(Lower(text), StringComparison.Ordinal);
+
+    private static string Lower(string text) => string.Concat(text.Select(c => char.IsAsciiLetterUpper(c) ? (char)(c + 32) : c));
+
+    /// <summary>Returns the payload as stored and, if it is JSON, with spaces after its colons and decoded.</summary>
+    private static string?[] PayloadForms(ModelJob job)
+    {
+        if (job.Payload is not { } stored || job.PayloadKind != PayloadKind.Json)
+            return [job.Payload];
+        string spaced = StringOrColon().Replace(stored, match => match.Value == ":" ? ": " : match.Value);
+        string base64 = stored.StartsWith("\"eyJ", StringComparison.Ordinal)
+            ? string.Concat(stored.Skip(1).TakeWhile(c => char.IsAsciiLetterOrDigit(c) || c is '+' or '/'))
+            : "";
+        string decoded = Encoding.UTF8.GetString(Convert.FromBase64String(base64[..(base64.Length & ~3)]));
+        return [stored, spaced, Regex.Unescape(stored), Regex.Unescape(spaced), Regex.Unescape(decoded)];
+    }
+
+    [GeneratedRegex(@"""(?:[^""\\]|\\.)*""|:(?! )", RegexOptions.None, matchTimeoutMilliseconds: 10_000)]
+    private static partial Regex StringOrColon();
 
     private static byte[] Utf8(string? text) => text is null ? [] : Encoding.UTF8.GetBytes(text);
 

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -6,6 +7,8 @@ namespace RaftQueue.Checkers.Model;
 public sealed class ModelJob
 {
     public ulong Sequence { get; init; }
+
+    public ShardId Shard { get; init; }
 
     public ModelQueue Queue { get; init; } = null!;
 

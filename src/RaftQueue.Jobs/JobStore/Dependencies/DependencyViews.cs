@@ -1,4 +1,3 @@
-using System.Text;
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
@@ -88,20 +87,6 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         for (int i = 0; i < stored.Count; i++)
             bytes += _dependencies.ResultLength(_dependencies[stored[i]]);
         return Math.Min(bytes, JobLimits.MaxDependencyResultBytes);
-    }
-
-    /// <summary>Returns the <c>error</c> of a job that ended because of a dependency, which names that dependency.</summary>
-    public byte[] ErrorOf(in JobRecord job)
-    {
-        UnmetDependency unmet = _dependencies.Unmet.Worst(job.Sequence, out long slot);
-        if (unmet is UnmetDependency.None or UnmetDependency.Pending)
-            return "a dependency had failed"u8.ToArray();
-        DependencyRecord record = _dependencies[slot];
-        string what =
-            unmet == UnmetDependency.Lost ? "no longer exists"
-            : record.WasCancelled ? "was cancelled"
-            : "died";
-        return Encoding.ASCII.GetBytes($"dependency {record.Job} {what}");
     }
 
     private void WriteRow(

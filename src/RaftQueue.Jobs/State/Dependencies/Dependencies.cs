@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 
@@ -41,6 +42,20 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     /// numbers that are 2^48 apart are never in use at the same time.
     /// </summary>
     public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxTime);
+
+    /// <summary>Returns the <c>error</c> of a job that ended because of a dependency, which names that dependency.</summary>
+    public byte[] ErrorOf(in JobRecord job)
+    {
+        UnmetDependency unmet = Unmet.Worst(job.Sequence, out long slot);
+        if (unmet is UnmetDependency.None or UnmetDependency.Pending)
+            return "a dependency had failed"u8.ToArray();
+        DependencyRecord record = this[slot];
+        string what =
+            unmet == UnmetDependency.Lost ? "no longer exists"
+            : record.WasCancelled ? "was cancelled"
+            : "died";
+        return Encoding.ASCII.GetBytes($"dependency {record.Job} {what}");
+    }
 
     /// <summary>Whether any job, of this shard or another, depends on this job or is about to.</summary>
     public bool HasDependents(ulong sequence) => TryFirstIndexed(sequence, out _);

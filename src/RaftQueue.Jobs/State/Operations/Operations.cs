@@ -164,7 +164,7 @@ internal sealed class Operations
         JobFilter filter = operation.ReadFilter();
         return !operation.Record.Ignores(job)
             && filter.Matches(job)
-            && (!filter.NeedsContent || _state.Jobs.MatchesDetails(filter, job));
+            && (!filter.NeedsContent || _state.MatchesDetails(filter, job));
     }
 
     /// <summary>

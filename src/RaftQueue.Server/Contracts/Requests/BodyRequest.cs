@@ -6,6 +6,9 @@ public abstract class BodyRequest
     /// <summary>Whether the audit log may include this kind of body, which requires that it cannot contain a payload.</summary>
     public virtual bool IsShownInAudit => false;
 
+    /// <summary>What the audit log records in place of a valid body that it may not include.</summary>
+    public virtual string AuditSummary => "";
+
     /// <summary>
     /// Reads the reader's current value and records errors in <see cref="RequestScratch.Errors"/>. Called once, by
     /// <see cref="BodyParsing.Run"/>.

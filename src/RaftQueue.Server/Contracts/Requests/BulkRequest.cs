@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
 
@@ -17,7 +18,10 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         "createdBefore",
         "retrying",
         "group",
-        "worker"
+        "worker",
+        "payloadContains",
+        "errorContains",
+        "id"
     );
     private static readonly Fields Actions = new("cancel", "retry", "delete", "move");
 
@@ -26,11 +30,17 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     private BulkAction? _action;
     private byte[] _to = [];
     private bool _all;
+    private bool _searchesPayloads;
 
     /// <summary>The parsed operation. It is complete only if the body is valid.</summary>
     public BulkChange? Change { get; private set; }
 
-    public override bool IsShownInAudit => true;
+    /// <summary>The text to search for is part of a payload, which not every reader of the audit log may see.</summary>
+    public override bool IsShownInAudit => !_searchesPayloads;
+
+    public override string AuditSummary =>
+        $"{_action} jobs by payload text in {(_filter.Queue.Length > 0 ? Encoding.UTF8.GetString(_filter.Queue) : "all queues")}"
+        + (_to.Length > 0 ? $" to {Encoding.UTF8.GetString(_to)}" : "");
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)
@@ -53,6 +63,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
             _errors.Add("to", "Is only allowed with \"action\": \"move\".");
 
         JobFilter filter = _filter.ToFilter();
+        _searchesPayloads = !filter.PayloadContains.IsEmpty;
         if (filter.IsEmpty && !_all)
             _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
         Change = new BulkChange(scratch.Command, key, action, filter, _to);
@@ -100,7 +111,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         {
             if (name is "retrying")
                 _filter.Retrying = FieldReading.Bool(ref reader, _errors, name);
-            else if (name is "state" or "tag" && reader.Kind == ValueKind.Array)
+            else if (name is "state" or "tag" or "id" && reader.Kind == ValueKind.Array)
                 ReadCriterionList(ref reader, name);
             else if (!reader.TryTakeNull())
                 ReadCriterion(ref reader, name, name);
@@ -109,9 +120,13 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
 
     private void ReadCriterionList(scoped ref ValueReader reader, string name)
     {
-        if (
-            !ArrayItems.TryOpen(ref reader, _errors, name, 1, name == "tag" ? limits.Tags : JobStates.Count, out ArrayItems items)
-        )
+        int maxItems = name switch
+        {
+            "tag" => limits.Tags,
+            "id" => JobFilter.MaxIds,
+            _ => JobStates.Count,
+        };
+        if (!ArrayItems.TryOpen(ref reader, _errors, name, 1, maxItems, out ArrayItems items))
             return;
         while (items.Next(ref reader))
             ReadCriterion(ref reader, name, null);

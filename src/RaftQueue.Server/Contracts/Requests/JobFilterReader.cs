@@ -20,6 +20,8 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
         "createdAfter",
         "createdBefore",
         "retrying",
+        "payloadContains",
+        "errorContains",
     ];
 
     private static readonly Fields States = new([
@@ -27,11 +29,14 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     ]);
 
     private readonly List<byte[]> _tags = [];
+    private readonly List<JobId> _ids = [];
     private int _states;
     private byte[] _type = [];
     private byte[] _group = [];
     private byte[] _uniqueKey = [];
     private byte[] _worker = [];
+    private byte[] _payloadText = [];
+    private byte[] _errorText = [];
     private long? _createdAfterMs;
     private long? _createdBeforeMs;
 
@@ -45,7 +50,7 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     public bool? Retrying { get; set; }
 
     /// <summary>
-    /// Adds one criterion; <c>state</c> and <c>tag</c> may be repeated. Returns an error message, or null on success.
+    /// Adds one criterion; <c>state</c>, <c>tag</c> and <c>id</c> may be repeated. Returns an error message or null.
     /// </summary>
     public string? Add(string name, ReadOnlySpan<byte> text)
     {
@@ -70,6 +75,14 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
                 return Keep(text, limits.KeyBytes, out _uniqueKey);
             case "worker":
                 return Keep(text, JobLimits.MaxWorkerBytes, out _worker);
+            case "payloadContains":
+                return Keep(text, JobFilter.MaxTextBytes, out _payloadText);
+            case "errorContains":
+                return Keep(text, JobFilter.MaxTextBytes, out _errorText);
+            case "id":
+                bool isId = JobId.TryParse(text, out JobId id);
+                _ids.Add(id);
+                return isId ? null : "Is not a job id.";
             case "createdAfter":
                 return FieldReading.CheckTime(text, out _createdAfterMs);
             case "createdBefore":
@@ -99,6 +112,9 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
             CreatedBeforeMs = _createdBeforeMs,
             Retrying = Retrying,
             Group = _group,
+            PayloadContains = _payloadText,
+            ErrorContains = _errorText,
+            Ids = JobFilter.EncodeIds(_ids),
         };
 
     /// <summary>Encodes the filter for <see cref="JobFilter.TryRead"/>.</summary>

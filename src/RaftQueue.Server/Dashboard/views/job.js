@@ -8,6 +8,7 @@ import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '..
 import { PayloadForm } from '../payload-form.js';
 import { isAccessible, may } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
+import { CeleryTask } from './celery-task.js';
 
 const readJob = (path) => get(path, parseJob);
 
@@ -33,6 +34,7 @@ export function Job({ id }) {
     <div class="columns">
       <${Facts} job=${job} />
       <div>
+        <${CeleryTask} payload=${job.payload} />
         ${job.payloadHidden ? html`<${HiddenPayload} />`
           : job.payloadBase64 !== undefined ? html`<${Bytes} job=${job} />`
           : isEditing ? html`<${PayloadForm} job=${job} path=${path} refresh=${refresh} close=${close} />`

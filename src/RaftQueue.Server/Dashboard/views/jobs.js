@@ -8,6 +8,7 @@ import { JobTable, shownFields } from '../job-table.js';
 import { Action, Failure, Heading, stateName } from '../parts.js';
 import { Reasons } from '../reasons.js';
 import { useSample } from '../samples.js';
+import { SearchStatus, isTextSearch, useTextSearch } from '../search/text-search.js';
 import { isRestricted, may } from '../session.js';
 import { JobFilter, countJobs, read, words } from '../job-filter.js';
 import { Operation } from '../operation.js';
@@ -36,7 +37,10 @@ export function Jobs({ filter: address }) {
   const query = new URLSearchParams(address);
   if (!query.has('order')) query.set('order', 'newest'); // the API defaults to oldest first
   const path = `jobs?${query}`;
-  const { data, error, refresh } = useLive(path, 3000, search);
+  const isSearch = isTextSearch(filter);
+  const live = useLive(isSearch ? null : path, 3000, search);
+  const textSearch = useTextSearch(isSearch ? path : null, shownFields, pageSize);
+  const { data, error, refresh } = isSearch ? textSearch : live;
   const sample = useSample();
   const [operation, setOperation] = useState(null);
   const [changed, redraw] = useReducer((n) => n + 1, 0); // resets the table even while it is hovered
@@ -65,9 +69,10 @@ export function Jobs({ filter: address }) {
     ${operation
       && html`<${Operation} key=${operation.id} ...${operation} finished=${finished} close=${() => setOperation(null)} />`}
     <${Failure} error=${error} />
-    ${String(filter.state) === 'dead' && isFirst
+    ${isSearch && html`<${SearchStatus} search=${textSearch} />`}
+    ${String(filter.state) === 'dead' && isFirst && !isSearch
       && html`<${Reasons} key=${`reasons ${path}`} path=${path} filter=${filter} retried=${finished} />`}
-    ${!data && !error && html`<p class="empty late" role="status">Searching…</p>`}
+    ${!data && !error && !isSearch && html`<p class="empty late" role="status">Searching…</p>`}
     ${data && html`<${JobTable} key=${`${path} ${changed}`} jobs=${data.jobs}
       refresh=${refresh}>${isFirst ? none(filter) : 'No more jobs.'}<//>`}
     <nav class="buttons" aria-label="Pages">

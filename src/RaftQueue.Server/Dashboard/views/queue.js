@@ -8,13 +8,14 @@ import { Operation } from '../operation.js';
 import { Action, Failure, Heading, countOf, stateName, states } from '../parts.js';
 import { may } from '../session.js';
 import { WhyWaiting, useWhyWaiting } from '../waiting.js';
+import { QueueCharts } from './queue-charts.js';
 
 export function Queue({ name }) {
   const { data: queue, error, refresh } = useLive(`queues/${encodeURIComponent(name)}`);
   const [operation, setOperation] = useState(null);
   const isHeld = useWhyWaiting(name) !== null;
   if (!queue) return html`<${Heading} title=${name} /><${Failure} error=${error} />`;
-  const { counts, settings, paused, oldestReadyAgeMs } = queue;
+  const { counts, settings, paused, oldestReadyAgeMs, heldBy } = queue;
   const limits = describeLimits(settings);
   return html`
     <${Heading} title=${name}>
@@ -37,12 +38,15 @@ export function Queue({ name }) {
     </ul>
     <section class="card">
       <h2>Limits</h2>
+      ${heldBy.map(({ limit, jobs }) => html`
+        <p key=${limit}>The named limit <a href=${to('limits')}>${limit}</a> holds back ${plural(jobs, 'job')}.</p>`)}
       ${limits.length > 0
         ? html`<ul>${limits.map((limit) => html`<li key=${limit}>${limit}</li>`)}</ul>`
-        : html`<p class="quiet">None.</p>`}
+        : html`<p class="quiet">This queue has no limits of its own.</p>`}
       ${Object.keys(settings).length > 0 && html`<details><summary>All settings</summary><pre tabindex="0"
         aria-label="All settings">${JSON.stringify(settings, null, 2)}</pre></details>`}
-    </section>`;
+    </section>
+    <${QueueCharts} key=${name} name=${name} />`;
 }
 
 function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) {

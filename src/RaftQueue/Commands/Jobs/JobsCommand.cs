@@ -38,6 +38,16 @@ internal sealed class JobsCommand
         Description = "Only jobs whose current or last lease belongs to this worker.",
         HelpName = "NAME",
     };
+    private readonly Option<string?> _payload = new("--payload-contains")
+    {
+        Description = "Only jobs whose payload contains this text.",
+        HelpName = "TEXT",
+    };
+    private readonly Option<string?> _error = new("--error-contains")
+    {
+        Description = "Only jobs whose error contains this text.",
+        HelpName = "TEXT",
+    };
 
     private readonly Option<bool> _retrying = new("--retrying")
     {
@@ -77,7 +87,7 @@ internal sealed class JobsCommand
         return command;
     }
 
-    private Symbol[] Symbols => [_queue, _state, _type, _tag, _group, _uniqueKey, _worker, _retrying];
+    private Symbol[] Symbols => [_queue, _state, _type, _tag, _group, _uniqueKey, _worker, _payload, _error, _retrying];
 
     private static Command BuildChange(string name, string description, BulkAction action)
     {
@@ -122,6 +132,8 @@ internal sealed class JobsCommand
             Group = parsed.GetValue(_group),
             UniqueKey = parsed.GetValue(_uniqueKey),
             Worker = parsed.GetValue(_worker),
+            PayloadContains = parsed.GetValue(_payload),
+            ErrorContains = parsed.GetValue(_error),
             Retrying = parsed.GetValue(_retrying) ? true : null,
         };
 

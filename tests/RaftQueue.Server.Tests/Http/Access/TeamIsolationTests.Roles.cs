@@ -24,6 +24,29 @@ public sealed partial class TeamIsolationTests
     }
 
     [Fact]
+    public async Task PayloadsCannotBeProbedWithASearch()
+    {
+        string queue = teams.NewQueue(0);
+        (string reader, string operating) = (await teams.TokenAsync("read"), await teams.TokenAsync("operate"));
+        await teams.EnqueueAsync(Red, queue, new { payload = "own" });
+        var cancel = new { action = "cancel", filter = new { queue, payloadContains = "a-card-number" } };
+
+        await ForbiddenAsync("GET /v1/jobs?payloadContains=own", token: reader);
+        await ForbiddenAsync("GET /v1/dead/reasons?payloadContains=own", token: reader);
+        await ForbiddenAsync("POST /v1/jobs/bulk", cancel, operating);
+        await teams.OkAsync(reader, "GET /v1/jobs?errorContains=timeout");
+        Assert.Empty(await ListAsync($"payloadContains={Teams.Marker}"));
+        Assert.Empty(await ListAsync($"errorContains={Teams.Marker}"));
+        await ForbiddenAsync("POST /v1/jobs/bulk", new { action = "delete", filter = new { id = teams.Jobs } });
+
+        await teams.OkAsync(Red, "POST /v1/jobs/bulk", cancel);
+        string audit = (await teams.OkAsync(Teams.Admin, "GET /v1/audit")).ToJsonString();
+        Assert.Contains($"Cancel jobs by payload text in {queue}", audit, StringComparison.Ordinal);
+        Assert.DoesNotContain("a-card-number", audit, StringComparison.Ordinal);
+        await teams.OkAsync(Red, $"DELETE /v1/queues/{queue}?force=true");
+    }
+
+    [Fact]
     public async Task ATokenWithoutPayloadsSeesNoneInItsOwnQueues()
     {
         string queue = teams.NewQueue(0);

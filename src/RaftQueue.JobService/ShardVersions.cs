@@ -6,7 +6,7 @@ namespace RaftQueue.JobService;
 /// <summary>Checks the cluster version of shards before a command that needs a newer version is sent.</summary>
 internal static class ShardVersions
 {
-    /// <summary>Returns null if all shards have at least the version, or else the read that found an older one or failed.</summary>
+    /// <summary>Returns null if no shard has an older version, or else the read that found one or failed.</summary>
     public static async Task<ReadOutcome?> FindOlderAsync(Node node, IReadOnlyList<ShardId> shards, byte version)
     {
         // A version never decreases, so only a shard that seems too old needs its leader's confirmation.

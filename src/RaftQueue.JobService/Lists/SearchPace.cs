@@ -12,7 +12,7 @@ internal sealed class SearchPace(SemaphoreSlim? turns, IClock clock) : IDisposab
 {
     private const int TurnMicroseconds = 1_000;
 
-    /// <summary>Limits the pause after a step that waited for a busy apply loop, whose duration was not the search's work.</summary>
+    /// <summary>Limits the pause after a step that was slow only because it waited for a busy apply loop.</summary>
     private const int MaxPauseMs = 10;
 
     private const int MaxStepsPerPage = 128;

@@ -362,7 +362,7 @@ public sealed partial class JobStore : IDisposable
     public long FindJobs(scoped in JobFilter filter, in ListedJob after, in ListedJob before, long from, PooledBuffer into) =>
         _finder.Find(filter, after, before, from, into);
 
-    /// <summary>The end of the range of slots that <see cref="FindJobs"/> scans, against which its progress is measured.</summary>
+    /// <summary>The number of slots that <see cref="FindJobs"/> scans, against which its progress is measured.</summary>
     public long JobSlots => _jobs.HighWater;
 
     /// <inheritdoc cref="JobFinder.TextWork"/>

@@ -4,7 +4,7 @@ using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests <c>payloadContains</c> and <c>errorContains</c> in listings and bulk filters, and <c>id</c> in the latter.</summary>
+/// <summary>Tests the text criteria of listings and bulk filters, and <c>id</c> in bulk filters.</summary>
 public sealed class TextSearchTests(TwoShardNode node) : IClassFixture<TwoShardNode>
 {
     [Theory]

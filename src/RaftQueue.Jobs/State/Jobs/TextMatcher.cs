@@ -70,8 +70,8 @@ internal sealed class TextMatcher(ShardState state)
     }
 
     /// <summary>
-    /// Searches the JSON object that a payload holds as a Base64 string, which is how Celery sends a task. Only complete groups of
-    /// four characters are decoded, so that the result does not depend on how the runtime validates padding.
+    /// Searches the JSON object that a payload holds as a Base64 string, which is how Celery sends a task. Only complete groups
+    /// of four characters are decoded, so that the result does not depend on how the runtime validates padding.
     /// </summary>
     private bool EncodedObjectContains(ReadOnlySpan<byte> json, ReadOnlySpan<byte> text)
     {

@@ -28,6 +28,7 @@ public sealed class ReferenceTests
         ["RaftQueue.Outbox.EntityFrameworkCore"] = ["Microsoft.EntityFrameworkCore.Relational"],
         ["RaftQueue.Runtime"] = ["Cronos"],
         ["RaftQueue.Server"] = ["OpenTelemetry.Exporter.OpenTelemetryProtocol", "OpenTelemetry.Exporter.Prometheus.AspNetCore"],
+        ["RaftQueue.Testing"] = ["Cronos", "MessagePack", "Microsoft.AspNetCore.TestHost", "System.Diagnostics.DiagnosticSource"],
         ["RaftQueue.Transport"] = ["MessagePack"],
     };
 
@@ -77,17 +78,12 @@ public sealed class ReferenceTests
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void OnlyTheServerAndTheCommandMayTouchAspNetCore(string projectName)
+    public void OnlyTheServerAndItsHostsMayTouchAspNetCore(string projectName)
     {
-        if (projectName is "RaftQueue.Server" or "RaftQueue")
+        if (projectName is "RaftQueue.Server" or "RaftQueue" or "RaftQueue.Testing")
             return;
         bool mayUseExtensions =
-            projectName
-            is "RaftQueue.Extensions.Hosting"
-                or "RaftQueue.Testing"
-                or "RaftQueue.Outbox"
-                or "RaftQueue.JobService"
-                or "RaftQueue.Faktory";
+            projectName is "RaftQueue.Extensions.Hosting" or "RaftQueue.Outbox" or "RaftQueue.JobService" or "RaftQueue.Faktory";
         Assert.DoesNotContain(AssemblyReferences(projectName), name =>
             name.StartsWith("Microsoft.AspNetCore", StringComparison.Ordinal)
             || (!mayUseExtensions && name.StartsWith("Microsoft.Extensions", StringComparison.Ordinal))
@@ -141,6 +137,7 @@ public sealed class ReferenceTests
         [
             .. AllowedPackages["RaftQueue.Extensions.Hosting"],
             .. AllowedPackages["RaftQueue.Outbox.EntityFrameworkCore"],
+            "Microsoft.AspNetCore.TestHost",
         ];
         Assert.All(packages, package => Assert.EndsWith(".0.0", versions[package], StringComparison.Ordinal));
     }

@@ -39,7 +39,8 @@ trap 'rm -rf "$work"; docker image prune -af --filter "label=raftqueue-build-sta
 component() { # component TYPE ECOSYSTEM NAME VERSION LICENSE
   [ -n "$4" ] || die "the version of $3 is unknown"
   jq -n --args '$ARGS.positional as [$type, $ecosystem, $name, $version, $license]
-    | {$type, $name, $version, purl: "pkg:\($ecosystem)/\($name)@\($version)", licenses: [{license: {id: $license}}]}' "$@"
+    | {$type, $name, $version, purl: "pkg:\($ecosystem)/\($name | sub("^@"; "%40"))@\($version)",
+       licenses: [{license: {id: $license}}]}' "$@"
 }
 
 embedded_components() { # the parts of the raftqueue executable that are not package references
@@ -47,8 +48,8 @@ embedded_components() { # the parts of the raftqueue executable that are not pac
   for framework in NETCore AspNetCore; do
     component framework nuget "Microsoft.$framework.App.Runtime.$native_system" "$runtime_version" MIT
   done
-  for library in preact:MIT htm:Apache-2.0 uplot:MIT; do
-    component library npm "${library%:*}" "$(sed -n "1s/.* ${library%:*} \([0-9.]*[0-9]\).*/\1/Ip" "$dashboard_licenses")" \
+  for library in preact:MIT htm:Apache-2.0 uplot:MIT @dagrejs/{dagre,graphlib}:MIT; do
+    component library npm "${library%:*}" "$(sed -n "1s|.* ${library%:*} \([0-9.]*[0-9]\).*|\1|Ip" "$dashboard_licenses")" \
       "${library#*:}"
   done
 }

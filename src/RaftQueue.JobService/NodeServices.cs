@@ -20,6 +20,8 @@ public sealed class NodeServices(Node node) : IDisposable
 
     public DependencyService Dependencies { get; } = new(node);
 
+    public FlowService Flows { get; } = new(node);
+
     public JobLists Lists { get; } = new(node);
 
     public OperationService Operations { get; } = new(node);

@@ -50,6 +50,12 @@ public ref struct JobSpec
     public ReadOnlySpan<byte> Error;
 
     /// <summary>
+    /// The job whose ack, nack or reschedule enqueued this one. The state machine sets it, and commands contain it only between
+    /// shards. Cluster version 1 ignores it.
+    /// </summary>
+    public JobId? Parent;
+
+    /// <summary>
     /// Records which settings the producer specified. <see cref="JobDefaults"/> sets it before filling in the queue's defaults.
     /// It is not part of the encoding.
     /// </summary>
@@ -81,6 +87,7 @@ public ref struct JobSpec
             writer.WriteBool(true);
         if (record.BeginOptional(IsDead && !Error.IsEmpty))
             writer.WriteString(Error);
+        JobIdEncoding.WriteOptional(ref record, writer, Parent);
     }
 
     /// <summary>
@@ -97,6 +104,7 @@ public ref struct JobSpec
             && (reader.TryReadAbsent(ref rest) || LimitNames.TryRead(ref reader, out read.Limits))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadBool(out read.IsDead))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out read.Error))
+            && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out read.Parent))
             && (read.IsDead ? read.DependsOn.IsEmpty : read.Error.IsEmpty)
             && reader.TryEndRecord(rest);
         spec = read;

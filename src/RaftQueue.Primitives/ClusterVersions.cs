@@ -12,6 +12,9 @@ public static class ClusterVersions
     /// <summary>The version that introduced access tokens and the audit log.</summary>
     public const byte AccessTokens = 2;
 
+    /// <summary>The version that introduced the parent of a job and the index of flows.</summary>
+    public const byte Flows = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

@@ -42,6 +42,7 @@ public sealed record JobDetails
     public string? MovedTo { get; init; }
     public string? Group { get; init; }
     public ulong Owner { get; init; }
+    public JobId? Parent { get; init; }
 
     public string Limits { get; init; } = "";
 

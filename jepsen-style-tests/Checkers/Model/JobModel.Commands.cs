@@ -282,6 +282,7 @@ public sealed partial class JobModel
                 Retry = spec.Retry ?? settings.Retry,
                 IsDead = false, // a copy created by a move must not start out dead
                 Error = null,
+                Parent = HasParents ? spec.Parent : null,
             },
             Payload = spec.Payload,
             PayloadKind = spec.PayloadKind,

@@ -16,6 +16,9 @@ public sealed partial class JobModel
 {
     private readonly Dictionary<ulong, ModelMessage> _undelivered = [];
 
+    /// <summary>Whether the shard's cluster version records the parent of a follow-up.</summary>
+    public bool HasParents { get; set; }
+
     public List<ModelMessage> Sent { get; } = [];
 
     /// <summary>The idempotency keys of the messages received from other shards, with their arrival times.</summary>
@@ -81,15 +84,19 @@ public sealed partial class JobModel
     /// <summary>
     /// Enqueues follow-ups, sending one message to each other shard involved. Returns their sequence numbers as text.
     /// </summary>
-    private string EnqueueFollowUps(IReadOnlyList<ModelFollowUp> followUps)
+    private string EnqueueFollowUps(IReadOnlyList<ModelFollowUp> followUps, ModelJob parent)
     {
         if (followUps.Count == 0)
             return "";
         var numbers = new List<string>();
         foreach ((string name, PlainJob job) in followUps)
+        {
+            PlainJob child = job with { Parent = new JobId(parent.Sequence, Shard, 0) };
             numbers.Add(
-                IsOwn(name) ? $"{EnqueueOne(Queue(name) ?? AddQueue(name), job, _caller?.Owner ?? 0).Job.Sequence}" : "-"
+                IsOwn(name) ? $"{EnqueueOne(Queue(name) ?? AddQueue(name), child, _caller?.Owner ?? 0).Job.Sequence}" : "-"
             );
+        }
+
         foreach (
             ushort shard in followUps.Where(one => !IsOwn(one.Queue)).Select(one => ShardOf(one.Queue).Value).Distinct().Order()
         )

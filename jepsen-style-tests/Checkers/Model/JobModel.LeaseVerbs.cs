@@ -142,7 +142,7 @@ public sealed partial class JobModel
             HoldDependencies(item.FollowUps);
             end(job!, item);
             OnJobChanged(job!);
-            rows.Add("Ok" + EnqueueFollowUps(item.FollowUps));
+            rows.Add("Ok" + EnqueueFollowUps(item.FollowUps, job!));
             TrimAfterFinish();
         }
 

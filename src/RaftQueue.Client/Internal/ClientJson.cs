@@ -38,6 +38,7 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(OperationInfo))]
 [JsonSerializable(typeof(NewSchedule))]
 [JsonSerializable(typeof(LimitRequest))]
+[JsonSerializable(typeof(Flow))]
 [JsonSerializable(typeof(ClusterInfo))]
 [JsonSerializable(typeof(LeaderRequest))]
 [JsonSerializable(typeof(MemberRequest))]

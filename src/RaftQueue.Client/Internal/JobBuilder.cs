@@ -10,6 +10,7 @@ internal struct JobBuilder()
     public string? Type { get; set; }
     public string? Source { get; set; }
     public string? Group { get; set; }
+    public string? Parent { get; set; }
     public string? UniqueKey { get; set; }
     public string? Error { get; set; }
     public JobState State { get; set; }
@@ -51,12 +52,13 @@ internal struct JobBuilder()
             Attempts = Attempts,
             Lease = Lease,
             Rare =
-                (Source ?? Group ?? UniqueKey ?? Error) is null && Tags.Count + Limits.Count == 0
+                (Source ?? Group ?? Parent ?? UniqueKey ?? Error) is null && Tags.Count + Limits.Count == 0
                     ? RareJobMembers.None
                     : new RareJobMembers
                     {
                         Source = Source,
                         Group = Group,
+                        Parent = Parent,
                         UniqueKey = UniqueKey,
                         Error = Error,
                         Tags = Tags,

@@ -24,6 +24,8 @@ internal sealed record RareJobMembers
     public string? Schedule { get; init; }
     public DateTimeOffset? ScheduledFor { get; init; }
     public JobReference? Origin { get; init; }
+    public string? Parent { get; init; }
+
     public JobReference? MovedTo { get; init; }
     public IReadOnlyList<string> Tags { get; init; } = [];
     public IReadOnlyDictionary<string, MessageAttribute> Attributes { get; init; } =

@@ -183,6 +183,9 @@ internal ref struct ReplyReader
             case "group":
                 job.Group = _json.GetString();
                 return true;
+            case "parent":
+                job.Parent = _json.GetString();
+                return true;
             case "uniqueKey":
                 job.UniqueKey = _json.GetString();
                 return true;

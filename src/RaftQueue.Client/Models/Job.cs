@@ -188,6 +188,16 @@ public sealed record Job
         init => Rare = (value ?? ScheduledFor) is null ? Rare : Rare with { ScheduledFor = value };
     }
 
+    /// <summary>
+    /// The id of the job that enqueued this one as a follow-up (see <see cref="Ack.Then"/>), or null. Omitted when jobs are
+    /// listed without their content.
+    /// </summary>
+    public string? Parent
+    {
+        get => Rare.Parent;
+        init => Rare = (value ?? Parent) is null ? Rare : Rare with { Parent = value };
+    }
+
     /// <summary>The original job, if this job was created from a dead job in another queue.</summary>
     public JobReference? Origin
     {

@@ -335,7 +335,10 @@ internal sealed class Enqueues(
             ScheduledForMs = scheduledForMs,
             FiredAtSequence = job.Sequence,
             Owner = owner,
+            Parent = _state.Successors.IsEnabled ? spec.Parent : null,
         };
+        if (rare.Parent is { } parent)
+            _state.Successors.Add(parent, id);
         job.IsLimited = !spec.Limits.IsEmpty;
         JobState? end = spec.IsDead ? JobState.Dead : null;
         if (!spec.DependsOn.IsEmpty)

@@ -73,10 +73,11 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     }
 
     /// <summary>Enqueues the follow-ups and writes the id of each, or nil for one in another shard.</summary>
-    public void Enqueue(ReadOnlySpan<byte> followUps, in MessagePackWriter writer)
+    public void Enqueue(ReadOnlySpan<byte> followUps, LeaseReference ended, in MessagePackWriter writer)
     {
         if (followUps.IsEmpty)
             return;
+        JobId? parent = _state.Successors.IsEnabled ? new JobId(ended.Sequence, _state.Shard, ended.Slot) : null;
         Span<byte> id = stackalloc byte[JobId.TextLength];
         var each = new FollowUp.Reader(followUps);
         if (_entry.NeedsResult)
@@ -86,6 +87,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         {
             bool isLocal = _state.IsOwn(each.Current.Queue);
             areAllLocal &= isLocal;
+            each.Current.Job.Parent = parent;
             long slot = isLocal ? EnqueueOne(ref each.Current, _state.Caller.Owner) : 0;
             if (!_entry.NeedsResult)
                 continue;
@@ -95,7 +97,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         }
 
         if (!areAllLocal)
-            Send(followUps);
+            Send(followUps, parent);
     }
 
     /// <summary>
@@ -123,7 +125,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// Sends the follow-up jobs whose queues belong to other shards, in one message per shard. Their delays count from now,
     /// regardless of how long delivery takes.
     /// </summary>
-    private void Send(ReadOnlySpan<byte> followUps)
+    private void Send(ReadOnlySpan<byte> followUps, JobId? parent)
     {
         var shards = new SortedSet<ushort>();
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
@@ -145,6 +147,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
                 if (_state.ShardOf(each.Current.Queue).Value != shard)
                     continue;
                 ref JobSpec job = ref each.Current.Job;
+                job.Parent = parent;
                 if (job.DelayMs is not null)
                     (job.RunAtMs, job.DelayMs) = (_entry.DueTime(job.DelayMs, null), null);
                 FollowUp.WriteStart(writer, each.Current.Queue);

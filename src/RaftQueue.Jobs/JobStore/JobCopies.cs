@@ -12,8 +12,8 @@ internal static class JobCopies
         state.Jobs.Rare(job).DependsOn.IsEmpty && !state.Dependencies.HasDependents(job.Sequence);
 
     /// <summary>
-    /// Returns the payload and options that the producer gave the job, except for its due time and expiry. The spans are valid
-    /// until the next call of <see cref="JobTable.Rare"/>.
+    /// Returns the job's parent, and the payload and options that the producer gave it, except for its due time and expiry. The
+    /// spans are valid until the next call of <see cref="JobTable.Rare"/>.
     /// </summary>
     public static JobSpec SpecOf(JobTable jobs, in JobRecord job)
     {
@@ -37,6 +37,7 @@ internal static class JobCopies
             TimeoutMs = own.HasFlag(ProducerSettings.Timeout) ? rare.TimeoutMs : null,
             KeepMs = own.HasFlag(ProducerSettings.Keep) ? rare.KeepMs : null,
             KeepDeadMs = own.HasFlag(ProducerSettings.KeepDead) ? rare.KeepDeadMs : null,
+            Parent = rare.Parent,
         };
     }
 }

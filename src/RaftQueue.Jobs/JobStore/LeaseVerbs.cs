@@ -83,7 +83,7 @@ internal sealed class LeaseVerbs(
         queue.Record.SucceededTotal++;
         _state.Recent.Now.Succeeded++;
         lifecycle.Finish(queue, item.Lease.Slot, ref job, JobState.Succeeded, JobReason.None, runLoaded: true);
-        followUps.Enqueue(item.FollowUps, writer);
+        followUps.Enqueue(item.FollowUps, item.Lease, writer);
     }
 
     private void Nack(scoped in NackItem item, in MessagePackWriter writer)
@@ -100,7 +100,7 @@ internal sealed class LeaseVerbs(
             lifecycle.WaitForRetry(queue, slot, ref job, item.DelayMs, _postponedUntilMs);
         }
 
-        followUps.Enqueue(item.FollowUps, writer);
+        followUps.Enqueue(item.FollowUps, item.Lease, writer);
     }
 
     private void Extend(scoped in ExtendItem item, in MessagePackWriter writer)
@@ -173,7 +173,7 @@ internal sealed class LeaseVerbs(
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Reschedule, AttemptOutcome.Rescheduled, default);
         if (!lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job))
             RunAgain(queue, item, ref job);
-        followUps.Enqueue(item.FollowUps, writer);
+        followUps.Enqueue(item.FollowUps, item.Lease, writer);
     }
 
     private void RunAgain(QueueState queue, scoped in RescheduleItem item, ref JobRecord job)

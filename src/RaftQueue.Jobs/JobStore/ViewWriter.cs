@@ -70,6 +70,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             writer.WriteString(heldBackBy);
         if (record.BeginOptional(rare.Owner != 0))
             writer.WriteUInt64(rare.Owner);
+        JobIdEncoding.WriteOptional(ref record, writer, rare.Parent);
     }
 
     /// <summary>

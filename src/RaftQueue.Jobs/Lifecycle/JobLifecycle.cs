@@ -282,6 +282,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     {
         if (job.State == JobState.Leased)
             EndLease(job); // A leased job is evicted only if its queue has been deleted.
+        _state.Successors.Remove(slot, job);
         if (!_state.Dependencies.IsEmpty)
             Unlink(slot, job);
         _states.Leave(queue, slot, ref job);

@@ -45,6 +45,7 @@ internal sealed class ShardState
         Messages = new Messages(pages, RootPage.MessagesHeader, blobs, Timers);
         Receipts = new Receipts(pages, RootPage.ReceiptsHeader, blobs);
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
+        Successors = new Successors(this, new OrderedTree(pages, PageNumber.Root, RootPage.SuccessorsHeader));
         Limits = new LimitSettings(pages, RootPage.LimitsHeader, blobs);
         LimitUses = new LimitUses(this, RootPage.LimitUsesHeader, blobs);
         Tokens = new AccessTokens(this, RootPage.TokensHeader, blobs);
@@ -82,6 +83,8 @@ internal sealed class ShardState
     public Receipts Receipts { get; }
 
     public Dependencies Dependencies { get; }
+
+    public Successors Successors { get; }
 
     public LimitSettings Limits { get; }
 

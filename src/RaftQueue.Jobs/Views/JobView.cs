@@ -105,6 +105,9 @@ public ref struct JobView
     /// <summary>Identifies the access token that enqueued the job (see <see cref="CommandCaller.Owner"/>), or 0.</summary>
     public ulong Owner;
 
+    /// <summary>The job whose ack, nack or reschedule enqueued this one.</summary>
+    public JobId? Parent;
+
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
         JobView read = default;
@@ -119,6 +122,7 @@ public ref struct JobView
             && (reader.TryReadAbsent(ref rest) || LimitNames.TryRead(ref reader, out read.Limits))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.HeldBackBy))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64(out read.Owner))
+            && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out read.Parent))
             && reader.TryEndRecord(rest);
         view = read;
         return isValid;

@@ -10,6 +10,7 @@ import { Overview } from './views/overview.js';
 import { Queues } from './views/queues.js';
 import { Jobs } from './views/jobs.js';
 import { Job } from './views/job.js';
+import { Flow } from './views/flow.js';
 import { Schedules } from './views/schedules.js';
 import { Workers } from './views/workers.js';
 import { Cluster } from './views/cluster.js';
@@ -21,7 +22,9 @@ const views = [
   { view: 'overview', title: 'Overview', Page: Overview },
   { view: 'queues', title: 'Queues', Page: Queues },
   { view: 'jobs', title: 'Jobs', Page: ({ address }) =>
-    (address.name ? html`<${Job} key=${address.name} id=${address.name} />` : html`<${Jobs} filter=${address.filter} />`) },
+    (address.name
+      ? html`<${address.filter.has('flow') ? Flow : Job} key=${address.name} id=${address.name} />`
+      : html`<${Jobs} filter=${address.filter} />`) },
   { view: 'schedules', title: 'Schedules', Page: Schedules },
   { view: 'workers', title: 'Workers', Page: Workers },
   { view: 'cluster', title: 'Cluster', Page: Cluster },

@@ -14,6 +14,19 @@ export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? '
 /** Joins words into a list, such as "dead, cancelled and blocked". */
 export const list = (words) => [words.slice(0, -1).join(', '), words.at(-1)].filter(Boolean).join(' and ');
 
+/**
+ * Abbreviates a job ID to the job's sequence number, followed by its shard unless that is 0, such as "#1207" or "#1207-2". Unlike
+ * any few characters of the ID, this is unique in the cluster. The layout must match JobId.cs.
+ */
+export function shortId(id) {
+  const bits = [...id].reduce((value, digit) => value * 32n + BigInt(parseInt(digit, 32)), 0n);
+  const shard = (bits >> 48n) & 0xffffn;
+  return `#${bits >> 64n}${shard ? `-${shard}` : ''}`;
+}
+
+/** Abbreviates the job ID in the error of a job that ended because of a dependency. */
+export const withShortId = (error) => error.replace(/(?<=^dependency )[0-9a-v]{26}\b/, shortId);
+
 export const capital = (word) => word[0].toUpperCase() + word.slice(1);
 
 const units = [['d', 86_400_000], ['h', 3_600_000], ['min', 60_000], ['s', 1000]];

@@ -1,7 +1,7 @@
 // The table that lists jobs.
 import { html, useReducer, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
-import { headline } from './format.js';
+import { headline, withShortId } from './format.js';
 import { retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time } from './parts.js';
 import { may } from './session.js';
@@ -51,7 +51,7 @@ function Row({ job, refresh }) {
       <td data-label="Job">
         <${JobName} job=${job} />
         ${job.source && html`<small>from ${job.source}</small>`}
-        ${job.error && html`<span class="clip error" title=${job.error}>${headline(job.error)}</span>`}
+        ${job.error && html`<span class="clip error" title=${job.error}>${withShortId(headline(job.error))}</span>`}
       </td>
       <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
       <td data-label="State"><${State} of=${job.state} /> ${job.state === 'ready'

@@ -2,7 +2,7 @@
 import { html, useEffect, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { useLive } from './api.js';
-import { dateTime, relative } from './format.js';
+import { dateTime, relative, shortId } from './format.js';
 import { session } from './session.js';
 
 /**
@@ -25,9 +25,13 @@ export const deadReasons = {
   dependency: 'a dependency failed',
 };
 
-/** A job's type as a link, followed by a payload preview that helps to identify the job. */
+/** A link to a job, which shows its type and short ID. */
+export const JobLink = ({ job }) => html`<a href=${to('jobs', job.id)} title=${job.id}>${job.type ?? 'Job'} <span
+  class="short-id">${shortId(job.id)}</span></a>`;
+
+/** A link to a job, followed by a payload preview that helps to identify the job. */
 export const JobName = ({ job }) => html`
-  <a href=${to('jobs', job.id)}>${job.type ?? job.id}</a>
+  <${JobLink} job=${job} />
   ${job.payloadHidden
     ? html`<span class="clip quiet">Payload hidden</span>`
     : html`<code class="clip quiet">${job.payloadPreview ?? job.contentType ?? 'bytes'}</code>`}`;

@@ -34,6 +34,7 @@ internal static class JobEndpoints
             server.Handle(AccessPolicy.Enqueue, WorkLane.NewWork, EnqueueEndpoint.EnqueueAsync)
         );
         routes.MapGetAndHead("/v1/jobs", server.Handle(AccessPolicy.Read, WorkLane.NewWork, JobListing.ListAsync));
+        routes.MapGetAndHead("/v1/jobs/{id}/flow", server.Handle(AccessPolicy.Read, WorkLane.NewWork, FlowEndpoint.GetAsync));
         routes.MapGetAndHead("/v1/jobs/{id}", server.Handle(ReadJob, WorkLane.NewWork, GetAsync));
         routes.MapGetAndHead(
             "/v1/jobs/{id}/dependencies",
@@ -183,7 +184,7 @@ internal static class JobEndpoints
             return JobReplies.TryWriteJob(reply, context.Caller, done.Outcome.Shard, ref job);
         });
 
-    private static bool TryReadId(RequestContext context, out JobId id)
+    internal static bool TryReadId(RequestContext context, out JobId id)
     {
         byte[] text = Encoding.UTF8.GetBytes(context.Http.Request.RouteValues["id"] as string ?? "");
         return JobId.TryParse(text, out id) && id.Shard.Value < context.Server.Shards;

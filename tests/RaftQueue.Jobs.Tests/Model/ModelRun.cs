@@ -493,6 +493,7 @@ public sealed partial class ModelRun : IDisposable
         foreach (ResultCode code in _local.Output.FireCodes)
             _model.FireCodes.Enqueue(code);
         _model.Index = _index;
+        _model.HasParents = _local.Store.ClusterVersion >= Primitives.ClusterVersions.Flows;
         _model.Begin(_now);
         for (int i = 0; i < results.Count; i++)
             Compare(_pending[i], results[i]);

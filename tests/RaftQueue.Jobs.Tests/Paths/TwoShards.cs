@@ -44,6 +44,15 @@ internal sealed class TwoShards : IDisposable
 
     public JobDetails Read(JobId id) => _shards[id.Shard.Value].Replica.Snapshot(id)!;
 
+    /// <summary>Searches for the flow of a job, and counts the steps that the search takes.</summary>
+    public FlowWalk Walk(JobId start, out int steps)
+    {
+        var walk = new FlowWalk(start, _shards.Length, QueuePatterns.All.ToArray());
+        for (steps = 0; walk.TryNextShard(out Primitives.ShardId shard); steps++)
+            _shards[shard.Value].Store.Advance(walk);
+        return walk;
+    }
+
     public void Advance(long milliseconds)
     {
         foreach (Shard shard in _shards)

@@ -35,6 +35,7 @@ internal static class RoleMatrix
         new("GET /v1/jobs", Read),
         new("GET /v1/jobs/{id}", "read enqueue", null, "$job"),
         new("GET /v1/jobs/{id}/dependencies", "read enqueue work", null, "$leasedJob"),
+        new("GET /v1/jobs/{id}/flow", Read, null, "$job"),
         new("PATCH /v1/jobs/{id}", Operate, """{"priority":1}""", "$job"),
         new("DELETE /v1/jobs/{id}", Operate, null, "$job"),
         new("POST /v1/jobs/{id}/retry", Operate, null, "$cancelledJob"),

@@ -99,6 +99,7 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
         Reply refused = await Admin.SendAsync("POST /v1/tokens", ApiClient.TokenBody("early", "read"));
         Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
         Assert.Equal("upgrade_required", await Admin.OutcomeAsync("DELETE /v1/tokens/early"));
+        Assert.Equal("upgrade_required", await Admin.OutcomeAsync($"GET /v1/jobs/{new JobId(1, default, 1)}/flow"));
         await Admin.OkAsync($"PUT /v1/queues/{_cluster.NewQueue(shard: 1)}", "{}");
         Assert.Equal(before, await FirstShardIndexAsync());
         Assert.Empty(await Admin.ListAsync("/v1/audit", "entries"));

@@ -116,7 +116,8 @@ for package in RaftQueue{,.Client,.Extensions.Hosting,.Kafka,.Outbox,.Outbox.Ent
   check "the package $package is complete" is_complete_package "$out/$package.$version.nupkg"
 done
 check "the SBOM lists the packages, the runtime and the dashboard's libraries" \
-  sbom_lists raftqueue Npgsql Cronos "Microsoft."{NETCore,AspNetCore}".App.Runtime.$native_system" preact htm uplot
+  sbom_lists raftqueue Npgsql Cronos "Microsoft."{NETCore,AspNetCore}".App.Runtime.$native_system" preact htm uplot \
+    @dagrejs/{dagre,graphlib}
 check "the Kafka tool has its own SBOM" sbom_lists raftqueue-kafka Confluent.Kafka librdkafka.redist
 check "the chart deploys the image of the release" chart_uses_image
 

@@ -70,6 +70,9 @@ public sealed record PlainJob
 
     public string? Error { get; init; }
 
+    /// <summary>The job that enqueued this one as a follow-up. The slot is 0, because the model does not know it.</summary>
+    public JobId? Parent { get; init; }
+
     public PayloadKind PayloadKind =>
         Payload is null ? PayloadKind.None
         : Bytes ? PayloadKind.Bytes
@@ -101,6 +104,7 @@ public sealed record PlainJob
             Limits = Encode(Limits),
             IsDead = IsDead,
             Error = Utf8(Error),
+            Parent = Parent,
         };
         spec.Write(writer);
     }

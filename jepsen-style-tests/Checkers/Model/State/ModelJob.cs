@@ -330,6 +330,7 @@ public sealed class ModelJob
             MovedTo = MovedTo,
             Group = Group,
             Owner = Owner,
+            Parent = Spec.Parent,
             Limits = string.Join(' ', Limits),
             HeldBackBy = HeldBackBy,
             Dependencies = withPayload ? string.Join("; ", Dependencies.Select(one => one.TextFor(this))) : "",
@@ -369,6 +370,7 @@ public sealed class ModelJob
             TimeoutMs = Given.TimeoutMs,
             KeepMs = Given.KeepMs,
             KeepDeadMs = Given.KeepDeadMs,
+            Parent = Spec.Parent,
         };
 
     private string DependencyError()

@@ -315,6 +315,7 @@ internal static class CommandText
             RunsAfterFailure = runsAfterFailure,
             IsDead = spec.IsDead,
             Error = ViewText.Text(spec.Error),
+            Parent = ViewText.WithoutSlot(spec.Parent),
         };
     }
 

@@ -62,6 +62,7 @@ public static class ViewText
             MovedTo = Reference(view.MovedTo.Id.Sequence, Text(view.MovedTo.Queue)),
             Group = Text(view.Group),
             Owner = view.Owner,
+            Parent = WithoutSlot(view.Parent),
             Limits = string.Join(' ', Names(view.Limits)),
             HeldBackBy = Text(view.HeldBackBy),
             Dependencies = string.Join("; ", dependencies),
@@ -176,6 +177,8 @@ public static class ViewText
                 text.Split(' ')
                     .Select(word => JobId.TryParse(Encoding.UTF8.GetBytes(word), out JobId id) ? $"{id.Sequence}" : word)
             );
+
+    public static JobId? WithoutSlot(JobId? job) => job is { } id ? id with { Slot = 0 } : null;
 
     public static IReadOnlyList<string> Names(ReadOnlySpan<byte> limits) =>
         limits.IsEmpty ? [] : (string[])ModelMap.ReadValue(limits)!;

@@ -97,6 +97,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
                 );
             var link = DependencyLink.OfJob(slot, dependent.Sequence, dependent.Slot, runsAfterFailure);
             _dependencies.AddDependent(slot, link);
+            _state.Successors.Add(id, dependent);
             JobState? failure = Track(link, slot, out _);
             end ??= failure;
             records.Add(slot);

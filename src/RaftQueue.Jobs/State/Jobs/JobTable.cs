@@ -222,7 +222,7 @@ internal sealed class JobTable : IDisposable
         _rareOut.Clear();
         var writer = new MessagePackWriter(_rareOut);
         RecordWriter record = fields.WriteExceptOwner(writer);
-        if (!_rareOut.WrittenSpan.ContainsAnyExcept(Nil) && fields.Owner <= JobRecord.MaxInlineOwner)
+        if (!_rareOut.WrittenSpan.ContainsAnyExcept(Nil) && fields.Owner <= JobRecord.MaxInlineOwner && fields.Parent is null)
         {
             job.InlineOwner = fields.Owner;
             return;
@@ -230,6 +230,7 @@ internal sealed class JobTable : IDisposable
 
         if (record.BeginOptional(fields.Owner != 0))
             writer.WriteUInt64(fields.Owner);
+        JobIdEncoding.WriteOptional(ref record, writer, fields.Parent);
         job.Rare = Blobs.Write(_rareOut.WrittenSpan, district);
     }
 

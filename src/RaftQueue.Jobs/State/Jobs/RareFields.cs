@@ -58,6 +58,9 @@ internal ref struct RareFields
     /// <summary>The <see cref="Commands.CommandCaller.Owner"/> that enqueued the job or replaced it last, or 0.</summary>
     public ulong Owner;
 
+    /// <inheritdoc cref="JobSpec.Parent"/>
+    public JobId? Parent;
+
     /// <summary>Returns the fields that a producer specifies. The unique key may be derived from the payload.</summary>
     public static RareFields Of(scoped in JobSpec spec, ReadOnlySpan<byte> uniqueKey) =>
         new()
@@ -75,7 +78,7 @@ internal ref struct RareFields
         };
 
     /// <summary>
-    /// Writes every field before <see cref="Owner"/>, and returns the record to which the owner can be appended.
+    /// Writes every field before <see cref="Owner"/>, and returns the record to which the remaining fields can be appended.
     /// </summary>
     public readonly RecordWriter WriteExceptOwner(in MessagePackWriter writer)
     {
@@ -143,7 +146,8 @@ internal ref struct RareFields
             && (TryReadAbsent(ref reader) || reader.TryReadString(out fields.Group))
             && (TryReadAbsent(ref reader) || reader.TryReadBinary(out fields.DependsOn))
             && (TryReadAbsent(ref reader) || reader.TryReadRaw(out fields.Limits))
-            && (TryReadAbsent(ref reader) || reader.TryReadUInt64(out fields.Owner));
+            && (TryReadAbsent(ref reader) || reader.TryReadUInt64(out fields.Owner))
+            && (TryReadAbsent(ref reader) || JobIdEncoding.TryRead(ref reader, out fields.Parent));
         Invariant.That(isValid, "a job's rare fields can be decoded");
         return fields;
     }

@@ -195,10 +195,7 @@ public static class JobReplies
         Text(reply, JsonNames.Schedule, job.Schedule, fields);
         if (job.ScheduledForMs is { } scheduledFor)
             Time(reply, JsonNames.ScheduledFor, scheduledFor, fields);
-        if (Wants(fields, JsonNames.Origin))
-            Reference(reply, JsonNames.Origin, job.Origin);
-        if (Wants(fields, JsonNames.MovedTo))
-            Reference(reply, JsonNames.MovedTo, job.MovedTo);
+        WriteRelatives(reply, job, fields);
         Text(reply, JsonNames.Group, job.Group, fields);
         Text(reply, JsonNames.UniqueKey, job.UniqueKey, fields);
         if (withContent && !isHidden)
@@ -440,6 +437,21 @@ public static class JobReplies
         reply.Value(JsonNames.Of(attempt.Outcome));
         Text(reply, JsonNames.Error, attempt.Error);
         reply.EndObject();
+    }
+
+    private static void WriteRelatives(ReplyWriter reply, scoped in JobView job, JobFields? fields)
+    {
+        if (job.Parent is { } parent)
+        {
+            Span<byte> text = stackalloc byte[JobId.TextLength];
+            parent.Format(text);
+            Text(reply, JsonNames.Parent, text, fields);
+        }
+
+        if (Wants(fields, JsonNames.Origin))
+            Reference(reply, JsonNames.Origin, job.Origin);
+        if (Wants(fields, JsonNames.MovedTo))
+            Reference(reply, JsonNames.MovedTo, job.MovedTo);
     }
 
     private static void Reference(ReplyWriter reply, JsonName name, scoped in JobReference job)

@@ -34,6 +34,7 @@ public sealed class JobFields
         JsonNames.FinishedAt,
         JsonNames.Schedule,
         JsonNames.ScheduledFor,
+        JsonNames.Parent,
         JsonNames.Origin,
         JsonNames.MovedTo,
         JsonNames.Group,

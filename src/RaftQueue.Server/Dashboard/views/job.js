@@ -2,7 +2,8 @@
 import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
-import { count, dateTime, duration, headline, plural } from '../format.js';
+import { FlowSummary, JobLinks, relativesOf, useFlow } from '../flow/parts.js';
+import { dateTime, duration, headline, plural, withShortId } from '../format.js';
 import { parseJob, pretty } from '../json.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
@@ -14,6 +15,7 @@ const readJob = (path) => get(path, parseJob);
 export function Job({ id }) {
   const path = `jobs/${encodeURIComponent(id)}`;
   const { data: job, error, refresh } = useLive(path, 1000, readJob);
+  const flow = useFlow(id, 3000);
   const [isEditing, setEditing] = useState(false);
   if (!job) return html`<${Heading} title="Job" /><${Failure} error=${error} />`;
   const close = async () => {
@@ -27,11 +29,12 @@ export function Job({ id }) {
       && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}<//>
     <${Failure} error=${error} />
     ${job.state === 'dead' && job.error && html`
-      <section class="card"><h2>Failure reason</h2><strong class="error">${headline(job.error)}</strong>
+      <section class="card"><h2>Failure reason</h2><strong class="error">${withShortId(headline(job.error))}</strong>
         ${job.error.trim().includes('\n')
           && html`<pre tabindex="0" aria-label="Failure reason">${job.error.trim()}</pre>`}</section>`}
+    <${FlowSummary} job=${job} flow=${flow} refresh=${refresh} />
     <div class="columns">
-      <${Facts} job=${job} />
+      <${Facts} job=${job} flow=${flow.data} />
       <div>
         ${job.payloadHidden ? html`<${HiddenPayload} />`
           : job.payloadBase64 !== undefined ? html`<${Bytes} job=${job} />`
@@ -69,12 +72,14 @@ function Buttons({ job, path, refresh }) {
 }
 
 /** The job's metadata. Fields without a value are omitted. */
-function Facts({ job }) {
+function Facts({ job, flow }) {
   const { lease } = job;
   const at = (time) => time && html`<${Time} at=${time} /> <small>${dateTime(time)}</small>`;
   const jobs = (name, value) => html`<a href=${to('jobs', '', { queue: job.queue, [name]: value })}>${value}</a>`;
   const { open = [], done = [] } = Object.groupBy(job.dependencies ?? [], (other) =>
     (other.open && job.state === 'blocked' ? 'open' : 'done'));
+  const { parent, followUps, dependents } = relativesOf(job, flow);
+  const links = (others) => others.length > 0 && html`<${JobLinks} jobs=${others} flow=${flow} />`;
   const facts = {
     State: html`<${State}
       of=${job.state} /> ${job.finishedAt && (deadReasons[job.reason] ?? job.reason)}${job.cancelRequested && ' cancel requested'}
@@ -97,9 +102,11 @@ function Facts({ job }) {
     'Unique key': job.uniqueKey && jobs('uniqueKey', job.uniqueKey),
     Group: job.group && jobs('group', job.group),
     Limits: job.limits?.join(', '),
-    'Waiting for': open.length > 0 && html`<${JobLinks} ids=${open.map((other) => other.id)} />`,
-    Dependencies: done.length > 0 && html`<${JobLinks} ids=${done.map((other) => other.id)} />`,
-    Dependents: job.dependents && html`<${JobLinks} ids=${job.dependents} />`,
+    Parent: links(parent),
+    'Waiting for': links(open),
+    Dependencies: links(done),
+    Dependents: links(dependents),
+    'Follow-ups': links(followUps),
     Schedule: job.schedule && html`<a href=${to('schedules', job.schedule)}>${job.schedule}</a>`,
     'Scheduled for': at(job.scheduledFor),
     'Moved to': job.movedTo && html`<${QueueOfJob} ...${job.movedTo} />`,
@@ -114,12 +121,6 @@ function Facts({ job }) {
       <div key=${name}><dt>${name}</dt><dd>${value}</dd></div>`)}
     </dl>`;
 }
-
-const maxLinks = 100; // a job can have up to 10,000 dependencies
-
-const JobLinks = ({ ids }) => html`
-  ${ids.slice(0, maxLinks).map((id) => html`<a key=${id} href=${to('jobs', id)}><code>${id}</code></a> `)}
-  ${ids.length > maxLinks && `and ${count(ids.length - maxLinks)} more`}`;
 
 const QueueOfJob = ({ id, queue }) => (isAccessible(queue) ? html`<a href=${to('jobs', id)}>${queue}</a>` : queue);
 

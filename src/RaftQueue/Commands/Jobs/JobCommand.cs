@@ -152,6 +152,7 @@ internal static class JobCommand
             ("source", job.Source),
             ("due", Times.Text(job.RunAt)),
             ("schedule", job.Schedule is null ? null : $"{job.Schedule}, for {Times.Text(job.ScheduledFor)}"),
+            ("parent", job.Parent),
             ("origin", FormatReference(job.Origin)),
             ("moved to", FormatReference(job.MovedTo)),
             ("started", Times.Text(job.StartedAt)),

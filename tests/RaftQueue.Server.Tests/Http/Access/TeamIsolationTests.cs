@@ -25,7 +25,7 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
     {
         foreach (string job in teams.Jobs)
         {
-            foreach (string rest in List("", "?consistency=stale", "?waitMs=60000", "/dependencies"))
+            foreach (string rest in List("", "?consistency=stale", "?waitMs=60000", "/dependencies", "/flow"))
                 await ForbiddenAsync($"GET /v1/jobs/{job}{rest}");
             await ForbiddenAsync($"HEAD /v1/jobs/{job}");
             await ForbiddenAsync($"DELETE /v1/jobs/{job}");

@@ -1,0 +1,17 @@
+namespace RaftQueue.Client;
+
+public sealed partial class RaftQueueClient
+{
+    /// <summary>
+    /// Returns the jobs that are connected to a job through follow-ups and dependencies, or null if the job does not exist. The
+    /// flow ends at jobs that no longer exist or that the token may not read.
+    /// </summary>
+    /// <exception cref="RaftQueueException">The cluster version is 1 (<c>upgrade_required</c>).</exception>
+    public Task<Flow?> GetFlowAsync(string id, CancellationToken cancellationToken = default) =>
+        FindAsync(
+            new ApiRequest(HttpMethod.Get, JobPath(id) + "/flow"),
+            "job_not_found",
+            ClientJson.Default.Flow,
+            cancellationToken
+        );
+}

@@ -1,0 +1,13 @@
+namespace RaftQueue.Jobs;
+
+/// <summary>A job that a <see cref="FlowWalk"/> has found.</summary>
+/// <param name="Reason">Why the job died or was cancelled, or <see cref="JobReason.None"/> if it is not finished.</param>
+public sealed record FlowJob(
+    JobId Id,
+    string Queue,
+    string? Type,
+    JobState State,
+    JobReason Reason,
+    JobId? Parent,
+    IReadOnlyList<JobId> DependsOn
+);

@@ -1,0 +1,64 @@
+using RaftQueue.Jobs.Structures;
+
+namespace RaftQueue.Jobs.State;
+
+/// <summary>
+/// Finds the jobs of this shard that have a given job, of any shard, as their parent or as a dependency. An entry belongs to the
+/// successor and is removed with it, so a job does not grow with the number of its successors.
+/// </summary>
+/// <param name="tree">
+/// One entry per link: the predecessor's sequence number, its shard combined with the low bits of the successor's sequence
+/// number, which keep the successors in enqueue order, and the successor's slot.
+/// </param>
+internal sealed class Successors(ShardState state, OrderedTree tree)
+{
+    private const int ShardShift = 40;
+    private const ulong OrderMask = (1UL << ShardShift) - 1;
+
+    /// <summary>Whether the shard's cluster version records parents and successors.</summary>
+    public bool IsEnabled => state.Root.ClusterVersion >= Primitives.ClusterVersions.Flows;
+
+    /// <summary>Returns the position before the first successor of a job.</summary>
+    public static TreeEntry Before(in JobId predecessor) => Entry(predecessor, sequence: 0, slot: 0);
+
+    public void Add(in JobId predecessor, in JobId successor)
+    {
+        if (IsEnabled)
+            tree.Insert(Entry(predecessor, successor.Sequence, successor.Slot));
+    }
+
+    /// <summary>Removes the links from a job's parent and dependencies, whose records must still exist, to the job.</summary>
+    public void Remove(long slot, in JobRecord job)
+    {
+        if (job.Rare.IsNone || tree.Count == 0)
+            return;
+        RareFields rare = state.Jobs.Rare(job);
+        if (rare.Parent is { } parent)
+            tree.Remove(Entry(parent, job.Sequence, slot));
+        var stored = new StoredDependencies(rare.DependsOn);
+        for (int i = 0; i < stored.Count; i++)
+            tree.Remove(Entry(state.Dependencies[stored[i]].Job, job.Sequence, slot));
+    }
+
+    /// <summary>Advances a position to the next successor of the same job. Returns false if there is none.</summary>
+    public bool TryNext(ref TreeEntry position, out JobId successor)
+    {
+        successor = default;
+        if (
+            !tree.TryNext(position, out TreeEntry next)
+            || next.Time != position.Time
+            || next.Sequence >> ShardShift != position.Sequence >> ShardShift
+        )
+            return false;
+        position = next;
+        successor = new JobId(state.Jobs.Load(next.Value).Sequence, state.Shard, next.Value);
+        return true;
+    }
+
+    private static TreeEntry Entry(in JobId predecessor, ulong sequence, long slot) =>
+        new(
+            Dependencies.Key(predecessor.Sequence),
+            ((long)predecessor.Shard.Value << ShardShift) | (long)(sequence & OrderMask),
+            slot
+        );
+}

@@ -1,0 +1,82 @@
+// Draws a flow. dagre positions the nodes, which are ordinary links and buttons above an SVG image of the edges.
+import { html, useEffect, useMemo, useRef, useState } from '../lib/preact.js';
+import { Graph, layout } from '../lib/dagre.js';
+import { to } from '../address.js';
+import { count, list, plural, shortId } from '../format.js';
+import { Dialog, State, stateName } from '../parts.js';
+import { JobList, stateCounts } from './parts.js';
+import { fold } from './steps.js';
+
+const nodeSize = { width: 156, height: 76 }; // two nodes fit side by side on a phone
+
+function arrange(jobs, currentId) {
+  const { nodes, edges } = fold(jobs, currentId);
+  const graph = new Graph().setGraph({ nodesep: 12, edgesep: 12, ranksep: 44, marginx: 6, marginy: 8 });
+  for (const node of nodes) graph.setNode(node.key, { ...nodeSize });
+  for (const edge of edges) graph.setEdge(edge.from.key, edge.to.key, {});
+  layout(graph);
+  return {
+    width: Math.ceil(graph.graph().width),
+    height: Math.ceil(graph.graph().height),
+    nodes: nodes.map((node) => ({
+      ...node, ...graph.node(node.key), after: edges.filter((edge) => edge.to === node).map((edge) => nameOf(edge.from)),
+    })),
+    edges: edges.map((edge) => ({ ...edge, points: graph.edge(edge.from.key, edge.to.key).points })),
+  };
+}
+
+function nameOf({ jobs }) {
+  const [first] = jobs;
+  if (jobs.length === 1) return `${first.type ?? 'Job'} ${shortId(first.id)}`;
+  return first.type && jobs.every((job) => job.type === first.type)
+    ? `${count(jobs.length)} × ${first.type}`
+    : plural(jobs.length, 'job');
+}
+
+export function FlowGraph({ jobs, currentId }) {
+  const { width, height, nodes, edges } = useMemo(() => arrange(jobs, currentId), [jobs, currentId]);
+  const [openKey, setOpenKey] = useState(null); // the ID of a job in the fold whose jobs are listed
+  const open = nodes.find((node) => node.jobs.some((job) => job.id === openKey));
+  const viewport = useRef(null);
+  useEffect(() => {
+    const { x } = nodes.find((node) => node.failed.length > 0) ?? nodes.find((node) => node.key === currentId);
+    viewport.current.scrollLeft = x - viewport.current.clientWidth / 2;
+  }, []);
+  return html`
+    <section class="card flow" aria-label="Graph">
+      <div class="viewport" ref=${viewport}><div class="canvas" style=${{ width: `${width}px`, height: `${height}px` }}>
+        <svg width=${width} height=${height} aria-hidden="true">
+          <marker id="arrow" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
+            <path d="M0 0L8 4L0 8z" /></marker>
+          ${edges.map((edge) => html`<polyline key=${edge.key} class=${edge.isDependency ? null : 'follow-up'}
+            points=${edge.points.map(({ x, y }) => `${x},${y}`).join(' ')} marker-end="url(#arrow)" />`)}
+        </svg>
+        <ol>${nodes.map((node) => html`
+          <${Node} key=${node.key} node=${node} isCurrent=${node.key === currentId} open=${() => setOpenKey(node.key)} />`)}</ol>
+      </div></div>
+      <p class="legend quiet"><span class="key">Dependency</span> <span class="key dashed">Follow-up</span></p>
+    </section>
+    ${open && html`
+      <${Dialog} title=${nameOf(open)} close=${() => setOpenKey(null)}>
+        <form method="dialog" class="fold-summary"><span>${stateCounts(open.jobs)}</span><button>Close</button></form>
+        <${JobList} jobs=${[...new Set([...open.failed, ...open.jobs.filter((job) => job.state !== 'succeeded'), ...open.jobs])]} />
+      <//>`}`;
+}
+
+/** A link to a job, or a button that lists the jobs of a fold. Its description names the edges for screen readers. */
+function Node({ node, isCurrent, open }) {
+  const { jobs, failed, x, y, width, height, after } = node;
+  const [job] = jobs;
+  const style = { left: `${x - width / 2}px`, top: `${y - height / 2}px`, width: `${width}px`, height: `${height}px` };
+  const isFold = jobs.length > 1;
+  const mark = failed.length > 0 && html`<strong class="error">${isFold ? `${count(failed.length)} failed` : 'Failed'}</strong>`;
+  const summary = isFold ? stateCounts(jobs) : `${stateName(job.state)} in queue ${job.queue}`;
+  const title = `${nameOf(node)}: ${summary}.${after.length > 0 ? ` After ${list(after)}.` : ''}`;
+  const kind = `step${isFold ? ' fold' : ''}${mark ? ' failed' : ''}`;
+  return html`<li style=${style}>${isFold
+    ? html`<button type="button" class=${kind} title=${title} aria-haspopup="dialog" onClick=${open}>
+        <strong class="clip">${nameOf(node)}</strong> ${mark} <small class=${mark ? 'clip' : 'counts'}>${summary}</small></button>`
+    : html`<a class=${kind} href=${to('jobs', job.id)} title=${title} aria-current=${isCurrent ? 'true' : null}>
+        <strong class="clip">${job.type ?? 'Job'}</strong> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
+        ${' '}<span><${State} of=${job.state} /> ${mark}</span></a>`}</li>`;
+}

@@ -1,0 +1,117 @@
+// The components that the job view and the flow view share: links to related jobs, the failed steps and the retry action.
+import { html, useMemo, useState } from '../lib/preact.js';
+import { to } from '../address.js';
+import { useLive } from '../api.js';
+import { count, plural } from '../format.js';
+import { retry } from '../job-lists.js';
+import { Action, Failure, JobLink, State, stateName, states } from '../parts.js';
+import { may } from '../session.js';
+import { failedSteps, isDeadLettered } from './steps.js';
+
+const maxShownLinks = 5;
+const maxLinks = 1000; // a job can have up to 10,000 dependencies
+
+export const useFlow = (id, everyMs) => useLive(`jobs/${encodeURIComponent(id)}/flow`, everyMs);
+
+/** Counts jobs by state, such as "1 running, 197 succeeded". */
+export function stateCounts(jobs) {
+  const byState = Object.groupBy(jobs, (job) => job.state);
+  return states.filter((state) => byState[state]).map((state) => `${count(byState[state].length)} ${stateName(state)}`).join(', ');
+}
+
+/** Lists a job's parent, follow-ups and dependents. The job itself names only the dependents that wait in its own shard. */
+export function relativesOf(job, flow) {
+  const others = flow?.jobs ?? [];
+  const dependents = others.filter((other) => other.dependsOn?.includes(job.id)).map((other) => other.id);
+  return {
+    parent: job.parent ? [{ id: job.parent }] : [],
+    followUps: others.filter((other) => other.parent === job.id),
+    dependents: [...new Set([...job.dependents ?? [], ...dependents])].map((id) => ({ id })),
+  };
+}
+
+export const JobList = ({ jobs }) => html`
+  <ul class="job-links">${jobs.map((job) => html`
+    <li key=${job.id}><${JobLink} job=${job} /> ${job.state && html`<${State} of=${job.state} />`}
+      ${isDeadLettered(job) && html` <small>moved to a dead letter queue</small>`}</li>`)}</ul>`;
+
+/** Links to jobs, with the dead ones first. `flow` supplies the types and states of the jobs that it contains. */
+export function JobLinks({ jobs, flow }) {
+  const known = new Map(flow?.jobs.map((job) => [job.id, job]));
+  const all = jobs.map((job) => ({ ...known.get(job.id), ...job }))
+    .sort((one, other) => (other.state === 'dead') - (one.state === 'dead'));
+  return html`
+    <${JobList} jobs=${all.slice(0, maxShownLinks)} />
+    ${all.length > maxShownLinks && html`
+      <details class="more"><summary>${count(all.length - maxShownLinks)} more</summary>
+        <${JobList} jobs=${all.slice(maxShownLinks, maxLinks)} />
+        ${all.length > maxLinks && `and ${count(all.length - maxLinks)} more`}</details>`}`;
+}
+
+/**
+ * The size and failed steps of a flow, and the button that retries those steps. `children` are further controls. The outcome of a
+ * retry names every step that was not retried.
+ */
+export function FlowStatus({ flow, refresh, children }) {
+  const [outcome, setOutcome] = useState(null);
+  const failed = useMemo(() => failedSteps(flow.jobs), [flow]);
+  const retriable = failed.filter((job) => !isDeadLettered(job));
+  const press = async () => {
+    setOutcome(null);
+    const result = { total: failed.length, retried: 0, problems: [] };
+    for (const job of failed) {
+      const problem = await tryRetry(job);
+      if (problem) result.problems.push({ job, problem });
+      else result.retried++;
+    }
+    setOutcome(result);
+    await refresh();
+  };
+  const question = retriable.length > 1 && {
+    title: `Retry ${plural(retriable.length, 'failed step')}?`,
+    text: 'The steps will run again, followed by the jobs that depend on them. Keep this page open until the retry finishes.',
+    yes: 'Retry steps',
+  };
+  return html`
+    <section class="card flow-status" aria-label="Flow">
+      <div class="heading">
+        <h2>Flow of ${plural(flow.jobs.length, 'job')}${flow.truncated && ' or more'} <small>${stateCounts(flow.jobs)}</small></h2>
+        <div class="buttons">${children}${may('operate') && retriable.length > 0
+          && html`<${Action} kind="main" press=${press} question=${question}>Retry flow<//>`}</div>
+      </div>
+      ${flow.truncated && html`<p class="notice">This flow is too large to show completely. Only the jobs nearest to this one are
+        ${' '}counted, shown and retried, so other steps may have failed too.</p>`}
+      <div role="status">${outcome && html`<${Outcome} ...${outcome} />`}</div>
+      ${failed.length > 0 && html`
+        <div class="failed-steps"><strong class="error">${failed.length === 1 ? 'Failed step' : `${count(failed.length)} failed steps`}</strong>
+          <div><${JobLinks} jobs=${failed} /></div></div>`}
+    </section>`;
+}
+
+/** Retries a step. Returns null, or the reason why the step was not retried. */
+async function tryRetry(job) {
+  if (isDeadLettered(job)) return 'It was moved to a dead letter queue.';
+  try {
+    return await retry(job.id) ? null : 'It had already been retried.';
+  } catch (error) {
+    if (error.status === undefined) throw error;
+    return error.isOutcomeUnknown ? `The retry was not confirmed. ${error.message}` : error.message;
+  }
+}
+
+const Outcome = ({ total, retried, problems }) => html`
+  <div class="notice ${problems.length > 0 ? 'bad' : 'good'}">
+    Retried ${problems.length > 0 && `${count(retried)} of `}${plural(total, 'failed step')}.
+    ${problems.length > 0 && html`<ul class="job-links">${problems.map(({ job, problem }) => html`
+      <li key=${job.id}><${JobLink} job=${job} />: ${problem}</li>`)}</ul>`}
+  </div>`;
+
+/** The flow's status on the page of one of its jobs. A job that is not connected to another has none. */
+export function FlowSummary({ job, flow: { data, error, refresh: refreshFlow }, refresh }) {
+  // A job that belongs to no flow works without one, for example at cluster version 1 or while another shard has no leader.
+  if (!data) return (job.parent || job.dependencies || job.dependents) && error?.status !== 409 && html`<${Failure} error=${error} />`;
+  return data.jobs.length > 1 && html`
+    <${FlowStatus} flow=${data} refresh=${() => Promise.all([refresh(), refreshFlow()])}>
+      <a class="button" href=${to('jobs', job.id, { flow: 'graph' })}>View flow</a>
+    <//>`;
+}

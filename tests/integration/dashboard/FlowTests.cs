@@ -35,7 +35,7 @@ public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassF
             await SaveAsync(page, $"join-{width}");
             await ClickAsync(page.GetByRole(AriaRole.Link, new() { Name = "View flow" }));
             ILocator graph = page.GetByRole(AriaRole.Region, new() { Name = "Graph" });
-            await Expect(graph.GetByRole(AriaRole.Button)).ToHaveAccessibleNameAsync("196 × ConvertScene 196 succeeded");
+            await Expect(graph.GetByRole(AriaRole.Button)).ToHaveAccessibleNameAsync("ConvertScene 196 jobs 196 succeeded");
             await Expect(graph.GetByRole(AriaRole.Link)).ToHaveCountAsync(4);
             await SaveAsync(page, $"flow-{width}");
             await AssertAccessibleAsync(page, width);
@@ -69,7 +69,7 @@ public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassF
         await cluster.PostAsync("v1/queues/clips/jobs", """{"unique":{"key":"scene-0"},"delayMs":600000}""");
         await chromium.VisitAsync(cluster.Http(1), $"jobs/{publish}?flow=graph", async page =>
         {
-            await page.GetByRole(AriaRole.Button, new() { Name = "8 × ConvertScene 2 failed" }).PressAsync("Enter");
+            await page.GetByRole(AriaRole.Button, new() { Name = "ConvertScene 8 jobs 2 failed" }).PressAsync("Enter");
             await Expect(page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Listitem).Nth(1)).ToContainTextAsync("dead");
             await SaveAsync(page, "fold");
             await page.GetByRole(AriaRole.Button, new() { Name = "Close" }).ClickAsync();

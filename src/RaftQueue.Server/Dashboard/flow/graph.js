@@ -25,13 +25,12 @@ function arrange(jobs, currentId) {
   };
 }
 
-function nameOf({ jobs }) {
-  const [first] = jobs;
-  if (jobs.length === 1) return `${first.type ?? 'Job'} ${shortId(first.id)}`;
-  return first.type && jobs.every((job) => job.type === first.type)
-    ? `${count(jobs.length)} × ${first.type}`
-    : plural(jobs.length, 'job');
-}
+/** The type that all of the jobs share. */
+const typeOf = (jobs) => (jobs.every((job) => job.type === jobs[0].type) ? jobs[0].type ?? 'Job' : 'Various types');
+
+const nameOf = ({ jobs }) => `${typeOf(jobs)} ${jobs.length === 1 ? shortId(jobs[0].id) : `(${plural(jobs.length, 'job')})`}`;
+
+const failedFirst = ({ jobs, failed }) => [...new Set([...failed, ...jobs.filter((job) => job.state !== 'succeeded'), ...jobs])];
 
 export function FlowGraph({ jobs, currentId }) {
   const { width, height, nodes, edges } = useMemo(() => arrange(jobs, currentId), [jobs, currentId]);
@@ -59,7 +58,7 @@ export function FlowGraph({ jobs, currentId }) {
     ${open && html`
       <${Dialog} title=${nameOf(open)} close=${() => setOpenKey(null)}>
         <form method="dialog" class="fold-summary"><span>${stateCounts(open.jobs)}</span><button>Close</button></form>
-        <${JobList} jobs=${[...new Set([...open.failed, ...open.jobs.filter((job) => job.state !== 'succeeded'), ...open.jobs])]} />
+        <${JobList} jobs=${failedFirst(open)} />
       <//>`}`;
 }
 
@@ -75,8 +74,9 @@ function Node({ node, isCurrent, open }) {
   const kind = `step${isFold ? ' fold' : ''}${mark ? ' failed' : ''}`;
   return html`<li style=${style}>${isFold
     ? html`<button type="button" class=${kind} title=${title} aria-haspopup="dialog" onClick=${open}>
-        <strong class="clip">${nameOf(node)}</strong> ${mark} <small class=${mark ? 'clip' : 'counts'}>${summary}</small></button>`
+        <strong class="clip">${typeOf(jobs)}</strong> <span>${plural(jobs.length, 'job')} ${mark}</span>
+        ${' '}<small class="clip">${summary}</small></button>`
     : html`<a class=${kind} href=${to('jobs', job.id)} title=${title} aria-current=${isCurrent ? 'true' : null}>
-        <strong class="clip">${job.type ?? 'Job'}</strong> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
+        <strong class="clip">${typeOf(jobs)}</strong> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
         ${' '}<span><${State} of=${job.state} /> ${mark}</span></a>`}</li>`;
 }

@@ -6,7 +6,7 @@ import { count, plural } from '../format.js';
 import { retry } from '../job-lists.js';
 import { Action, Failure, JobLink, State, stateName, states } from '../parts.js';
 import { may } from '../session.js';
-import { failedSteps, isDeadLettered } from './steps.js';
+import { failedSteps, hasMoved } from './steps.js';
 
 const maxShownLinks = 5;
 const maxLinks = 1000; // a job can have up to 10,000 dependencies
@@ -16,7 +16,8 @@ export const useFlow = (id, everyMs) => useLive(`jobs/${encodeURIComponent(id)}/
 /** Counts jobs by state, such as "1 running, 197 succeeded". */
 export function stateCounts(jobs) {
   const byState = Object.groupBy(jobs, (job) => job.state);
-  return states.filter((state) => byState[state]).map((state) => `${count(byState[state].length)} ${stateName(state)}`).join(', ');
+  return states.filter((state) => byState[state])
+    .map((state) => `${count(byState[state].length)} ${stateName(state)}`).join(', ');
 }
 
 /** Lists a job's parent, follow-ups and dependents. The job itself names only the dependents that wait in its own shard. */
@@ -33,7 +34,7 @@ export function relativesOf(job, flow) {
 export const JobList = ({ jobs }) => html`
   <ul class="job-links">${jobs.map((job) => html`
     <li key=${job.id}><${JobLink} job=${job} /> ${job.state && html`<${State} of=${job.state} />`}
-      ${isDeadLettered(job) && html` <small>moved to a dead letter queue</small>`}</li>`)}</ul>`;
+      ${hasMoved(job) && html` <small>moved to another queue</small>`}</li>`)}</ul>`;
 
 /** Links to jobs, with the dead ones first. `flow` supplies the types and states of the jobs that it contains. */
 export function JobLinks({ jobs, flow }) {
@@ -55,7 +56,7 @@ export function JobLinks({ jobs, flow }) {
 export function FlowStatus({ flow, refresh, children }) {
   const [outcome, setOutcome] = useState(null);
   const failed = useMemo(() => failedSteps(flow.jobs), [flow]);
-  const retriable = failed.filter((job) => !isDeadLettered(job));
+  const retriable = failed.filter((job) => !hasMoved(job));
   const press = async () => {
     setOutcome(null);
     const result = { total: failed.length, retried: 0, problems: [] };
@@ -75,7 +76,8 @@ export function FlowStatus({ flow, refresh, children }) {
   return html`
     <section class="card flow-status" aria-label="Flow">
       <div class="heading">
-        <h2>Flow of ${plural(flow.jobs.length, 'job')}${flow.truncated && ' or more'} <small>${stateCounts(flow.jobs)}</small></h2>
+        <h2>Flow of ${plural(flow.jobs.length, 'job')}${flow.truncated && ' or more'} <small
+          >${stateCounts(flow.jobs)}</small></h2>
         <div class="buttons">${children}${may('operate') && retriable.length > 0
           && html`<${Action} kind="main" press=${press} question=${question}>Retry flow<//>`}</div>
       </div>
@@ -83,14 +85,15 @@ export function FlowStatus({ flow, refresh, children }) {
         ${' '}counted, shown and retried, so other steps may have failed too.</p>`}
       <div role="status">${outcome && html`<${Outcome} ...${outcome} />`}</div>
       ${failed.length > 0 && html`
-        <div class="failed-steps"><strong class="error">${failed.length === 1 ? 'Failed step' : `${count(failed.length)} failed steps`}</strong>
+        <div class="failed-steps">
+          <strong class="error">${failed.length === 1 ? 'Failed step' : plural(failed.length, 'failed step')}</strong>
           <div><${JobLinks} jobs=${failed} /></div></div>`}
     </section>`;
 }
 
 /** Retries a step. Returns null, or the reason why the step was not retried. */
 async function tryRetry(job) {
-  if (isDeadLettered(job)) return 'It was moved to a dead letter queue.';
+  if (hasMoved(job)) return 'It was moved to another queue.';
   try {
     return await retry(job.id) ? null : 'It had already been retried.';
   } catch (error) {
@@ -108,8 +111,9 @@ const Outcome = ({ total, retried, problems }) => html`
 
 /** The flow's status on the page of one of its jobs. A job that is not connected to another has none. */
 export function FlowSummary({ job, flow: { data, error, refresh: refreshFlow }, refresh }) {
-  // A job that belongs to no flow works without one, for example at cluster version 1 or while another shard has no leader.
-  if (!data) return (job.parent || job.dependencies || job.dependents) && error?.status !== 409 && html`<${Failure} error=${error} />`;
+  // An error matters only if the job is known to have a flow. At cluster version 1, no job has one.
+  const isExpected = (job.parent || job.dependencies || job.dependents) && error?.code !== 'upgrade_required';
+  if (!data) return isExpected && html`<${Failure} error=${error} />`;
   return data.jobs.length > 1 && html`
     <${FlowStatus} flow=${data} refresh=${() => Promise.all([refresh(), refreshFlow()])}>
       <a class="button" href=${to('jobs', job.id, { flow: 'graph' })}>View flow</a>

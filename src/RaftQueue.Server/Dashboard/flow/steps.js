@@ -8,8 +8,8 @@ const maxPinnedFailures = 4;
 
 const hasEndedBadly = (job) => job?.state === 'dead' || job?.state === 'cancelled';
 
-/** Whether the job died and continues as another job in a dead letter queue. It cannot be retried. */
-export const isDeadLettered = (job) => job.state === 'cancelled' && job.reason !== undefined && job.reason !== 'dependency';
+/** Whether the job died and was then moved, usually to a dead letter queue. It cannot be retried. */
+export const hasMoved = (job) => job.state === 'cancelled' && job.reason !== undefined && job.reason !== 'dependency';
 
 /**
  * Returns the jobs that failed themselves. A job that died with a dependency resumes when that dependency is retried, so it is
@@ -18,7 +18,7 @@ export const isDeadLettered = (job) => job.state === 'cancelled' && job.reason !
 export function failedSteps(jobs) {
   const byId = new Map(jobs.map((job) => [job.id, job]));
   const isConsequence = (job) => job.reason === 'dependency' && job.dependsOn?.some((id) => hasEndedBadly(byId.get(id)));
-  return jobs.filter((job) => isDeadLettered(job) || (job.state === 'dead' && !isConsequence(job)));
+  return jobs.filter((job) => hasMoved(job) || (job.state === 'dead' && !isConsequence(job)));
 }
 
 const predecessorsOf = (job) => new Set([job.parent ?? [], job.dependsOn ?? []].flat());

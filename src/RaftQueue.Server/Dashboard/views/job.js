@@ -3,7 +3,7 @@ import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
 import { FlowSummary, JobLinks, relativesOf, useFlow } from '../flow/parts.js';
-import { dateTime, duration, headline, plural, withShortId } from '../format.js';
+import { dateTime, duration, headline, plural, shortId, withShortId } from '../format.js';
 import { parseJob, pretty } from '../json.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
@@ -87,7 +87,7 @@ function Facts({ job, flow }) {
       ${job.state === 'blocked' && (job.reason === 'dependency'
         ? `Waiting for ${plural(open.length, 'other job')}.`
         : 'Waiting for earlier jobs in its group.')}`,
-    ID: html`<${Copyable} text=${job.id} label="Copy job ID" />`,
+    ID: html`<${Copyable} text=${job.id} label="Copy job ID" /> <small>${shortId(job.id)}</small>`,
     Queue: html`<a href=${to('queues', job.queue)}>${job.queue}</a>`,
     Worker: lease && jobs('worker', lease.worker),
     'Lease expires': at(lease?.expiresAt),
@@ -104,7 +104,7 @@ function Facts({ job, flow }) {
     Limits: job.limits?.join(', '),
     Parent: links(parent),
     'Waiting for': links(open),
-    Dependencies: links(done),
+    'Depends on': links(done),
     Dependents: links(dependents),
     'Follow-ups': links(followUps),
     Schedule: job.schedule && html`<a href=${to('schedules', job.schedule)}>${job.schedule}</a>`,

@@ -77,11 +77,11 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     {
         if (followUps.IsEmpty)
             return;
-        JobId? parent = _state.Successors.IsEnabled ? new JobId(ended.Sequence, _state.Shard, ended.Slot) : null;
         Span<byte> id = stackalloc byte[JobId.TextLength];
         var each = new FollowUp.Reader(followUps);
         if (_entry.NeedsResult)
             writer.WriteArrayHeader(each.Count);
+        JobId? parent = _state.Successors.IsEnabled ? new JobId(ended.Sequence, _state.Shard, ended.Slot) : null;
         bool areAllLocal = true;
         while (each.MoveNext())
         {

@@ -151,6 +151,9 @@ public sealed class FlowTests : IDisposable
     private void AssertFlow(params JobId[] jobs)
     {
         foreach (JobId start in jobs)
-            Assert.Equal(jobs.Select(job => $"{job}").Order(), _shards.Walk(start, out _).ToList().Select(job => $"{job.Id}").Order());
+            Assert.Equal(
+                jobs.Select(job => $"{job}").Order(),
+                _shards.Walk(start, out _).ToList().Select(job => $"{job.Id}").Order()
+            );
     }
 }

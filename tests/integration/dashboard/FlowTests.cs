@@ -109,7 +109,10 @@ public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassF
                 payload = new { scene },
                 unique = new { key = $"scene-{scene}" },
             });
-        JsonElement split = await PostAsync("v1/leases/ack", new { acks = new[] { new { token = (await LeaseAsync(queue))[0], then } } });
+        JsonElement split = await PostAsync(
+            "v1/leases/ack",
+            new { acks = new[] { new { token = (await LeaseAsync(queue))[0], then } } }
+        );
         JsonElement parts = split.GetProperty("results")[0].GetProperty("then");
         JsonElement join = await PostAsync($"v1/queues/{queue}/jobs", new { type = "JoinScenes", dependsOn = parts });
         JsonElement publish = await PostAsync(

@@ -5,7 +5,7 @@ import { to } from '../address.js';
 import { count, list, plural, shortId } from '../format.js';
 import { Dialog, State, stateName } from '../parts.js';
 import { JobList, stateCounts } from './parts.js';
-import { fold } from './steps.js';
+import { fold, hasMoved } from './steps.js';
 
 const nodeSize = { width: 156, height: 76 }; // two nodes fit side by side on a phone
 
@@ -78,5 +78,5 @@ function Node({ node, isCurrent, open }) {
         ${' '}<small class="clip">${summary}</small></button>`
     : html`<a class=${kind} href=${to('jobs', job.id)} title=${title} aria-current=${isCurrent ? 'true' : null}>
         <strong class="clip">${typeOf(jobs)}</strong> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
-        ${' '}<span><${State} of=${job.state} /> ${mark}</span></a>`}</li>`;
+        ${' '}<span><${State} of=${hasMoved(job) ? 'moved' : job.state} /> ${mark}</span></a>`}</li>`;
 }

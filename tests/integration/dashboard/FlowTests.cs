@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using RaftQueue.Cli.Tests;
 using static Microsoft.Playwright.Assertions;
@@ -29,7 +28,7 @@ public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassF
             await page.SetViewportSizeAsync(width, 800);
             await ClickAsync(page.GetByRole(AriaRole.Link, new() { Name = "Dead" }));
             // The user opens a job that only died with its dependencies, which is the longest way to the cause.
-            await ClickAsync(page.GetByRole(AriaRole.Link, new() { NameRegex = new Regex(@"^JoinScenes #\d+") }));
+            await ClickAsync(page.GetByRole(AriaRole.Link, new() { Name = "JoinScenes #" }));
             await Expect(page.GetByRole(AriaRole.Definition).GetByRole(AriaRole.Link, new() { Name = "ConvertScene #" }).First)
                 .ToBeVisibleAsync();
             await SaveAsync(page, $"join-{width}");

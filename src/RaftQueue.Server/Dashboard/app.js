@@ -12,6 +12,7 @@ import { Jobs } from './views/jobs.js';
 import { Job } from './views/job.js';
 import { Flow } from './views/flow.js';
 import { Schedules } from './views/schedules.js';
+import { NamedLimits } from './views/named-limits.js';
 import { Workers } from './views/workers.js';
 import { Cluster } from './views/cluster.js';
 import { Tokens } from './views/tokens.js';
@@ -26,6 +27,7 @@ const views = [
       ? html`<${address.filter.has('flow') ? Flow : Job} key=${address.name} id=${address.name} />`
       : html`<${Jobs} filter=${address.filter} />`) },
   { view: 'schedules', title: 'Schedules', Page: Schedules },
+  { view: 'limits', title: 'Limits', Page: NamedLimits },
   { view: 'workers', title: 'Workers', Page: Workers },
   { view: 'cluster', title: 'Cluster', Page: Cluster },
   { view: 'tokens', title: 'Tokens', Page: Tokens, isAllowed: () => may('admin'), requires: 'the admin role' },

@@ -33,6 +33,24 @@ public sealed class ManyReadsTests
         Assert.Equal(Enumerable.Range(0, 40), order);
     }
 
+    /// <summary>The iteration that finishes the remaining inputs consumes the wakeup of an input that arrived after them.</summary>
+    [Fact]
+    public void AnInputThatArrivesDuringASlowBatchRunsWithoutAnotherWakeup()
+    {
+        using var cluster = new SimulatedCluster(1, 1, seed: 413);
+        cluster.StartAll();
+        var loop = new ApplyLoop(cluster.AwaitLeader().Node!.Parts.Shared);
+        var order = new List<string>();
+        loop.Post(() => cluster.Clock.AdvanceMs(10));
+        loop.Post(() => order.Add("remaining"));
+        Assert.Equal(0, loop.RunOnce());
+        loop.Post(() => order.Add("late"));
+        long due;
+        do due = loop.RunOnce();
+        while (due != ILoopBody.Never);
+        Assert.Equal(["remaining", "late"], order);
+    }
+
     /// <summary>
     /// Hundreds of concurrent long listings must neither block applying entries nor make the loop appear stuck.
     /// </summary>

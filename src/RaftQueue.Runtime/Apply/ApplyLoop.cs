@@ -77,7 +77,8 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
                 break;
         }
 
-        return _nextInput < _inputs.Count;
+        // An iteration that continues an earlier batch does not take from the inbox, although it consumes the wakeup.
+        return _nextInput < _inputs.Count || !_inbox.IsEmpty;
     }
 
     private void SetOutOfSpace(bool outOfSpace)

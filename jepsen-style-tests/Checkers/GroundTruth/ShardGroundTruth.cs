@@ -188,6 +188,7 @@ public sealed class ShardGroundTruth
         _model.Index = header.Index.Value;
         bool isBetween = _model.HasRunningOperations;
         _model.RaiseClusterVersion(header.ClusterVersion);
+        _model.HasParents |= header.ClusterVersion >= ClusterVersions.Flows;
         _model.Begin(header.TimestampMs);
         _entries.Add((_model.Now, header.Term.Value));
         ReadOnlySpan<byte> commands = entry[EntryHeader.Size..];

@@ -144,7 +144,7 @@ public sealed partial class JobModel
             AppendLog(job!, item, endsLease: true);
             end(job!, item);
             OnJobChanged(job!);
-            rows.Add("Ok" + EnqueueFollowUps(item.FollowUps));
+            rows.Add("Ok" + EnqueueFollowUps(item.FollowUps, job!));
             TrimAfterFinish();
         }
 

@@ -35,6 +35,7 @@ internal static class JobEndpoints
         );
         routes.MapGetAndHead("/v1/jobs", server.Handle(AccessPolicy.Read, WorkLane.NewWork, JobListing.ListAsync));
         routes.MapGetAndHead("/v1/jobs/{id}/logs", server.Handle(ReadJob, WorkLane.NewWork, JobLogEndpoint.GetAsync));
+        routes.MapGetAndHead("/v1/jobs/{id}/flow", server.Handle(AccessPolicy.Read, WorkLane.NewWork, FlowEndpoint.GetAsync));
         routes.MapGetAndHead("/v1/jobs/{id}", server.Handle(ReadJob, WorkLane.NewWork, GetAsync));
         routes.MapGetAndHead(
             "/v1/jobs/{id}/dependencies",

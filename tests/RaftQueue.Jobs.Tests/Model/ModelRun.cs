@@ -523,6 +523,7 @@ public sealed partial class ModelRun : IDisposable
             _model.FireCodes.Enqueue(code);
         _model.Index = _index;
         _model.RaiseClusterVersion(_local.Store.ClusterVersion);
+        _model.HasParents = _local.Store.ClusterVersion >= Primitives.ClusterVersions.Flows;
         _model.Begin(_now);
         for (int i = 0; i < results.Count; i++)
             Compare(_pending[i], results[i]);

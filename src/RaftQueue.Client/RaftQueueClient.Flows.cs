@@ -4,7 +4,7 @@ public sealed partial class RaftQueueClient
 {
     /// <summary>
     /// Returns the jobs that are connected to a job through follow-ups and dependencies, or null if the job does not exist. The
-    /// flow ends at jobs that no longer exist or that the token may not read.
+    /// flow ends at jobs that the token may not read. A removed job still connects its follow-ups and dependents.
     /// </summary>
     /// <exception cref="RaftQueueException">The cluster version is 1 (<c>upgrade_required</c>).</exception>
     public Task<Flow?> GetFlowAsync(string id, CancellationToken cancellationToken = default) =>

@@ -7,8 +7,9 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A breadth-first search for the jobs that are connected to one job through parents and dependencies. It advances in short
-/// steps, each of which reads one shard (<see cref="JobStore.Advance"/>). The search does not continue past a job that has been
-/// removed or whose queue is not allowed. Not thread-safe: one step must end before the next begins.
+/// steps, each of which reads one shard (<see cref="JobStore.Advance"/>). The search does not continue past a job whose queue is
+/// not allowed. From a removed job, it continues only to the successors. Not thread-safe: one step must end before the next
+/// begins.
 /// </summary>
 public sealed class FlowWalk
 {
@@ -26,6 +27,7 @@ public sealed class FlowWalk
     private readonly HashSet<JobId> _seen = [];
     private readonly Dictionary<JobId, FlowJob> _found = [];
     private int _links;
+    private int _removed;
     private int _shard;
 
     /// <param name="allowedQueues">The <see cref="QueuePatterns"/> of the jobs that may be shown.</param>
@@ -57,6 +59,7 @@ public sealed class FlowWalk
                     {
                         Parent = job.Parent is { } parent && _found.ContainsKey(parent) ? parent : null,
                         DependsOn = [.. job.DependsOn.Where(_found.ContainsKey)],
+                        Copy = job.Copy is { } copy && _found.ContainsKey(copy) ? copy : null,
                     }
                 ),
         ];
@@ -94,7 +97,13 @@ public sealed class FlowWalk
     private int Visit(ShardState state, in JobId id)
     {
         if (!state.TryFind(id, out JobRecord job))
+        {
+            // A removed job still connects its successors, but cannot start a flow. The limit bounds the pending lookups.
+            if (_found.Count > 0 && _removed++ < MaxJobs)
+                DiscoverSuccessors(id);
             return 0;
+        }
+
         byte[] queue = state.Queues.At(job.Queue).Name;
         if (!QueuePatterns.Match(_allowedQueues, queue))
         {
@@ -119,8 +128,7 @@ public sealed class FlowWalk
             Discover(dependsOn[i]);
         }
 
-        foreach (Queue<Lookup> shard in _pending)
-            shard.Enqueue(new Lookup(default, Successors.Before(id)));
+        DiscoverSuccessors(id);
         ReadOnlySpan<byte> type = JobContent.FindText(rare.Content, ContentField.Type);
         _found[id] = new FlowJob(
             id,
@@ -129,7 +137,8 @@ public sealed class FlowWalk
             job.State,
             job.State is JobState.Dead or JobState.Cancelled ? job.Reason : JobReason.None,
             rare.Parent,
-            dependsOn
+            dependsOn,
+            rare.MovedTo.IsNone ? null : rare.MovedTo.Id
         );
         return dependsOn.Length;
     }
@@ -143,6 +152,12 @@ public sealed class FlowWalk
         if (count == LookupsPerStep)
             _pending[state.Shard.Value].Enqueue(new Lookup(default, position));
         return count;
+    }
+
+    private void DiscoverSuccessors(in JobId id)
+    {
+        foreach (Queue<Lookup> shard in _pending)
+            shard.Enqueue(new Lookup(default, Successors.Before(id)));
     }
 
     private void Discover(in JobId id)

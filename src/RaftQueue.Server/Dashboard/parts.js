@@ -107,7 +107,7 @@ export function Action({ press, question, kind = 'plain', label, title, disabled
       onClick=${question ? () => setAsking(true) : run}>${children}</button>
     ${asking && html`
       <${Dialog} title=${question.title} close=${() => setAsking(false)}>
-        <p>${question.text}</p>
+        <p>${question.text}</p>${question.details}
         <div class="buttons">
           <button type="button" onClick=${() => setAsking(false)}>Go back</button>
           <button type="button" class=${kind === 'danger' ? 'danger' : 'main'} onClick=${run}>${question.yes}</button>

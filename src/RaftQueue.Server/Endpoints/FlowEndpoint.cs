@@ -52,5 +52,6 @@ internal static class FlowEndpoint
             ["reason"] = job.Reason == JobReason.None ? null : job.Reason.Text(),
             ["parent"] = job.Parent?.ToString(),
             ["dependsOn"] = job.DependsOn.Count == 0 ? null : job.DependsOn.ToJsonArray(static id => id.ToString()),
+            ["copy"] = job.Copy?.ToString(),
         };
 }

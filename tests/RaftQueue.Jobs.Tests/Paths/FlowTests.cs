@@ -91,12 +91,19 @@ public sealed class FlowTests : IDisposable
         AssertFlow(parent);
     }
 
-    [Fact]
-    public void AFlowEndsAtARemovedParent()
+    [Theory, MemberData(nameof(Shards))]
+    public void TheSuccessorsOfARemovedJobStayInOneFlow(int shard)
     {
-        (JobId parent, JobId child) = Spawn(BulkShard.QueueOf(1, "next"), new PlainJob(), new PlainJob { KeepMs = 0 });
+        JobId parent = _shards.Enqueue(First, new PlainJob { KeepMs = 0 });
+        JobId dependent = _shards.Enqueue(BulkShard.QueueOf(0, "join"), After(parent));
+        ModelFollowUp[] then = [new(BulkShard.QueueOf(shard, "next"), new PlainJob())];
+        _shards.Run(First, CommandType.Ack, Bodies.Ack(_shards.Lease(First), followUps: then));
+        JobId child = _shards.LastCreated;
+
         Assert.Equal(parent with { Slot = 0 }, _shards.Read(child).Parent);
-        Assert.Null(Assert.Single(_shards.Walk(child, out _).ToList()).Parent);
+        AssertFlow(dependent, child);
+        Assert.All(_shards.Walk(child, out _).ToList(), job => Assert.True(job is { Parent: null, DependsOn: [] }));
+        Assert.Empty(_shards.Walk(parent, out _).ToList());
     }
 
     [Fact]

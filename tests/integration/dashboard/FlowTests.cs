@@ -10,6 +10,8 @@ namespace RaftQueue.Dashboard.Tests;
 [Collection(InChromium.Name)]
 public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
 {
+    private const string LogLine = "No decoder for the codec prores_raw";
+
     [Theory]
     [InlineData(1280)]
     [InlineData(390)]
@@ -18,36 +20,30 @@ public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassF
         string publish = await CreateFlowAsync("films", scenes: 197, failing: [120]);
         await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
         {
-            int clicks = 0;
-            Task ClickAsync(ILocator target)
-            {
-                clicks++;
-                return target.ClickAsync();
-            }
-
             await page.SetViewportSizeAsync(width, 800);
-            await ClickAsync(page.GetByRole(AriaRole.Link, new() { Name = "Dead" }));
+            await page.GetByRole(AriaRole.Link, new() { Name = "Dead" }).ClickAsync(); // click 1
             // The user opens a job that only died with its dependencies, which is the longest way to the cause.
-            await ClickAsync(page.GetByRole(AriaRole.Link, new() { Name = "JoinScenes #" }));
+            await page.GetByRole(AriaRole.Link, new() { Name = "JoinScenes #" }).ClickAsync(); // click 2
             await Expect(page.GetByRole(AriaRole.Definition).GetByRole(AriaRole.Link, new() { Name = "ConvertScene #" }).First)
                 .ToBeVisibleAsync();
             await SaveAsync(page, $"join-{width}");
-            await ClickAsync(page.GetByRole(AriaRole.Link, new() { Name = "View flow" }));
+            await page.GetByRole(AriaRole.Link, new() { Name = "View flow" }).ClickAsync(); // click 3
             ILocator graph = page.GetByRole(AriaRole.Region, new() { Name = "Graph" });
             await Expect(graph.GetByRole(AriaRole.Button)).ToHaveAccessibleNameAsync("ConvertScene 196 jobs 196 succeeded");
             await Expect(graph.GetByRole(AriaRole.Link)).ToHaveCountAsync(4);
             await SaveAsync(page, $"flow-{width}");
             await AssertAccessibleAsync(page, width);
 
-            await ClickAsync(graph.GetByRole(AriaRole.Link, new() { Name = "Failed" }));
+            await graph.GetByRole(AriaRole.Link, new() { Name = "Failed" }).ClickAsync(); // click 4
+            await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Log", Exact = true }).GetByText(LogLine))
+                .ToBeVisibleAsync();
             await Expect(page.GetByText("UnsupportedCodec").First).ToBeVisibleAsync();
             await Expect(page.GetByRole(AriaRole.Definition).GetByRole(AriaRole.Link, new() { Name = "SplitFilm #" }))
                 .ToBeVisibleAsync();
             await SaveAsync(page, $"step-{width}");
             await AssertAccessibleAsync(page, width);
-            await ClickAsync(page.GetByRole(AriaRole.Button, new() { Name = "Retry flow" }));
+            await page.GetByRole(AriaRole.Button, new() { Name = "Retry flow" }).ClickAsync(); // click 5
             await Expect(page.GetByText("Retried 1 failed step.")).ToBeVisibleAsync();
-            Assert.InRange(clicks, 1, 5);
 
             for (int step = 0; step < 3; step++)
                 await AckAsync([Assert.Single(await LeaseAsync("films"))]);
@@ -80,6 +76,76 @@ public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassF
             await SaveAsync(page, "partial");
         });
         await cluster.DeleteAsync("v1/queues/clips?force=true");
+    }
+
+    [Fact]
+    public async Task ARetryAsksFirstIfTheStepHasFollowUpsOrIsAnotherJob()
+    {
+        JsonElement charge = await cluster.PostAsync("v1/queues/charges/jobs", """{"type":"ChargeCard"}""");
+        var then = new[] { new { queue = "refunds", type = "Refund" } };
+        string token = (await LeaseAsync("charges"))[0];
+        await PostAsync(
+            "v1/leases/nack",
+            new
+            {
+                nacks = new[]
+                {
+                    new
+                    {
+                        token,
+                        dead = true,
+                        then,
+                    },
+                },
+            }
+        );
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{charge.GetProperty("id")}", async page =>
+        {
+            ILocator dialog = page.GetByRole(AriaRole.Dialog);
+            await page.GetByRole(AriaRole.Button, new() { Name = "Retry flow" }).ClickAsync();
+            await Expect(dialog).ToContainTextAsync("already enqueued Refund #");
+            await SaveAsync(page, "warning");
+            await Chromium.AssertAccessibleAsync(page);
+            await page.GetByRole(AriaRole.Button, new() { Name = "Go back" }).ClickAsync();
+            Assert.Equal("dead", $"{(await cluster.GetAsync($"v1/jobs/{charge.GetProperty("id")}")).GetProperty("state")}");
+
+            await page.GotoAsync($"{cluster.Http(1)}#/jobs/{await CreateFlowAsync("shorts", scenes: 2, failing: [1])}");
+            await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "PublishFilm" })).ToBeVisibleAsync();
+            await page.GetByRole(AriaRole.Button, new() { Name = "Retry flow" }).ClickAsync();
+            await Expect(dialog.GetByRole(AriaRole.Listitem)).ToContainTextAsync(["ConvertScene #"]);
+            await Expect(dialog).Not.ToContainTextAsync("already enqueued");
+        });
+        foreach (string queue in new[] { "charges", "shorts" })
+            await cluster.DeleteAsync($"v1/queues/{queue}?force=true");
+    }
+
+    [Fact]
+    public async Task ADeadLetteredStepOfARemovedParentIsReplacedByItsCopy()
+    {
+        await cluster.PutAsync("v1/queues/mail", """{"deadLetterQueue":"mail-dead"}""");
+        await cluster.PostAsync("v1/queues/mail/jobs", """{"keepMs":0}""");
+        var then = new[] { new { queue = "mail", type = "SendMail" } };
+        await PostAsync("v1/leases/ack", new { acks = new[] { new { token = (await LeaseAsync("mail"))[0], then } } });
+        await PostAsync("v1/leases/nack", new { nacks = new[] { new { token = (await LeaseAsync("mail"))[0], dead = true } } });
+        string token = Assert.Single(await LeaseAsync("mail-dead"));
+        JsonElement copy = (await cluster.GetAsync("v1/jobs?queue=mail-dead")).GetProperty("jobs")[0];
+        await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
+        {
+            // Without its slow poll, only the change of the job's state can refresh the flow.
+            await page.EvaluateAsync(
+                "() => { const set = setTimeout; window.setTimeout = (run, ms) => (ms >= 30000 ? 0 : set(run, ms)); }"
+            );
+            await page.GotoAsync($"{cluster.Http(1)}#/jobs/{copy.GetProperty("id")}");
+            ILocator flow = page.GetByRole(AriaRole.Region, new() { Name = "Flow" });
+            await Expect(flow).ToContainTextAsync("Flow of 2 jobs 1 running");
+            await AckAsync([token]);
+            await Expect(flow).ToContainTextAsync("1 succeeded");
+            await Expect(flow).Not.ToContainTextAsync("Failed step");
+
+            await page.GetByRole(AriaRole.Link, new() { Name = "View flow" }).ClickAsync();
+            await Expect(page.GetByText("related through a job that no longer exists")).ToBeVisibleAsync();
+            await SaveAsync(page, "siblings");
+        });
     }
 
     private static async Task AssertAccessibleAsync(IPage page, int width)
@@ -125,6 +191,7 @@ public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassF
             token = tokens[scene],
             dead = true,
             error = "UnsupportedCodec: the scene cannot be decoded",
+            logs = new[] { new { message = LogLine, level = "error" } },
         });
         await PostAsync("v1/leases/nack", new { nacks });
         return publish.GetProperty("id").GetString()!;

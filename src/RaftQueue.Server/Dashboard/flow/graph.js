@@ -16,6 +16,7 @@ function arrange(jobs, currentId) {
   for (const edge of edges) graph.setEdge(edge.from.key, edge.to.key, {});
   layout(graph);
   return {
+    hasGaps: !isConnected(nodes, edges),
     width: Math.ceil(graph.graph().width),
     height: Math.ceil(graph.graph().height),
     nodes: nodes.map((node) => ({
@@ -23,6 +24,14 @@ function arrange(jobs, currentId) {
     })),
     edges: edges.map((edge) => ({ ...edge, points: graph.edge(edge.from.key, edge.to.key).points })),
   };
+}
+
+function isConnected(nodes, edges) {
+  const reached = new Set([nodes[0]]);
+  for (const node of reached) {
+    for (const edge of edges) if (edge.from === node || edge.to === node) reached.add(edge.from).add(edge.to);
+  }
+  return reached.size === nodes.length;
 }
 
 /** The type that all of the jobs share. */
@@ -33,7 +42,7 @@ const nameOf = ({ jobs }) => `${typeOf(jobs)} ${jobs.length === 1 ? shortId(jobs
 const failedFirst = ({ jobs, failed }) => [...new Set([...failed, ...jobs.filter((job) => job.state !== 'succeeded'), ...jobs])];
 
 export function FlowGraph({ jobs, currentId }) {
-  const { width, height, nodes, edges } = useMemo(() => arrange(jobs, currentId), [jobs, currentId]);
+  const { width, height, nodes, edges, hasGaps } = useMemo(() => arrange(jobs, currentId), [jobs, currentId]);
   const [openKey, setOpenKey] = useState(null); // the ID of a job in the fold whose jobs are listed
   const open = nodes.find((node) => node.jobs.some((job) => job.id === openKey));
   const viewport = useRef(null);
@@ -53,7 +62,8 @@ export function FlowGraph({ jobs, currentId }) {
         <ol>${nodes.map((node) => html`
           <${Node} key=${node.key} node=${node} isCurrent=${node.key === currentId} open=${() => setOpenKey(node.key)} />`)}</ol>
       </div></div>
-      <p class="legend quiet"><span class="key">Dependency</span> <span class="key dashed">Follow-up</span></p>
+      <p class="legend quiet"><span class="key">Dependency</span> <span class="key dashed">Follow-up</span>
+        ${hasGaps && html`<span>Unconnected jobs are related through a job that no longer exists.</span>`}</p>
     </section>
     ${open && html`
       <${Dialog} title=${nameOf(open)} close=${() => setOpenKey(null)}>

@@ -1,8 +1,8 @@
 // The components that the job view and the flow view share: links to related jobs, the failed steps and the retry action.
-import { html, useMemo, useState } from '../lib/preact.js';
+import { html, useEffect, useMemo, useRef, useState } from '../lib/preact.js';
 import { to } from '../address.js';
 import { useLive } from '../api.js';
-import { count, plural } from '../format.js';
+import { count, plural, shortId } from '../format.js';
 import { retry } from '../job-lists.js';
 import { Action, Failure, JobLink, State, stateName, states } from '../parts.js';
 import { may } from '../session.js';
@@ -12,6 +12,17 @@ const maxShownLinks = 5;
 const maxLinks = 1000; // a job can have up to 10,000 dependencies
 
 export const useFlow = (id, everyMs) => useLive(`jobs/${encodeURIComponent(id)}/flow`, everyMs);
+
+/** The flow for a job's page. Reading a flow is expensive, so it is polled slowly, and when the job's state changes. */
+export function useFlowOfJob(id, state) {
+  const flow = useFlow(id, 30_000);
+  const previous = useRef(state);
+  useEffect(() => {
+    if (previous.current) flow.refresh();
+    previous.current = state;
+  }, [state]);
+  return flow;
+}
 
 /** Counts jobs by state, such as "1 running, 197 succeeded". */
 export function stateCounts(jobs) {
@@ -53,14 +64,14 @@ export function JobLinks({ jobs, flow }) {
  * The size and failed steps of a flow, and the button that retries those steps. `children` are further controls. The outcome of a
  * retry names every step that was not retried.
  */
-export function FlowStatus({ flow, refresh, children }) {
+export function FlowStatus({ flow, currentId, refresh, children }) {
   const [outcome, setOutcome] = useState(null);
   const failed = useMemo(() => failedSteps(flow.jobs), [flow]);
   const retriable = failed.filter((job) => !hasMoved(job));
   const press = async () => {
     setOutcome(null);
-    const result = { total: failed.length, retried: 0, problems: [] };
-    for (const job of failed) {
+    const result = { total: retriable.length, retried: 0, problems: [] };
+    for (const job of retriable) {
       const problem = await tryRetry(job);
       if (problem) result.problems.push({ job, problem });
       else result.retried++;
@@ -68,10 +79,13 @@ export function FlowStatus({ flow, refresh, children }) {
     setOutcome(result);
     await refresh();
   };
-  const question = retriable.length > 1 && {
+  const followUps = Map.groupBy(flow.jobs, (job) => job.parent);
+  const question = retriable.some((job) => job.id !== currentId || followUps.has(job.id)) && {
     title: `Retry ${plural(retriable.length, 'failed step')}?`,
-    text: 'The steps will run again, followed by the jobs that depend on them. Keep this page open until the retry finishes.',
-    yes: 'Retry steps',
+    text: retriable.length === 1 ? 'This step will run again, followed by the jobs that depend on it.'
+      : 'These steps will run again, followed by the jobs that depend on them. Keep this page open until the retry finishes.',
+    details: html`<${StepsToRetry} steps=${retriable} followUps=${followUps} />`,
+    yes: retriable.length === 1 ? 'Retry step' : 'Retry steps',
   };
   return html`
     <section class="card flow-status" aria-label="Flow">
@@ -91,9 +105,21 @@ export function FlowStatus({ flow, refresh, children }) {
     </section>`;
 }
 
+/** Lists steps, starting with those that have follow-ups. `followUps` maps a job's ID to its follow-ups. */
+function StepsToRetry({ steps, followUps }) {
+  const { risky = [], plain = [] } = Object.groupBy(steps, (job) => (followUps.has(job.id) ? 'risky' : 'plain'));
+  const describe = ([first, ...others]) =>
+    `${first.type ?? 'Job'} ${shortId(first.id)}${others.length > 0 ? ` and ${plural(others.length, 'other job')}` : ''}`;
+  return html`
+    ${risky.length > 0 && html`<p class="notice">A retry does not cancel or undo the follow-ups that a step has enqueued. If they
+      ${' '}compensate for the failure, as a refund does, it may not be safe to run the step again.</p>`}
+    <ul class="job-links steps-to-retry">${[...risky, ...plain].map((job) => html`
+      <li key=${job.id}><${JobLink} job=${job} /> in ${job.queue}${followUps.has(job.id)
+        && html` <strong>has already enqueued ${describe(followUps.get(job.id))}</strong>`}</li>`)}</ul>`;
+}
+
 /** Retries a step. Returns null, or the reason why the step was not retried. */
 async function tryRetry(job) {
-  if (hasMoved(job)) return 'It was moved to another queue.';
   try {
     return await retry(job.id) ? null : 'It had already been retried.';
   } catch (error) {
@@ -115,7 +141,7 @@ export function FlowSummary({ job, flow: { data, error, refresh: refreshFlow }, 
   const isExpected = (job.parent || job.dependencies || job.dependents) && error?.code !== 'upgrade_required';
   if (!data) return isExpected && html`<${Failure} error=${error} />`;
   return data.jobs.length > 1 && html`
-    <${FlowStatus} flow=${data} refresh=${() => Promise.all([refresh(), refreshFlow()])}>
+    <${FlowStatus} flow=${data} currentId=${job.id} refresh=${() => Promise.all([refresh(), refreshFlow()])}>
       <a class="button" href=${to('jobs', job.id, { flow: 'graph' })}>View flow</a>
     <//>`;
 }

@@ -13,12 +13,13 @@ export const hasMoved = (job) => job.state === 'cancelled' && job.reason !== und
 
 /**
  * Returns the jobs that failed themselves. A job that died with a dependency resumes when that dependency is retried, so it is
- * included only if none of its dependencies in the flow is dead or cancelled.
+ * included only if none of its dependencies in the flow is dead or cancelled. A moved job is replaced by its copy, if that is
+ * in the flow.
  */
 export function failedSteps(jobs) {
   const byId = new Map(jobs.map((job) => [job.id, job]));
   const isConsequence = (job) => job.reason === 'dependency' && job.dependsOn?.some((id) => hasEndedBadly(byId.get(id)));
-  return jobs.filter((job) => hasMoved(job) || (job.state === 'dead' && !isConsequence(job)));
+  return jobs.filter((job) => (hasMoved(job) && !job.copy) || (job.state === 'dead' && !isConsequence(job)));
 }
 
 const predecessorsOf = (job) => new Set([job.parent ?? [], job.dependsOn ?? []].flat());

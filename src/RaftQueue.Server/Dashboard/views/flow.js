@@ -15,7 +15,7 @@ export function Flow({ id }) {
   return html`
     <${Heading} title="Flow"><a class="button" href=${to('jobs', id)}>Back to job</a><//>
     <${Failure} error=${error ?? loadError} />
-    ${data && html`<${FlowStatus} flow=${data} refresh=${refresh} />`}
+    ${data && html`<${FlowStatus} flow=${data} currentId=${id} refresh=${refresh} />`}
     ${data && FlowGraph
       ? html`<${FlowGraph} jobs=${data.jobs} currentId=${id} />`
       : !error && !loadError && html`<${Empty}>Loading…<//>`}`;

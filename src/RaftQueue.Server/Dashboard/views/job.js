@@ -2,7 +2,7 @@
 import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
-import { FlowSummary, JobLinks, relativesOf, useFlow } from '../flow/parts.js';
+import { FlowSummary, JobLinks, relativesOf, useFlowOfJob } from '../flow/parts.js';
 import { count, dateTime, duration, headline, plural, shortId, withShortId } from '../format.js';
 import { JobLog, ReleaseNotice } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
@@ -17,7 +17,7 @@ const readJob = (path) => get(path, parseJob);
 export function Job({ id }) {
   const path = `jobs/${encodeURIComponent(id)}`;
   const { data: job, error, refresh } = useLive(path, 1000, readJob);
-  const flow = useFlow(id, 3000);
+  const flow = useFlowOfJob(id, job?.state);
   const [isEditing, setEditing] = useState(false);
   if (!job) return html`<${Heading} title="Job" /><${Failure} error=${error} />`;
   const close = async () => {

@@ -122,13 +122,13 @@ public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassF
     [Fact]
     public async Task ADeadLetteredStepOfARemovedParentIsReplacedByItsCopy()
     {
-        await cluster.PutAsync("v1/queues/mail", """{"deadLetterQueue":"mail-dead"}""");
+        await cluster.PutAsync("v1/queues/mail", """{"deadLetterQueue":"bounces"}""");
         await cluster.PostAsync("v1/queues/mail/jobs", """{"keepMs":0}""");
         var then = new[] { new { queue = "mail", type = "SendMail" } };
         await PostAsync("v1/leases/ack", new { acks = new[] { new { token = (await LeaseAsync("mail"))[0], then } } });
         await PostAsync("v1/leases/nack", new { nacks = new[] { new { token = (await LeaseAsync("mail"))[0], dead = true } } });
-        string token = Assert.Single(await LeaseAsync("mail-dead"));
-        JsonElement copy = (await cluster.GetAsync("v1/jobs?queue=mail-dead")).GetProperty("jobs")[0];
+        string token = Assert.Single(await LeaseAsync("bounces"));
+        JsonElement copy = (await cluster.GetAsync("v1/jobs?queue=bounces")).GetProperty("jobs")[0];
         await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
         {
             // Without its slow poll, only the change of the job's state can refresh the flow.

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
 using RaftQueue.Extensions.Hosting;
@@ -16,7 +17,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     private readonly TestWorker _worker;
     private bool _isDisposed;
 
-    internal TestQueue(IServiceProvider services, TimeProvider time)
+    internal TestQueue(IServiceProvider services, TimeProvider time, JsonSerializerOptions? json)
     {
         IReadOnlyList<JobHandlers> queues = JobHandlers.Of(services.GetServices<JobHandlers.Registration>());
         _node = new InProcessNode(time);
@@ -26,6 +27,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
             {
                 Servers = [new Uri(InProcessNode.Address)],
                 Handler = _handler,
+                Json = json,
                 EnqueueFilter = JobHandlers.CreateEnqueueFilter(services),
                 // No request is ever lost, so a retry would only delay a rejection, and a timeout would only disturb debugging.
                 RetryFor = TimeSpan.Zero,
@@ -55,6 +57,12 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
                 .Select(job => job.IsFinished ? job with { Progress = null } : job)
         );
 
+    /// <summary>
+    /// Gets or sets the number of attempts after which <see cref="RunDueJobsAsync"/> fails, so that jobs that stay due forever do
+    /// not hang the test. The default is 10,000.
+    /// </summary>
+    public int MaxRuns { get; set; } = 10_000;
+
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
     public async ValueTask DisposeAsync()
@@ -79,12 +87,15 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     /// <summary>
     /// Runs the handlers of all due jobs, including jobs that those handlers enqueue, until no job can start. A failed job is due
     /// again only after its backoff, and a rate limit frees permits only as time passes, so advance the clock to run such jobs.
-    /// Paused queues are skipped, and so are dead letter queues without a handler.
+    /// Paused queues are skipped, and so are dead letter queues without a handler. A job that is released without a delay returns
+    /// to the front of its queue, so that queue is skipped for the rest of the call.
     /// </summary>
     /// <returns>The number of attempts that ran.</returns>
-    /// <exception cref="InvalidOperationException">No handler is registered for a due job.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// No handler is registered for a due job, or a job is still due after <see cref="MaxRuns"/> attempts.
+    /// </exception>
     public Task<int> RunDueJobsAsync(CancellationToken cancellationToken = default) =>
-        Task.Run(() => _worker.RunDueJobsAsync(cancellationToken), cancellationToken);
+        Task.Run(() => _worker.RunDueJobsAsync(MaxRuns, cancellationToken), cancellationToken);
 
     private static bool HasType(Job job, Type type) =>
         job.Type is null || job.Type == JobTypes.NameOf(type) || JobTypes.DerivedTypesOf(type).ContainsKey(job.Type);

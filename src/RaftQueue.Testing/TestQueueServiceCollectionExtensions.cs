@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using RaftQueue.Client;
@@ -14,7 +15,8 @@ public static class TestQueueServiceCollectionExtensions
     /// jobs run only when the test requests it. Call this after the application's own registrations, for example in
     /// <c>ConfigureTestServices</c>. The queue uses the registered <see cref="TimeProvider"/> as its clock.
     /// </summary>
-    public static IServiceCollection AddTestQueue(this IServiceCollection services)
+    /// <param name="json">The application's <see cref="RaftQueueClientOptions.Json"/>, if it sets that option.</param>
+    public static IServiceCollection AddTestQueue(this IServiceCollection services, JsonSerializerOptions? json = null)
     {
         services.RemoveAll<RaftQueueClient>();
         foreach (
@@ -25,7 +27,11 @@ public static class TestQueueServiceCollectionExtensions
                 .ToArray()
         )
             services.Remove(workers);
-        services.AddSingleton(provider => new TestQueue(provider, provider.GetService<TimeProvider>() ?? TimeProvider.System));
+        services.AddSingleton(provider => new TestQueue(
+            provider,
+            provider.GetService<TimeProvider>() ?? TimeProvider.System,
+            json
+        ));
         services.AddSingleton(provider => provider.GetRequiredService<TestQueue>().Client);
         return services;
     }

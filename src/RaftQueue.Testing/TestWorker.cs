@@ -12,23 +12,27 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
     /// <summary>How often, in real time, a running job is checked for cancellation and timeout.</summary>
     private static readonly TimeSpan ExtendInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The queues whose first job was released without a delay in this call, and would therefore run forever.</summary>
+    private readonly HashSet<string> _stuckQueues = new(StringComparer.Ordinal);
+
     private volatile JobRun? _running;
 
     /// <summary>Runs one job of each queue in turn, in order of their names, until none can be leased.</summary>
-    public async Task<int> RunDueJobsAsync(CancellationToken cancellationToken)
+    public async Task<int> RunDueJobsAsync(int maxRuns, CancellationToken cancellationToken)
     {
+        _stuckQueues.Clear();
         int runs = 0;
         for (int before = -1; runs > before; )
         {
             before = runs;
             IReadOnlyList<QueueInfo> all = await client.GetQueuesAsync(cancellationToken).ConfigureAwait(false);
-            foreach (QueueInfo queue in all.Where(queue => queue.Counts.Ready > 0))
+            foreach (QueueInfo queue in all.Where(queue => queue.Counts.Ready > 0 && !_stuckQueues.Contains(queue.Name)))
             {
                 JobHandlers? handlers = queues.FirstOrDefault(each => each.Queue == queue.Name);
                 // A dead letter queue usually has no handler, because it keeps its jobs for an operator.
                 if (handlers is null && all.Any(other => other.Settings.DeadLetterQueue == queue.Name))
                     continue;
-                if (await TryRunNextAsync(queue.Name, handlers, cancellationToken).ConfigureAwait(false))
+                if (await TryRunNextAsync(queue.Name, handlers, runs, maxRuns, cancellationToken).ConfigureAwait(false))
                     runs++;
             }
         }
@@ -42,18 +46,28 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
             ? client.ExtendAsync(new Extend(run.Token, Lease, progress))
             : Task.CompletedTask;
 
-    private async Task<bool> TryRunNextAsync(string queue, JobHandlers? handlers, CancellationToken cancellationToken)
+    private async Task<bool> TryRunNextAsync(
+        string queue,
+        JobHandlers? handlers,
+        int runs,
+        int maxRuns,
+        CancellationToken cancellationToken
+    )
     {
         var options = new WorkerOptions { Queues = [queue], Name = "test" };
         options = (handlers?.Configure(options) ?? options) with { Lease = Lease, ExtendInterval = ExtendInterval };
         var request = new LeaseRequest([queue]) { Lease = Lease, Worker = options.Name };
         if (await client.LeaseAsync(request, cancellationToken).ConfigureAwait(false) is not [var job])
             return false;
-        if (handlers?.Find(job.Type) is not { } handler)
+        JobHandlers.Registration? handler = handlers?.Find(job.Type);
+        if (handler is null || runs >= maxRuns)
         {
             await client.ReleaseAsync(new Release(job.Lease!.Token!), CancellationToken.None).ConfigureAwait(false);
             throw new InvalidOperationException(
-                $"No handler is registered for jobs of type {job.Type ?? "null"} in queue {queue}."
+                handler is null
+                    ? $"No handler is registered for jobs of type {job.Type ?? "null"} in queue {queue}."
+                    : $"Job {job.Id} in queue {queue} is still due after {runs} runs. If jobs reschedule themselves or enqueue "
+                        + "their successors forever, give them a delay. Otherwise, raise TestQueue.MaxRuns."
             );
         }
 
@@ -68,7 +82,10 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         _running = run;
         try
         {
-            return await JobHandlers.HandleAsync(handler, services, run, cancellationToken).ConfigureAwait(false);
+            JobOutcome outcome = await JobHandlers.HandleAsync(handler, services, run, cancellationToken).ConfigureAwait(false);
+            if (outcome is JobOutcome.Return { Delay: null or { Ticks: <= 0 } })
+                _stuckQueues.Add(run.Job.Queue);
+            return outcome;
         }
         finally
         {

@@ -33,7 +33,7 @@ public sealed class ManyReadsTests
         Assert.Equal(Enumerable.Range(0, 40), order);
     }
 
-    /// <summary>The iteration that finishes the remaining inputs consumes the wakeup of an input that arrived after them.</summary>
+    /// <summary>The iteration that finishes a batch consumes the wakeup of an input that arrived in the meantime.</summary>
     [Fact]
     public void AnInputThatArrivesDuringASlowBatchRunsWithoutAnotherWakeup()
     {

@@ -25,6 +25,11 @@ internal sealed class BulkOperations(
     /// </summary>
     private const int JobPoints = 16;
 
+    /// <summary>The number of bytes of a payload or error that can be searched for one point.</summary>
+    private const int TextBytesPerPoint = 128;
+
+    private const int MaxArrivalTextBytes = 512 * 1024;
+
     private readonly OperationScan _scan = new(state, readAhead);
 
     public ResultCode PurgeOrRedrive(CommandType type, ReadOnlySpan<byte> body)
@@ -146,18 +151,21 @@ internal sealed class BulkOperations(
 
     /// <summary>
     /// Scans one extra job, outside the work budget, for each job that was added or changed state since the last call, so that
-    /// producers cannot outrun the scan. This work is proportional to the work that affected those jobs.
+    /// producers cannot outrun the scan. This work is proportional to the work that affected those jobs, except for searching
+    /// text, which is therefore limited. Later entries take the remaining steps.
     /// </summary>
     private void ScanArrivals(RunningOperation operation)
     {
         int arrivals = operation.Record.Arrivals;
         if (arrivals == 0)
             return;
-        operation.Record.Arrivals = 0;
+        ref OperationRecord record = ref operation.Record;
         JobFilter filter = operation.ReadFilter();
         readAhead.BeginTurn();
-        for (; arrivals > 0 && operation.Record.Phase == OperationPhase.Scanning; arrivals--)
+        long searchLimit = _state.Text.SearchedBytes + MaxArrivalTextBytes;
+        for (; arrivals > 0 && record.Phase == OperationPhase.Scanning && _state.Text.SearchedBytes < searchLimit; arrivals--)
             _scan.Step(operation, filter, arrivals);
+        record.Arrivals = record.Phase == OperationPhase.Scanning ? arrivals : 0;
     }
 
     /// <summary>
@@ -175,12 +183,14 @@ internal sealed class BulkOperations(
             // When a queue is deleted, no client can observe the order in which its jobs are removed. They are therefore removed
             // as the scan finds them, which keeps the set of jobs awaiting processing small.
             bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
+            long searchedBefore = _state.Text.SearchedBytes;
             if (mayProcess && operation.Selection.TryFirst(out JobSelection.Entry next))
                 spent += Process(operation, next, share - spent);
             else if (record.Phase == OperationPhase.Scanning)
                 spent += _scan.Step(operation, filter, share - spent);
             else
                 spent += End(operation);
+            spent += (int)((_state.Text.SearchedBytes - searchedBefore) / TextBytesPerPoint);
         }
 
         return spent;

@@ -15,9 +15,6 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
     /// </summary>
     private const int InspectionPoints = 4;
 
-    /// <summary>The number of bytes of a payload or error that can be searched for one point.</summary>
-    private const int TextBytesPerPoint = 128;
-
     /// <summary>
     /// The cost of adding a job to the set that a bulk operation will process, in points of the operation's work budget. The
     /// insert touches a random page, so it costs almost as much as processing the job.
@@ -68,10 +65,8 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         JobRecord job = _jobs.Load(slot);
         if (!operation.Record.Covers(job) || operation.Record.Ignores(job) || !filter.Matches(job))
             return 1;
-        long searchedBefore = _state.Text.SearchedBytes;
         bool matches = !filter.NeedsContent || _state.MatchesDetails(filter, job);
-        int textPoints = (int)((_state.Text.SearchedBytes - searchedBefore) / TextBytesPerPoint);
-        return textPoints + (matches ? Select(operation, job.Sequence, slot) : InspectionPoints);
+        return matches ? Select(operation, job.Sequence, slot) : InspectionPoints;
     }
 
     private int Select(RunningOperation operation, ulong sequence, long slot)

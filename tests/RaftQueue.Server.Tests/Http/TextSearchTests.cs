@@ -82,6 +82,7 @@ public sealed class TextSearchTests(TwoShardNode node) : IClassFixture<TwoShardN
     [InlineData("""{"payloadContains":""}""")]
     [InlineData("""{"errorContains":""}""")]
     [InlineData("""{"id":[]}""")]
+    [InlineData("""{"id":null}""")]
     [InlineData("""{"id":["7"]}""")]
     public async Task AnEmptyOrInvalidCriterionDoesNotSelectAllJobs(string filter) =>
         Assert.Equal(

@@ -161,9 +161,10 @@ public sealed class SearchTests(Chromium chromium, LocalCluster cluster) : IClas
             await page.GetByRole(AriaRole.Link, new() { Name = limit }).ClickAsync();
             await page.GetByRole(AriaRole.Button, new() { Name = $"Edit {limit}" }).ClickAsync();
             await form.GetByLabel("Max concurrent jobs").FillAsync("5");
+            await form.GetByLabel("Rate limit (jobs)").FillAsync("20"); // the default burst follows the rate
             await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
             await Expect(row).ToContainTextAsync("1 of 5");
-            await Expect(row).ToContainTextAsync("100 per 1 s, burst 10");
+            await Expect(row).ToContainTextAsync("20 per 1 s, burst 2");
             await Expect(row).ToContainTextAsync("whole cluster");
             await ConfirmAsync(page, $"Delete {limit}", $"Delete the limit {limit}?");
             await Expect(page.GetByText("No named limits.")).ToBeVisibleAsync();

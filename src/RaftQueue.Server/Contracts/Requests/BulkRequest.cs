@@ -113,7 +113,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
                 _filter.Retrying = FieldReading.Bool(ref reader, _errors, name);
             else if (name is "state" or "tag" or "id" && reader.Kind == ValueKind.Array)
                 ReadCriterionList(ref reader, name);
-            else if (!reader.TryTakeNull())
+            else if (name is "id" || !reader.TryTakeNull()) // a caller that meant specific jobs must not select all
                 ReadCriterion(ref reader, name, name);
         }
     }

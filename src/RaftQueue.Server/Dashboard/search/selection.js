@@ -15,13 +15,14 @@ async function cancel(id) {
 
 /** Only a bulk operation can delete jobs. It names their queue, because a token may be limited to some queues. */
 async function remove(jobs) {
-  const filter = { queue: jobs[0].queue, id: jobs.map((job) => job.id) };
+  const state = [...new Set(jobs.map((job) => job.state))]; // the rows of a search may be outdated
+  const filter = { queue: jobs[0].queue, id: jobs.map((job) => job.id), state };
   const { operation } = await change('POST', 'jobs/bulk', { action: 'delete', filter });
   for (;;) {
-    const { state, changed } = await get(`operations/${operation}`).catch((error) => {
+    const { state: progress, changed } = await get(`operations/${operation}`).catch((error) => {
       throw new ApiError(0, { title: error.message }); // the operation continues, so its outcome is unknown
     });
-    if (state === 'done') return jobs.map((_, index) => (index < changed ? 'deleted' : 'skipped (no longer finished, or gone)'));
+    if (progress === 'done') return jobs.map((_, index) => (index < changed ? 'deleted' : 'skipped (state changed, or gone)'));
     await new Promise((resolve) => { setTimeout(resolve, pollMs); });
   }
 }

@@ -111,6 +111,8 @@ function Form({ limit: { name, concurrency, rate, scope }, defined, saved, cance
       setError(problem);
     }
   };
+  // The server returns the computed default. Sending it back would keep the old burst when the rate changes.
+  const isDefaultBurst = rate?.burst === Math.max(1, Math.floor(rate?.permits / 10));
   const input = (field, value, min, placeholder) =>
     html`<input name=${field} type="number" min=${min} defaultValue=${value} placeholder=${placeholder} />`;
   return html`
@@ -125,7 +127,7 @@ function Form({ limit: { name, concurrency, rate, scope }, defined, saved, cance
           defaultValue=${(rate?.perMs ?? 1000) / 1000} /></label>
       </div>
       <div class="pair">
-        <label>Burst (jobs) ${input('burst', rate?.burst, 1, '10% of rate')}</label>
+        <label>Burst (jobs) ${input('burst', isDefaultBurst ? undefined : rate?.burst, 1, '10% of rate')}</label>
         <label>Scope<select name="scope">
           <option value="shard">each shard</option>
           <option value="cluster" defaultSelected=${scope === 'cluster'}>whole cluster</option>

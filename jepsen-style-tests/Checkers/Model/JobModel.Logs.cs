@@ -14,7 +14,7 @@ public sealed partial class JobModel
     private void AppendLog(ModelJob job, ModelItem item, bool endsLease)
     {
         if (HasJobLogs)
-            job.Log = job.Log.Append(job, item.Logs, Now, endsLease);
+            job.Log = job.Log.Append(job, item.Logs, Now, endsLease, StateIsFull);
     }
 
     private bool IsMergeable(ModelAttempt attempt) => HasJobLogs && attempt.Outcome == AttemptOutcome.Released;

@@ -27,7 +27,7 @@ internal sealed class LeaseVerb<TItem>(
             MaxBytes,
             options.MaxBatchWait,
             item => 100 + length(item),
-            (items, _) => SendAsync(items, CancellationToken.None),
+            (items, _) => SendAsync(items, canBeSplit: items.Count > 1, CancellationToken.None),
             result => result.IsForbidden
         );
 
@@ -39,7 +39,14 @@ internal sealed class LeaseVerb<TItem>(
     /// Sends items and retries those whose result is <c>not_applied</c> or <c>unknown</c>. Retrying is safe because each
     /// operation is idempotent until the job is leased again.
     /// </summary>
-    public async Task<IReadOnlyList<LeaseResult>> SendAsync(IReadOnlyList<TItem> items, CancellationToken cancellationToken)
+    public Task<IReadOnlyList<LeaseResult>> SendAsync(IReadOnlyList<TItem> items, CancellationToken cancellationToken) =>
+        SendAsync(items, canBeSplit: false, cancellationToken);
+
+    private async Task<IReadOnlyList<LeaseResult>> SendAsync(
+        IReadOnlyList<TItem> items,
+        bool canBeSplit,
+        CancellationToken cancellationToken
+    )
     {
         var results = new LeaseResult[items.Count];
         List<int> pending = [.. Enumerable.Range(0, items.Count)];
@@ -56,7 +63,8 @@ internal sealed class LeaseVerb<TItem>(
             {
                 response = await api.SendAsync(RequestOf(sent), cancellationToken).ConfigureAwait(false);
             }
-            catch (RaftQueueException exception) when (MayConcernDiagnostics(exception) && sent.WithoutDiagnostics() is { } plain)
+            catch (RaftQueueException exception)
+                when (ShouldOmitDiagnostics(exception, canBeSplit) && sent.WithoutDiagnostics() is { } plain)
             {
                 response = await api.SendAsync(RequestOf(plain), cancellationToken).ConfigureAwait(false);
             }
@@ -80,10 +88,12 @@ internal sealed class LeaseVerb<TItem>(
 
     /// <summary>
     /// Returns whether log lines or a release reason may have caused a rejection, because the node's release does not know them
-    /// or they made the request too large. Neither may keep a job from finishing.
+    /// or they made the request too large. Neither may keep a job from finishing. A batch that is too large keeps them if the
+    /// batcher will split it, which it does only when the outcome is known.
     /// </summary>
-    private static bool MayConcernDiagnostics(RaftQueueException exception) =>
-        exception.Status == 413 || exception.Errors.Any(error => error.Pointer.Split('/') is [.., "logs" or "reason"]);
+    private static bool ShouldOmitDiagnostics(RaftQueueException exception, bool canBeSplit) =>
+        (exception.Status == 413 && (!canBeSplit || exception.IsOutcomeUnknown))
+        || exception.Errors.Any(error => error.Pointer.Split('/') is [.., "logs" or "reason"]);
 
     private ApiRequest RequestOf(LeaseItems items) =>
         new(HttpMethod.Post, "v1/leases/" + name)

@@ -45,9 +45,14 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
         ulong[] remembered = endsLease ? [] : [.. calls[Math.Max(0, calls.Length + 1 - RememberedCalls)..], hash];
         log.Calls = MemoryMarshal.AsBytes<ulong>(remembered);
 
-        // Finishing work is admitted while the state is full, so it must not make a log larger then.
-        long maxBytes = _state.IsFull ? SizeOf(log.Lines, skipped: 0) : JobLimits.MaxLogBytes;
-        Write(log, lines, repeated, job.Attempt, maxBytes);
+        // Finishing work is admitted while the state is full, so it must not add lines then.
+        if (_state.IsFull)
+        {
+            log.Dropped += count - repeated;
+            lines = default;
+        }
+
+        Write(log, lines, repeated, job.Attempt);
     }
 
     /// <summary>Gives a new job the log of the dead job that it continues.</summary>
@@ -57,7 +62,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
             return;
         Invariant.That(LogView.TryRead(encoded, out LogView log), "the log was already validated");
         log.Calls = default;
-        Write(log, added: default, skipped: 0, attempt: 0, JobLimits.MaxLogBytes);
+        Write(log, added: default, skipped: 0, attempt: 0);
     }
 
     /// <summary>Deletes a job's log. Unlike the other methods, this loads and saves the run data itself.</summary>
@@ -102,10 +107,10 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>Replaces the job's log with the newest of the existing and the added lines that fit.</summary>
-    private void Write(scoped in LogView log, ReadOnlySpan<byte> added, int skipped, uint attempt, long maxBytes)
+    private void Write(scoped in LogView log, ReadOnlySpan<byte> added, int skipped, uint attempt)
     {
         using var kept = new PooledBuffer();
-        long excess = SizeOf(log.Lines, skipped: 0) + SizeOf(added, skipped) - maxBytes;
+        long excess = SizeOf(log.Lines, skipped: 0) + SizeOf(added, skipped) - JobLimits.MaxLogBytes;
         long dropped = log.Dropped;
         int count = 0;
         foreach (LogLine line in new LogLines(log.Lines))

@@ -19,12 +19,13 @@ public ref struct LogLines
 
     public readonly LogLine Current => _current;
 
+    /// <summary>Validates a list, which can hold the lines of a call and one warning about them.</summary>
     public static bool IsValid(ReadOnlySpan<byte> list)
     {
         if (list.IsEmpty)
             return true;
         var reader = new MessagePackReader(list);
-        bool isValid = reader.TryReadArrayHeader(out int count) && count <= JobLimits.MaxLogLinesPerCall;
+        bool isValid = reader.TryReadArrayHeader(out int count) && count <= JobLimits.MaxLogLinesPerCall + 1;
         for (int i = 0; isValid && i < count; i++)
             isValid = LogLine.TryRead(ref reader, out _);
         return isValid;

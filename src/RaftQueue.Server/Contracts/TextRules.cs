@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Unicode;
 
 namespace RaftQueue.Server.Contracts;
@@ -46,6 +47,18 @@ public static class TextRules
         }
     }
 
+    /// <summary>Returns a copy of the text in which each invalid UTF-8 sequence is replaced with U+FFFD.</summary>
+    public static byte[] Repair(ReadOnlySpan<byte> text) => Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(text));
+
+    /// <summary>Returns a copy of JSON text in which invalid UTF-8 and lone surrogates are replaced with U+FFFD.</summary>
+    public static byte[] RepairJson(ReadOnlySpan<byte> json)
+    {
+        byte[] repaired = Repair(json);
+        for (Span<byte> rest = repaired; FirstLoneSurrogate(rest) is >= 0 and int at; rest = rest[at..])
+            @"\ufffd"u8.CopyTo(rest[at..]);
+        return repaired;
+    }
+
     /// <summary>Truncates UTF-8 text to at most <paramref name="maxBytes"/> at a character boundary.</summary>
     public static ReadOnlySpan<byte> Truncate(ReadOnlySpan<byte> utf8, int maxBytes)
     {
@@ -90,7 +103,7 @@ public static class TextRules
         int position = 0;
         while (position < bytes.Length)
         {
-            if (System.Text.Rune.DecodeFromUtf8(bytes[position..], out _, out int size) != System.Buffers.OperationStatus.Done)
+            if (Rune.DecodeFromUtf8(bytes[position..], out _, out int size) != System.Buffers.OperationStatus.Done)
                 break;
             position += size;
         }

@@ -22,7 +22,7 @@ public ref struct ValueReader
 
     /// <summary>
     /// Creates a reader that is positioned at the body's top-level value. A JSON body must already have passed
-    /// <see cref="TextRules.Check"/>.
+    /// <see cref="TextRules.Check"/>, except for values that are only peeked at or skipped.
     /// </summary>
     public ValueReader(ReadOnlySpan<byte> body, BodyFormat format)
     {

@@ -107,6 +107,40 @@ public sealed class WorkerLogTests
     }
 
     [Fact]
+    public async Task ABatchThatIsTooLargeLosesOnlyTheLinesThatDoNotFitAlone()
+    {
+        var accepted = new List<string>();
+        Task<LeaseResult>[] batched = [];
+        RaftQueueClient? client = null;
+        Task<LeaseResult> AckAsync(string token) => client!.AckAsync(new Ack(token) { Logs = [new NewLogLine(token)] });
+        var servers = new FakeServers(request =>
+        {
+            // These calls are made while the first request is in flight, so they form one batch.
+            if (batched.Length == 0)
+                batched = [AckAsync("a"), AckAsync("huge"), AckAsync("b")];
+            JsonElement[] acks = [.. JsonElement.Parse(request.Body).GetProperty("acks").EnumerateArray()];
+            if (acks.SelectMany(Lines).Contains(" huge"))
+                return FakeServers.Problem(413, "payload_too_large");
+            accepted.AddRange(acks.Select(ack => $"{ack.GetProperty("token")}:{string.Concat(Lines(ack))}"));
+            IEnumerable<string> results = acks.Select(ack => $$"""{"token":"{{ack.GetProperty("token")}}","status":"ok"}""");
+            return FakeServers.Json(200, $$"""{"results":[{{string.Join(',', results)}}]}""");
+        });
+        var options = new RaftQueueClientOptions
+        {
+            Servers = [FakeServers.First],
+            Handler = servers,
+            MaxBatchWait = TestTimeout,
+        };
+        using (client = new RaftQueueClient(options))
+        {
+            await AckAsync("first");
+            await Task.WhenAll(batched);
+        }
+
+        Assert.Equal(["first: first", "a: a", "huge:", "b: b"], accepted);
+    }
+
+    [Fact]
     public async Task ALogIsReadAsTypedLines()
     {
         const string Log =

@@ -79,7 +79,7 @@ public sealed class JobLogTests : IDisposable
     }
 
     [Fact]
-    public void AFullStateFinishesJobsWithoutGrowingTheirLogs()
+    public void AFullStateFinishesJobsAndKeepsTheLinesThatTheyHave()
     {
         JobId id = Enqueue();
         List<LeaseToken> lease = _shard.Lease("q");
@@ -87,7 +87,16 @@ public sealed class JobLogTests : IDisposable
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { StateHighWaterPages = 1 }));
         _shard.Run(CommandType.Ack, Bodies.Ack(lease, logs: [.. Large, new("new")]));
         Assert.Equal(JobState.Succeeded, _shard.Replica.Snapshot(id)!.State);
-        Assert.Equal(("1new", 4), (Text(id), _shard.Replica.Log(id)!.Dropped));
+        Assert.Equal(("1old", 4), (Text(id), _shard.Replica.Log(id)!.Dropped));
+
+        ModelLog model = new ModelLog(0, [new("old")]).Append(
+            new(),
+            [.. Large, new("new")],
+            0,
+            endsLease: true,
+            isStateFull: true
+        );
+        Assert.Equal(("old", 4), (Assert.Single(model.Lines).Message, model.Dropped));
     }
 
     [Theory]
@@ -162,6 +171,20 @@ public sealed class JobLogTests : IDisposable
         _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q"), "error 9"));
         Assert.Equal(
             Enumerable.Range(0, 10).Select(i => $"error {i}"),
+            _shard.Replica.Snapshot(id)!.Attempts.Split(';').Select(attempt => attempt.Split(':')[^1])
+        );
+    }
+
+    [Fact]
+    public void ReleasesAfterTenFailuresDisplaceOnlyTheOldest()
+    {
+        JobId id = Enqueue();
+        for (int i = 0; i < 10; i++)
+            _shard.Run(CommandType.Nack, Bodies.Nack(_shard.Lease("q"), $"error {i}", delayMs: 0));
+        for (int i = 0; i < 3; i++)
+            _shard.Run(CommandType.Release, Bodies.Release(_shard.Lease("q"), reason: "busy"));
+        Assert.Equal(
+            [.. Enumerable.Range(1, 9).Select(i => $"error {i}"), "busy x3"],
             _shard.Replica.Snapshot(id)!.Attempts.Split(';').Select(attempt => attempt.Split(':')[^1])
         );
     }

@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A job's log. The model does not count pages, so it does not know that logs stop growing in a full state.</summary>
+/// <summary>A job's log.</summary>
 public sealed record ModelLog(long Dropped, IReadOnlyList<ModelLog.Line> Lines)
 {
     private const int RememberedCalls = 8;
@@ -54,7 +54,7 @@ public sealed record ModelLog(long Dropped, IReadOnlyList<ModelLog.Line> Lines)
     }
 
     /// <summary>Returns the log after a call on the job's current lease.</summary>
-    public ModelLog Append(ModelJob job, IReadOnlyList<Line> sent, long nowMs, bool endsLease)
+    public ModelLog Append(ModelJob job, IReadOnlyList<Line> sent, long nowMs, bool endsLease, bool isStateFull)
     {
         ArgumentNullException.ThrowIfNull(job);
         ArgumentNullException.ThrowIfNull(sent);
@@ -66,14 +66,11 @@ public sealed record ModelLog(long Dropped, IReadOnlyList<ModelLog.Line> Lines)
             .Max();
         if (repeated == sent.Count || (Calls is [.., var last] && last.Fence == job.Fence && last.Lines.SequenceEqual(sent)))
             return this;
-        Line[] all =
-        [
-            .. Lines,
-            .. sent.Skip(repeated).Select(line => line with { AtMs = line.AtMs ?? nowMs, Attempt = job.Attempt }),
-        ];
+        Line[] added = [.. sent.Skip(repeated).Select(line => line with { AtMs = line.AtMs ?? nowMs, Attempt = job.Attempt })];
+        Line[] all = isStateFull ? [.. Lines] : [.. Lines, .. added];
         int size = 0;
         int kept = all.AsEnumerable().Reverse().TakeWhile(line => (size += line.Size) <= JobLimits.MaxLogBytes).Count();
-        return new ModelLog(Dropped + all.Length - kept, all[^kept..])
+        return new ModelLog(Dropped + Lines.Count + added.Length - kept, all[^kept..])
         {
             Calls = endsLease ? [] : [.. Calls.TakeLast(RememberedCalls - 1), (job.Fence, sent)],
         };

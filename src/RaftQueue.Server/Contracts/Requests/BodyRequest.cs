@@ -10,6 +10,12 @@ public abstract class BodyRequest
     public virtual string AuditSummary => "";
 
     /// <summary>
+    /// The nesting depth of the <c>logs</c> members in this kind of body, or null if it has none. Their text may be invalid,
+    /// because <see cref="LogParser"/> repairs it.
+    /// </summary>
+    public virtual int? LogsDepth => null;
+
+    /// <summary>
     /// Reads the reader's current value and records errors in <see cref="RequestScratch.Errors"/>. Called once, by
     /// <see cref="BodyParsing.Run"/>.
     /// </summary>

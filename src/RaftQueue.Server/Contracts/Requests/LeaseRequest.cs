@@ -32,6 +32,8 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     /// </summary>
     public IReadOnlyList<LeaseVerbRequest>? Finish { get; private set; }
 
+    public override int? LogsDepth => 4;
+
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))

@@ -140,8 +140,6 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             case "logs":
                 _logs ??= new LogParser();
                 draft.Update.Logs = _logs.Read(ref reader);
-                if (_logs.Errors.Any)
-                    draft.Refusal = Problem.Invalid(_logs.Errors);
                 break;
             case "priority":
                 draft.Update.Job.Priority = (int?)FieldReading.Integer(ref reader, _values, name, 0, JobLimits.MaxPriority);

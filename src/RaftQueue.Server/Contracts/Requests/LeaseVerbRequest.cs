@@ -41,6 +41,8 @@ public sealed class LeaseVerbRequest(
     /// <summary>The tokens to submit to their shards, in the order of <see cref="Items"/>.</summary>
     public LeaseVerbBatch Batch { get; } = new(verb, shards, key, scratch.Body.Length);
 
+    public override int? LogsDepth => 3;
+
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names[verb].TryOpen(ref reader, _errors, null, out ObjectMembers members))

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using RaftQueue.JobService;
+using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Tests.Access;
 using RaftQueue.Server.Tests.Support;
 
@@ -72,22 +74,83 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
     }
 
     [Theory]
-    [InlineData("""[{}]""")]
-    [InlineData("""[{"message":1}]""")]
-    [InlineData("""[{"message":"a","level":""}]""")]
-    [InlineData("""[{"message":"a","at":"noon"}]""")]
-    [InlineData("""[{"message":"a","attempt":1}]""")]
-    [InlineData("\"text\"")]
-    public async Task AnInvalidLineRejectsOnlyItsToken(string logs)
+    [InlineData("""[{"msg":"a"}]""", "logs/0/msg: Unknown field", """info {"msg":"a"}""")]
+    [InlineData("""[{"message":1}]""", "logs/0/message: Must be a string", """info {"message":1}""")]
+    [InlineData("""[{"message":"a\ud83d","level":"error"}]""", "lone surrogate", "error a\ufffd")]
+    [InlineData("""[{"message":"a","\udc00":1}]""", "lone surrogate", "info a")]
+    [InlineData("""[{"message":"a","level":""}]""", "logs/0/level: Must not be empty", "info a")]
+    [InlineData("""[{"message":"a","level":30}]""", "logs/0/level: Must be a string", "info a")]
+    [InlineData("""[{"message":"a","at":"2026-01-01T00:00:00"}]""", "logs/0/at: Must be an RFC 3339 time", "info a")]
+    [InlineData("""[{"message":"a","at":1767225600}]""", "logs/0/at: Must be a string", "info a")]
+    [InlineData("""[{"message":"a","attempt":1}]""", "logs/0/attempt: Unknown field", "info a")]
+    [InlineData("""["a"]""", "logs/0: Must be an object", "info a")]
+    [InlineData("\"a\"", "logs: Must be an array", "info a")]
+    public async Task AnInvalidLineIsStoredWithAWarningAndTheJobFinishes(string logs, string warning, string stored)
     {
-        (_, string first) = await LeaseNewAsync(Admin, cluster.NewQueue());
-        (_, string second) = await LeaseNewAsync(Admin, cluster.NewQueue());
-        JsonNode reply = await Admin.OkAsync(
-            "POST /v1/leases/ack",
-            $$"""{"acks":[{"token":"{{first}}","logs":{{logs}} },{"token":"{{second}}","logs":[{"message":""}]}]}"""
-        );
-        Assert.Equal(["invalid", "ok"], reply["results"]!.AsArray().Select(result => (string?)result!["status"]));
-        Assert.Contains("logs", (string?)reply["results"]![0]!["detail"], StringComparison.Ordinal);
+        foreach (bool isInLeaseRequest in (bool[])[false, true])
+        {
+            (string id, string token) = await LeaseNewAsync(Admin, cluster.NewQueue());
+            string body = $$"""{"acks":[{"token":"{{token}}","logs":{{logs}} }]}""";
+            JsonNode reply = isInLeaseRequest
+                ? await Admin.OkAsync("POST /v1/leases", $$"""{"queues":["empty"],"finish":{{body}} }""")
+                : await Admin.OkAsync("POST /v1/leases/ack", body);
+            Assert.Equal("ok", (string?)reply["results"]![0]!["status"]);
+            string[] lines = [.. Lines(await Admin.OkAsync($"GET /v1/jobs/{id}/logs"))];
+            Assert.Equal([$"1 {stored}"], lines[1..]);
+            Assert.Matches($"^1 warning .*{warning}", lines[0]);
+        }
+    }
+
+    [Fact]
+    public async Task RepeatedInvalidLinesAddOneWarningAndNoDuplicates()
+    {
+        (string id, string token) = await LeaseNewAsync(Admin, cluster.NewQueue());
+        const string Line = """{"at":"2026-01-01T00:00:00Z","level":30,"message":"a"}""";
+        await CallAsync(Admin, "extend", token, $""" "leaseMs":60000,"logs":[{Line}]""");
+        await CallAsync(Admin, "nack", token, $$""" "logs":[{{Line}},{"message":"b","at":1}]""");
+        Assert.Equal(["1 info a", "1 info b"], Lines(await Admin.OkAsync($"GET /v1/jobs/{id}/logs")).Skip(1));
+    }
+
+    [Fact]
+    public async Task ACallWithTooManyLinesKeepsTheNewest()
+    {
+        (string id, string token) = await LeaseNewAsync(Admin, cluster.NewQueue());
+        string lines = string.Join(',', Enumerable.Range(1, 10_005).Select(i => $$"""{"message":"{{i}}"}"""));
+        await CallAsync(Admin, "ack", token, $""" "logs":[{lines}]""");
+        string[] stored = [.. Lines(await Admin.OkAsync($"GET /v1/jobs/{id}/logs"))];
+        Assert.Equal("1 info 10005", stored[^2]);
+        Assert.Matches("^1 warning .*oldest 5 ", stored[^1]);
+    }
+
+    [Theory]
+    [InlineData(""" "logs":[{"message":"\ud800"}],"result":"\ud800" """)]
+    [InlineData(""" "result":"\ud800","logs":[{"message":"\ud800"}]""")]
+    [InlineData(""" "result":{"logs":"\ud800"}""")]
+    public void InvalidTextOutsideTheLinesIsRejected(string fields)
+    {
+        byte[] body = Encoding.UTF8.GetBytes($$"""{"acks":[{"token":"t",{{fields}} }]}""");
+        Assert.Contains("surrogate", Parsing.Tokens(body, BodyFormat.Json, LeaseVerb.Ack)!.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void InvalidBytesAndKeysInLinesDoNotRejectTheCall()
+    {
+        byte[] json = [.. """{"acks":[{"token":"t","logs":[{"message":"a"""u8, 0xff, .. "\"}]}]}"u8];
+        byte[] start = [0x81, 0xa4, .. "acks"u8, 0x91, 0x82, 0xa5, .. "token"u8, 0xa1, .. "t"u8, 0xa4, .. "logs"u8, 0x91, 0x81];
+        (byte[] Body, BodyFormat Format)[] calls =
+        [
+            (json, BodyFormat.Json),
+            ([.. start, 0xa7, .. "message"u8, 0xa1, 0xff], BodyFormat.MessagePack),
+            ([.. start, 1, 2], BodyFormat.MessagePack),
+        ];
+        foreach ((byte[] body, BodyFormat format) in calls)
+        {
+            var scratch = new RequestScratch();
+            scratch.Body.Write(body);
+            using var request = new LeaseVerbRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 1, null);
+            Assert.Null(BodyParsing.Run(request, scratch, format));
+            Assert.Null(Assert.Single(request.Items).Refusal);
+        }
     }
 
     [Fact]

@@ -13,6 +13,7 @@ public sealed class GuideTests
         using System.Data.Common; using System.Security.Claims; using System.Text.Json; using Microsoft.AspNetCore.Http;
         using Microsoft.EntityFrameworkCore; using Microsoft.Extensions.DependencyInjection; using Microsoft.Extensions.Hosting; using Npgsql;
         using RaftQueue.Client; using RaftQueue.Extensions.Hosting; using RaftQueue.Outbox;
+        using Microsoft.Extensions.Logging.Abstractions;
 
         record Welcome(string To); class WelcomeHandler : Handler<Welcome>;
         record Invoice(decimal Amount); class InvoiceHandler : Handler<Invoice>;
@@ -55,7 +56,7 @@ public sealed class GuideTests
         """;
 
     private const string Parameters = """
-        IHostApplicationBuilder builder, RaftQueueClient queue, JobContext context, string id, string[] files,
+        IHostApplicationBuilder builder, RaftQueueClient queue, JobContext context, string id, string[] files, DbDataSource database,
         JobOutbox outbox, string connectionString, DbConnection connection, DbTransaction transaction, DbContext db, Order order
         """;
 

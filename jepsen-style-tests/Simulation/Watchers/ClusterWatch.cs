@@ -50,7 +50,7 @@ internal sealed class ClusterWatch
         _findings = findings;
         _committed = [.. Enumerable.Range(0, shards).Select(_ => new CommittedLog())];
         _memberships = new MembershipWatch(_committed);
-        _leaders = new LeaderWatch(cluster);
+        _leaders = new LeaderWatch(cluster, _committed);
         Pages = new PageWatch(_raft);
         Disks = new DiskWatch(cluster);
         Upgrades = new UpgradeChecker(cluster, _committed);

@@ -1,5 +1,7 @@
 using RaftQueue.Checkers;
 using RaftQueue.Consensus;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;
@@ -18,6 +20,12 @@ internal sealed class CommittedLog
     private readonly SortedList<long, MembershipRecord> _memberships = [];
 
     public int Count => _entries.Count;
+
+    /// <summary>
+    /// The number of committed commands whose idempotency key is stored even if the key table is full: messages from other
+    /// shards, and commands such as purges that free capacity but are unsafe to repeat.
+    /// </summary>
+    public int UnconditionalKeys { get; private set; }
 
     /// <summary>The index through which every entry is known.</summary>
     public LogIndex KnownTo
@@ -75,6 +83,13 @@ internal sealed class CommittedLog
         if (entry.Membership is { } membership)
             _memberships[entry.Index.Value] = membership;
         _lastByTerm[term.Value] = entry;
+        for (ReadOnlySpan<byte> rest = entry.Commands; CommandFrame.TryTake(ref rest, out CommandFrame frame); )
+        {
+            var type = (CommandType)frame.Type;
+            bool isUnconditional = type.IsFinishing() && !type.IsRepeatable();
+            if (isUnconditional && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope) && envelope.HasKey)
+                UnconditionalKeys++;
+        }
     }
 
     public IReadOnlyList<ReadOnlyMemory<byte>> To(LogIndex end)

@@ -10,7 +10,7 @@ namespace RaftQueue.Simulation;
 /// A leader must step down if its disk or apply loop hangs, and must process work that is due. A node is exempt from the leader
 /// checks while it is paused, shortly after a pause, and while it is stopping.
 /// </summary>
-internal sealed class LeaderWatch(SimulatedCluster cluster)
+internal sealed class LeaderWatch(SimulatedCluster cluster, IReadOnlyList<CommittedLog>? logs = null)
 {
     /// <summary>
     /// How long a stalled leader may take to step down: one election timeout (or the time for news of another leader to arrive),
@@ -36,7 +36,7 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
 
     /// <summary>
     /// The number of idempotency keys by which a shard may exceed its limit. It covers requests made before the first leader
-    /// wrote the settings to the log, and purges, bulk changes and messages from other shards, which are always accepted.
+    /// wrote the settings to the log. Keys that are stored despite a full table are counted separately.
     /// </summary>
     private const long KeyAllowance = 300;
 
@@ -70,7 +70,7 @@ internal sealed class LeaderWatch(SimulatedCluster cluster)
                 node.Id,
                 replica.Shard,
                 store.IdempotencyKeyCount,
-                store.Settings.MaxIdempotencyKeys + KeyAllowance
+                store.Settings.MaxIdempotencyKeys + KeyAllowance + (logs?[replica.Shard.Value].UnconditionalKeys ?? 0)
             );
             if (!isActive || raft.Role != Role.Leader)
             {

@@ -33,6 +33,7 @@ public static class TestQueueServiceCollectionExtensions
             json
         ));
         services.AddSingleton(provider => provider.GetRequiredService<TestQueue>().Client);
+        services.TryAddSingleton<IFrameworkWorker.ManualMode>();
         return services;
     }
 }

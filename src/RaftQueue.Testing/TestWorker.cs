@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
 using RaftQueue.Extensions.Hosting;
 
@@ -59,7 +60,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         var request = new LeaseRequest([queue]) { Lease = Lease, Worker = options.Name };
         if (await client.LeaseAsync(request, cancellationToken).ConfigureAwait(false) is not [var job])
             return false;
-        JobHandlers.Registration? handler = handlers?.Find(job.Type);
+        JobHandler? handler = FindHandler(handlers, job);
         if (handler is null || runs >= maxRuns)
         {
             await client.ReleaseAsync(new Release(job.Lease!.Token!), CancellationToken.None).ConfigureAwait(false);
@@ -77,12 +78,21 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         return true;
     }
 
-    private async Task<JobOutcome> HandleAsync(JobHandlers.Registration handler, JobRun run, CancellationToken cancellationToken)
+    private JobHandler? FindHandler(JobHandlers? handlers, Job job)
+    {
+        if (services.GetServices<IFrameworkWorker>().FirstOrDefault(worker => worker.Accepts(job)) is { } framework)
+            return framework.HandleAsync;
+        return handlers?.Find(job.Type) is { } handler
+            ? (run, token) => JobHandlers.HandleAsync(handler, services, run, token)
+            : null;
+    }
+
+    private async Task<JobOutcome> HandleAsync(JobHandler handler, JobRun run, CancellationToken cancellationToken)
     {
         _running = run;
         try
         {
-            JobOutcome outcome = await JobHandlers.HandleAsync(handler, services, run, cancellationToken).ConfigureAwait(false);
+            JobOutcome outcome = await handler(run, cancellationToken).ConfigureAwait(false);
             if (outcome is JobOutcome.Return { Delay: null or { Ticks: <= 0 } })
                 _stuckQueues.Add(run.Job.Queue);
             return outcome;

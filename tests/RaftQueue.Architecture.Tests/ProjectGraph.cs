@@ -22,6 +22,7 @@ internal static class ProjectGraph
             ["RaftQueue.Client"] = [],
             ["RaftQueue.Extensions.Hosting"] = ["RaftQueue.Client"],
             ["RaftQueue.Testing"] = ["RaftQueue.Extensions.Hosting", "RaftQueue.Server"],
+            ["RaftQueue.Hangfire"] = ["RaftQueue.Extensions.Hosting"],
             ["RaftQueue.Import"] = ["RaftQueue.Client"],
             ["RaftQueue.Outbox"] = ["RaftQueue.Extensions.Hosting"],
             ["RaftQueue.Outbox.EntityFrameworkCore"] = ["RaftQueue.Outbox"],

@@ -22,6 +22,7 @@ public sealed class ReferenceTests
             "System.CommandLine",
         ],
         ["RaftQueue.Extensions.Hosting"] = ["Microsoft.Extensions.Diagnostics.HealthChecks", "Microsoft.Extensions.Hosting"],
+        ["RaftQueue.Hangfire"] = ["Hangfire.Core", "Newtonsoft.Json"],
         ["RaftQueue.Import"] = ["StackExchange.Redis"],
         ["RaftQueue.JobService"] = ["Microsoft.Extensions.Caching.Memory"],
         ["RaftQueue.Kafka"] = ["Confluent.Kafka", "System.CommandLine"],
@@ -83,7 +84,7 @@ public sealed class ReferenceTests
         if (projectName is "RaftQueue.Server" or "RaftQueue" or "RaftQueue.Testing")
             return;
         bool mayUseExtensions =
-            projectName is "RaftQueue.Extensions.Hosting" or "RaftQueue.Outbox" or "RaftQueue.JobService" or "RaftQueue.Faktory";
+            projectName is "RaftQueue.Extensions.Hosting" or "RaftQueue.Hangfire" or "RaftQueue.Outbox" or "RaftQueue.JobService" or "RaftQueue.Faktory";
         Assert.DoesNotContain(AssemblyReferences(projectName), name =>
             name.StartsWith("Microsoft.AspNetCore", StringComparison.Ordinal)
             || (!mayUseExtensions && name.StartsWith("Microsoft.Extensions", StringComparison.Ordinal))
@@ -108,6 +109,17 @@ public sealed class ReferenceTests
         Assert.DoesNotContain("RaftQueue.Consensus", ProjectGraph.Reachable("RaftQueue.Jobs"));
         Assert.DoesNotContain("RaftQueue.Jobs", ProjectGraph.Reachable("RaftQueue.Consensus"));
     }
+
+    /// <summary>Hangfire is licensed under the LGPL, so no other package or program may depend on it.</summary>
+    [Fact]
+    public void OnlyTheHangfirePackageRestoresHangfire() =>
+        Assert.Equal(
+            ["RaftQueue.Hangfire"],
+            Repository.Projects.Where(project =>
+                File.ReadAllText(Path.Combine(Repository.Source, project, "packages.lock.json"))
+                    .Contains("\"Hangfire.", StringComparison.Ordinal)
+            )
+        );
 
     [Fact]
     public void PureProjectsBanAmbientCalls()

@@ -1,0 +1,15 @@
+using RaftQueue.Client;
+
+namespace RaftQueue.Extensions.Hosting;
+
+/// <summary>A worker that runs the jobs of another framework, such as Hangfire, instead of registered handlers.</summary>
+internal interface IFrameworkWorker
+{
+    /// <summary>Returns whether the job is in one of the worker's queues, and is one that the worker can run.</summary>
+    bool Accepts(Job job);
+
+    Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken);
+
+    /// <summary>If this service is registered, a test queue passes jobs to the workers, which must not lease any.</summary>
+    internal sealed class ManualMode;
+}

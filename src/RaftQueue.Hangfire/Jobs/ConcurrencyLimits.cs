@@ -1,0 +1,88 @@
+using Hangfire;
+using Hangfire.Server;
+using RaftQueue.Client;
+
+namespace RaftQueue.Hangfire;
+
+/// <summary>
+/// Implements <c>[DisableConcurrentExecution]</c> with named limits. Each resource is a limit of one running job, so a job that
+/// cannot start waits in its queue instead of occupying a worker.
+/// </summary>
+internal sealed class ConcurrencyLimits(RaftQueueStorage storage)
+{
+    private const string Prefix = "hangfire:lock:";
+    private const string Pattern = Prefix + "*";
+
+    /// <summary>Why the limits may not be in effect, or null if they are.</summary>
+    private volatile RaftQueueException? _denied;
+
+    /// <summary>Returns the limits of a job, by letting its attributes lock their resources on a connection that records them.</summary>
+    public IReadOnlyList<string> LimitsOf(HangfireJob job)
+    {
+        using var recorder = new RecordingConnection(storage);
+        foreach (DisableConcurrentExecutionAttribute attribute in JobCreation.FiltersOf<DisableConcurrentExecutionAttribute>(job))
+        {
+            var pending = new BackgroundJob(JobCreation.PendingId, job, DateTime.UtcNow);
+            attribute.OnPerforming(new PerformingContext(new(storage, recorder, pending, new JobCancellationToken(false))));
+        }
+
+        return [.. recorder.Resources.Select(resource => Names.Encode(Prefix, resource)).Distinct(StringComparer.Ordinal)];
+    }
+
+    /// <summary>
+    /// Defines the limit unless it exists. A worker calls this before it leases jobs, because an undefined limit has no effect.
+    /// A token that may not do so is reported only to the jobs that need the limit.
+    /// </summary>
+    public async Task DefineAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (await storage.Client.GetLimitAsync(Pattern, cancellationToken).ConfigureAwait(false) is null)
+            {
+                await storage
+                    .Client.PutLimitAsync(Pattern, concurrency: 1, scope: LimitScope.Cluster, cancellationToken: cancellationToken)
+                    .ConfigureAwait(false);
+            }
+
+            _denied = null;
+        }
+        catch (RaftQueueException exception) when (exception.Code == "forbidden")
+        {
+            _denied = exception;
+        }
+    }
+
+    /// <summary>Throws unless the job's lease gives it exclusive use of the resource.</summary>
+    public void RequireHeld(LeasedJob? leased, string resource)
+    {
+        string limit = Names.Encode(Prefix, resource);
+        if (leased is null)
+            throw Unsupported.Lock(resource);
+        if (!leased.Job.Limits.Contains(limit, StringComparer.Ordinal))
+        {
+            throw LimitsOf(leased.Data.Job).Contains(limit, StringComparer.Ordinal)
+                ? Unsupported.Feature("adding [DisableConcurrentExecution] to a job that already exists", "Enqueue the job again.")
+                : Unsupported.Lock(resource);
+        }
+
+        if (_denied is { } denied)
+        {
+            throw new InvalidOperationException(
+                $"[DisableConcurrentExecution] needs the limit {Pattern}, which the worker could not read or define when it "
+                    + "started. Give its token the roles read and operate and the pattern hangfire:*, and restart it.",
+                denied
+            );
+        }
+    }
+
+    private sealed class RecordingConnection(RaftQueueStorage storage) : StorageConnection(storage)
+    {
+        public List<string> Resources { get; } = [];
+
+        public override IDisposable AcquireDistributedLock(string resource, TimeSpan timeout)
+        {
+            Resources.Add(resource);
+            return NothingToRelease.Instance;
+        }
+    }
+}

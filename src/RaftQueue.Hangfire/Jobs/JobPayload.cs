@@ -1,0 +1,104 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Hangfire.Storage;
+using RaftQueue.Client;
+
+namespace RaftQueue.Hangfire;
+
+/// <summary>
+/// The payload of a Hangfire job. Hangfire serializes each argument to a string, which is embedded here as JSON, so that people
+/// can read, search and edit it. Jobs outlive a release of this package, so the members must stay compatible.
+/// </summary>
+/// <param name="Type">The assembly-qualified name of the class.</param>
+internal sealed record JobPayload(string Type, string Method, string[] ParameterTypes, JsonText?[] Arguments)
+{
+    /// <summary>The deepest nesting that the server accepts in a payload.</summary>
+    public const int MaxDepth = 64;
+
+    public static JsonSerializerOptions Json { get; } =
+        new()
+        {
+            PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+            DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+            RespectNullableAnnotations = true,
+            RespectRequiredConstructorParameters = true,
+            MaxDepth = MaxDepth + 1,
+        };
+
+    /// <summary>The indexes of the arguments that are stored as strings, because their serialized form is not JSON.</summary>
+    public int[]? TextArguments { get; init; }
+
+    /// <summary>The queue that the caller passed to <c>Enqueue</c> or a similar method.</summary>
+    public string? Queue { get; init; }
+
+    /// <summary>The job parameters at creation, as Hangfire serialized them.</summary>
+    public Dictionary<string, string?>? Parameters { get; init; }
+
+    /// <summary>Set in a schedule's job, and therefore in the jobs that the schedule fires.</summary>
+    public RecurringJob? Recurring { get; init; }
+
+    public static JobPayload Of(HangfireJob job, Dictionary<string, string?> parameters)
+    {
+        InvocationData data = InvocationData.SerializeJob(job);
+        string?[] arguments = JsonSerializer.Deserialize<string?[]>(data.Arguments)!;
+        int[] texts = [.. Enumerable.Range(0, arguments.Length).Where(i => arguments[i] is { } text && !IsJson(text))];
+        JsonText?[] values =
+        [
+            .. arguments.Select((text, i) =>
+                text is null ? (JsonText?)null
+                : texts.Contains(i) ? JsonText.FromString(text)
+                : JsonText.Parse(text)
+            ),
+        ];
+        return new JobPayload(data.Type, data.Method, JsonSerializer.Deserialize<string[]>(data.ParameterTypes)!, values)
+        {
+            TextArguments = texts.Length > 0 ? texts : null,
+            Queue = data.Queue,
+            Parameters = parameters.Count > 0 ? parameters : null,
+        };
+    }
+
+    /// <summary>Returns null if the text is not the payload of a Hangfire job.</summary>
+    public static JobPayload? Parse(string? json)
+    {
+        try
+        {
+            return json is null ? null : JsonSerializer.Deserialize<JobPayload>(json, Json);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns whether the text is JSON that can be nested in a payload or a result.</summary>
+    public static bool IsJson(string text)
+    {
+        try
+        {
+            JsonDocument.Parse(text, new JsonDocumentOptions { MaxDepth = MaxDepth - 4 }).Dispose();
+            return true;
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    public InvocationData ToInvocationData()
+    {
+        IEnumerable<string?> arguments = Arguments.Select((value, i) =>
+            TextArguments?.Contains(i) == true && value is { } json && json.TryGetString(out string? text) ? text : value?.Text
+        );
+        return new InvocationData(Type, Method, JsonSerializer.Serialize(ParameterTypes), JsonSerializer.Serialize(arguments), Queue);
+    }
+
+    /// <summary>The fields of a recurring job that a schedule does not have.</summary>
+    /// <param name="Queue">The queue in the recurring job's options, which the job's own queue and its filters override.</param>
+    /// <param name="Never">The timing, if its cron expression never matches.</param>
+    internal sealed record RecurringJob(string Id, string Queue, DateTime CreatedAt, Timing? Never = null);
+
+    internal sealed record Timing(string Cron, string TimeZone);
+}

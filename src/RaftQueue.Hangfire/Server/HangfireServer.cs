@@ -1,0 +1,174 @@
+using Hangfire;
+using Hangfire.Server;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+using QueueClientWorker = RaftQueue.Client.Worker;
+
+namespace RaftQueue.Hangfire;
+
+/// <summary>Leases the jobs of a Hangfire server's queues while the application runs.</summary>
+internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker, IDisposable
+{
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(2);
+
+    /// <summary>The time that cancelled jobs need to be released before the host's shutdown timeout.</summary>
+    private static readonly TimeSpan ReleaseTime = TimeSpan.FromSeconds(3);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _abort = new();
+    private readonly RecentMessages _errors = new();
+    private readonly RaftQueueStorage _storage;
+    private readonly BackgroundJobServerOptions _options;
+    private readonly IServiceProvider _services;
+    private readonly FailingQueues _failingQueues;
+    private readonly JobExecutor _executor;
+    private readonly ILogger _logger;
+    private Task _running = Task.CompletedTask;
+
+    public HangfireServer(RaftQueueStorage storage, BackgroundJobServerOptions options, IServiceProvider services)
+    {
+        if (services.GetService<IBackgroundProcess>() is { } process)
+        {
+            throw Unsupported.Feature(
+                $"background processes ({process.GetType().Name})",
+                "Turn the process into a BackgroundService, and register it with AddHostedService."
+            );
+        }
+
+        _storage = storage;
+        _options = options;
+        _services = services;
+        _failingQueues = services.GetRequiredService<FailingQueues>();
+        _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue.Hangfire");
+        _executor = new JobExecutor(storage, options, services, _logger);
+        if (OptionsWithoutEffect(options) is [_, ..] names)
+            _logger.LogWarning("These server options have no effect, because the cluster does their work: {Options}", string.Join(", ", names));
+    }
+
+    private string QueueNames => string.Join(", ", _options.Queues);
+
+    public bool Accepts(QueueJob job) => _options.Queues.Contains(job.Queue, StringComparer.Ordinal) && StoredJob.DataOf(job).LoadException is null;
+
+    public Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken) =>
+        _executor.HandleAsync(run, cancellationToken);
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Jobs may rely on what other hosted services do when they start, such as migrating a database.</summary>
+    public Task StartedAsync(CancellationToken cancellationToken)
+    {
+        if (_services.GetService<IFrameworkWorker.ManualMode>() is null)
+            _running = Task.Run(RunAsync, CancellationToken.None);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Stops leasing, and cancels the running jobs after the stop timeout, or in time for the host's own timeout.</summary>
+    public Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        TimeSpan host = _services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
+        TimeSpan grace = _options.StopTimeout;
+        if (host != Timeout.InfiniteTimeSpan)
+        {
+            TimeSpan latest = host > ReleaseTime * 2 ? host - ReleaseTime : host / 2;
+            grace = grace == Timeout.InfiniteTimeSpan || grace > latest ? latest : grace;
+        }
+
+        _abort.CancelAfter(grace);
+        return _stop.CancelAsync();
+    }
+
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await _running.WaitAsync(_options.ShutdownTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_running.IsCompleted)
+            return;
+        _logger.LogWarning("Jobs of queues {Queues} have not stopped in time, and run again when their leases expire", QueueNames);
+    }
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public void Dispose()
+    {
+        _stop.Dispose();
+        _abort.Dispose();
+    }
+
+    private static string[] OptionsWithoutEffect(BackgroundJobServerOptions options)
+    {
+        var defaults = new BackgroundJobServerOptions();
+        (string Name, Func<BackgroundJobServerOptions, object?> Read)[] settings =
+        [
+            (nameof(options.SchedulePollingInterval), each => each.SchedulePollingInterval),
+            (nameof(options.MaxDegreeOfParallelismForSchedulers), each => each.MaxDegreeOfParallelismForSchedulers),
+            (nameof(options.IsLightweightServer), each => each.IsLightweightServer),
+            (nameof(options.TimeZoneResolver), each => each.TimeZoneResolver),
+            (nameof(options.HeartbeatInterval), each => each.HeartbeatInterval),
+            (nameof(options.ServerCheckInterval), each => each.ServerCheckInterval),
+            (nameof(options.ServerTimeout), each => each.ServerTimeout),
+        ];
+        return [.. settings.Where(each => !Equals(each.Read(options), each.Read(defaults))).Select(each => each.Name)];
+    }
+
+    private async Task RunAsync()
+    {
+        CancellationToken stop = _stop.Token;
+        CancellationToken abort = _abort.Token;
+        var options = new WorkerOptions
+        {
+            Queues = _options.Queues,
+            Concurrency = _options.WorkerCount,
+            Name = _executor.ServerId,
+            // The response to a lease extension tells the worker that a job was deleted.
+            ExtendInterval = _options.CancellationCheckInterval > TimeSpan.Zero ? _options.CancellationCheckInterval : null,
+            OnError = LogError,
+            OnFinished = LogUnconfirmed,
+            OnLeaseRequest = TrackHealth,
+        };
+        _logger.LogInformation("Processing queues {Queues} with {Workers} workers", QueueNames, options.Concurrency);
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                await _storage.Locks.DefineAsync(stop).ConfigureAwait(false);
+                await new QueueClientWorker(_storage.Client, options, HandleAsync).RunAsync(stop, abort).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception exception)
+            {
+                TrackHealth(exception);
+                LogError(exception);
+                await Task.Delay(RestartDelay, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private void TrackHealth(Exception? error)
+    {
+        if (error is not null)
+            _failingQueues[QueueNames] = error;
+        else if (_failingQueues.TryRemove(QueueNames, out _))
+            _logger.LogInformation("Leasing from queues {Queues} has recovered", QueueNames);
+    }
+
+    private void LogError(Exception error)
+    {
+        LogLevel level = error is RaftQueueException { Status: 0 or 429 or >= 500 } ? LogLevel.Warning : LogLevel.Error;
+        if (_errors.ShouldLog(error.Message))
+            _logger.Log(level, "A request for queues {Queues} failed; still trying: {Error}", QueueNames, error.Message);
+    }
+
+    private void LogUnconfirmed(JobRun run, JobOutcome outcome, LeaseResult result)
+    {
+        if (result.Status != LeaseStatus.Ok)
+            _logger.LogWarning("The outcome of job {JobId} was not confirmed ({Status}), so it may run again", run.Job.Id, result.Status);
+    }
+}

@@ -1,0 +1,95 @@
+using Hangfire.States;
+using RaftQueue.Client;
+
+namespace RaftQueue.Hangfire;
+
+/// <summary>Carries out <c>Delete</c>, <c>Requeue</c> and <c>Reschedule</c> on a job that the caller has not leased.</summary>
+internal sealed class ClientStateChange(StorageConnection connection, StateChange change)
+{
+    private static readonly TimeSpan RemovalPollInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly RaftQueueClient _client = connection.Storage.Client;
+
+    public void Apply()
+    {
+        Unsupported.ThrowIfInTransaction();
+        QueueJob job = connection.FindObserved(change.JobId) ?? throw Gone();
+        Func<Task<QueueJob?>> send = change.State switch
+        {
+            DeletedState => () => DeleteAsync(job),
+            EnqueuedState or ScheduledState => () => MoveAsync(job),
+            _ => throw Unsupported.State(change.State!.Name, $"as the new state of job {job.Id}"),
+        };
+        _ = Blocking.Wait(send) ?? throw Gone();
+    }
+
+    private InvalidOperationException Gone() => new($"Job {change.JobId} was removed while its state was being changed.");
+
+    private async Task<QueueJob?> DeleteAsync(QueueJob job)
+    {
+        if (job.State is JobState.Dead or JobState.Succeeded)
+            return await RemoveAsync(job).ConfigureAwait(false);
+        QueueJob? cancelled;
+        try
+        {
+            cancelled = await _client.CancelAsync(job.Id).ConfigureAwait(false);
+        }
+        catch (RaftQueueException exception) when (exception.Code == "wrong_state" && job.State == JobState.Leased)
+        {
+            return await RemoveAsync(job).ConfigureAwait(false);
+        }
+
+        if (cancelled?.State != JobState.Leased)
+            return cancelled;
+        connection.Storage.Running.GetValueOrDefault(job.Id)?.MarkDeleted();
+
+        // The caller may have required a waiting state, and would take success to mean that the job never started.
+        return job.State == JobState.Leased
+            ? cancelled
+            : throw new InvalidOperationException($"Job {job.Id} started while it was being deleted, and has been asked to stop.");
+    }
+
+    /// <summary>
+    /// Removes a finished job. Only a bulk operation can do that, and it cannot select by id, so the job is given a unique tag.
+    /// </summary>
+    private async Task<QueueJob?> RemoveAsync(QueueJob job)
+    {
+        string tag = $"deleted:{job.Id}";
+        if (await _client.ChangeAsync(job.Id, new JobChange { Tags = [tag] }).ConfigureAwait(false) is not { } tagged)
+            return job;
+        var filter = new JobFilter
+        {
+            Queue = job.Queue,
+            States = [tagged.State],
+            Tags = [tag],
+        };
+        string operation = await _client.ChangeJobsAsync(filter, BulkAction.Delete).ConfigureAwait(false);
+        while (await _client.GetOperationAsync(operation).ConfigureAwait(false) is { State: OperationState.Running })
+            await Task.Delay(RemovalPollInterval).ConfigureAwait(false);
+        return await _client.GetJobAsync(job.Id).ConfigureAwait(false) is null
+            ? job
+            : throw new InvalidOperationException($"Job {job.Id} was requeued while it was being deleted.");
+    }
+
+    private Task<QueueJob?> MoveAsync(QueueJob job)
+    {
+        if (change.Queue is { } queue && queue != job.Queue && queue != EnqueuedState.DefaultQueue)
+        {
+            throw Unsupported.Feature(
+                $"moving job {job.Id} from queue {job.Queue} to queue {queue}",
+                "Delete the job and enqueue a new one."
+            );
+        }
+
+        string from = StoredJob.StateNameOf(job);
+        if (job.IsFinished && from != AwaitingState.StateName && change.State is EnqueuedState)
+            return _client.RetryAsync(job.Id);
+        bool isWaiting = job.State is JobState.Ready or JobState.Scheduled || (job.State == JobState.Blocked && job.Dependencies.Count == 0);
+        if (isWaiting)
+            return _client.ChangeAsync(job.Id, new JobChange { Delay = StateChange.DelayOf(change.State!) });
+        throw Unsupported.Feature(
+            $"changing job {job.Id} from {from} to {change.State!.Name}",
+            "Delete the job and create a new one."
+        );
+    }
+}

@@ -1,0 +1,168 @@
+using System.Globalization;
+using System.Text.Json;
+using Hangfire;
+using Hangfire.Common;
+using Hangfire.States;
+using Hangfire.Storage;
+using RaftQueue.Client;
+
+namespace RaftQueue.Hangfire;
+
+/// <summary>Presents each schedule whose name starts with <c>hangfire:</c> as the hash of a recurring job.</summary>
+internal sealed class RecurringJobs(StorageConnection connection)
+{
+    /// <summary>The key of Hangfire's set of recurring job ids.</summary>
+    public const string SetKey = "recurring-jobs";
+
+    private const string HashPrefix = "recurring-job:";
+    private const string NamePrefix = "hangfire:";
+
+    private readonly RaftQueueClient _client = connection.Storage.Client;
+    private readonly Dictionary<string, Dictionary<string, string>?> _observed = new(StringComparer.Ordinal);
+
+    public static string IdOf(string hashKey) =>
+        hashKey.StartsWith(HashPrefix, StringComparison.Ordinal) ? hashKey[HashPrefix.Length..] : throw Unsupported.Data(hashKey);
+
+    public List<string> ListIds(string setKey) =>
+        setKey != SetKey
+            ? throw Unsupported.Data(setKey)
+            :
+            [
+                .. Blocking
+                    .Wait(() => _client.GetSchedulesAsync())
+                    .Where(schedule => schedule.Name.StartsWith(NamePrefix, StringComparison.Ordinal))
+                    .Select(schedule => PayloadOf(schedule)?.Recurring?.Id)
+                    .OfType<string>(),
+            ];
+
+    /// <summary>
+    /// Returns the fields of a recurring job, or null if it does not exist. The version field is left out, so Hangfire always
+    /// finds a change and writes the job again. The schedule's job depends on attributes that Hangfire does not compare.
+    /// </summary>
+    public Dictionary<string, string>? Read(string id)
+    {
+        ScheduleInfo? schedule = Blocking.Wait(() => _client.GetScheduleAsync(NameOf(id)));
+        if (schedule is null || PayloadOf(schedule) is not { Recurring: { } recurring } payload)
+            return _observed[id] = null;
+        var fields = new Dictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["Job"] = payload.ToInvocationData().SerializePayload(),
+            ["Queue"] = recurring.Queue,
+            ["Cron"] = schedule.Cron ?? recurring.Never?.Cron ?? "",
+            ["TimeZoneId"] = schedule.TimeZone ?? recurring.Never?.TimeZone ?? TimeZoneInfo.Utc.Id,
+            ["CreatedAt"] = JobHelper.SerializeDateTime(recurring.CreatedAt),
+            ["Misfire"] = MisfireOf(schedule.Missed).ToString("D"),
+        };
+        if (schedule.Cron is not null)
+            fields["NextExecution"] = schedule.NextRuns is [var next, ..] ? JobHelper.SerializeDateTime(next.UtcDateTime) : "";
+        if (schedule.LastJob is { } lastJob)
+        {
+            fields["LastJobId"] = lastJob;
+            if (connection.FindObserved(lastJob) is { } job)
+                fields["LastExecution"] = JobHelper.SerializeDateTime((job.ScheduledFor ?? job.CreatedAt).UtcDateTime);
+        }
+
+        _observed[id] = fields;
+        return new(fields, StringComparer.Ordinal);
+    }
+
+    /// <summary>Returns the state in which a manual trigger enqueues the job.</summary>
+    public EnqueuedState InitialStateOf(string id) => new(FindObserved(id)?.GetValueOrDefault("Queue"));
+
+    /// <summary>Replaces the schedule. The cluster keeps the upcoming runs if the timing is unchanged.</summary>
+    public void Write(string id, Dictionary<string, string> changes)
+    {
+        // A manual trigger changes only the record of the last run, which the cluster keeps itself.
+        if (changes.ContainsKey("LastExecution"))
+            return;
+        Unsupported.ThrowIfInTransaction();
+        var fields = new Dictionary<string, string>(FindObserved(id) ?? [], StringComparer.Ordinal);
+        foreach ((string name, string value) in changes)
+            fields[name] = value;
+
+        // Hangfire leaves the next execution empty for an expression that never matches, such as Cron.Never(). It computes that
+        // field only if the timing has changed, and a paused schedule has no next execution either.
+        bool isNever =
+            changes.ContainsKey("Cron") || changes.ContainsKey("TimeZoneId")
+                ? string.IsNullOrEmpty(fields.GetValueOrDefault("NextExecution"))
+                : FindObserved(id)?.ContainsKey("NextExecution") != true;
+        NewSchedule schedule = ScheduleOf(id, fields, isNever);
+        Blocking.Wait(() => _client.PutScheduleAsync(NameOf(id), schedule));
+    }
+
+    public void Remove(string id)
+    {
+        Unsupported.ThrowIfInTransaction();
+        Blocking.Wait(() => _client.DeleteScheduleAsync(NameOf(id)));
+    }
+
+    private static string NameOf(string id) => Names.Encode(NamePrefix, id);
+
+    private static MisfireHandlingMode MisfireOf(MissedRuns missed) =>
+        missed switch
+        {
+            MissedRuns.All => MisfireHandlingMode.Strict,
+            MissedRuns.Skip => MisfireHandlingMode.Ignorable,
+            _ => MisfireHandlingMode.Relaxed,
+        };
+
+    private static JobPayload? PayloadOf(ScheduleInfo schedule)
+    {
+        if (schedule.PayloadHidden)
+        {
+            throw new InvalidOperationException(
+                $"Recurring jobs need a token with \"payloads\": true, to read the job of the schedule {schedule.Name}."
+            );
+        }
+
+        using JsonDocument job = JsonDocument.Parse(schedule.Job?.Text ?? "{}", new() { MaxDepth = JobPayload.MaxDepth + 1 });
+        return job.RootElement.TryGetProperty("payload", out JsonElement payload) ? JobPayload.Parse(payload.GetRawText()) : null;
+    }
+
+    private Dictionary<string, string>? FindObserved(string id) =>
+        _observed.TryGetValue(id, out Dictionary<string, string>? fields) ? fields : Read(id);
+
+    private NewSchedule ScheduleOf(string id, Dictionary<string, string> fields, bool isNever)
+    {
+        HangfireJob job = InvocationData.DeserializePayload(fields["Job"]).DeserializeJob();
+        var parameters = new Dictionary<string, string?>(StringComparer.Ordinal)
+        {
+            [JobParameters.RecurringJobId] = SerializationHelper.Serialize(id, SerializationOption.User),
+        };
+        IState state = connection.Creation.Elect(job, parameters, new EnqueuedState(fields["Queue"]), current: null);
+        if (state is not EnqueuedState enqueued)
+            throw Unsupported.Feature($"the state {state.Name} for a recurring job", "Let its election filters keep it Enqueued.");
+
+        var misfire = (MisfireHandlingMode)int.Parse(fields.GetValueOrDefault("Misfire", "0"), CultureInfo.InvariantCulture);
+        JobPayload payload = JobPayload.Of(job, parameters) with
+        {
+            Recurring = new(id, fields["Queue"], JobHelper.DeserializeDateTime(fields["CreatedAt"]), isNever ? new(fields["Cron"], fields["TimeZoneId"]) : null),
+        };
+        var schedule = new NewSchedule(JobCreation.QueueOf(job, enqueued))
+        {
+            Missed = Enum.GetValues<MissedRuns>().Single(missed => MisfireOf(missed) == misfire),
+            Job = connection.Creation.Describe(job, payload) with
+            {
+                // The cluster also fires while the application is down. Unless every run is wanted, the runs that no worker
+                // has started collapse into the latest one.
+                Unique =
+                    misfire == MisfireHandlingMode.Strict
+                        ? null
+                        : new UniqueOptions(NameOf(id)) { Until = UniqueUntil.Leased, OnConflict = UniqueConflict.Replace },
+            },
+        };
+
+        // The cluster rejects an expression that never matches, but the schedule must exist so that it can be triggered.
+        return isNever
+            ? schedule with
+            {
+                Every = JobCreation.Forever,
+            }
+            : schedule with
+            {
+                Cron = fields["Cron"],
+                TimeZone = fields["TimeZoneId"],
+                DayMatch = DayMatch.Both,
+            };
+    }
+}

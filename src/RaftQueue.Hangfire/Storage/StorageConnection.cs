@@ -1,0 +1,149 @@
+using Hangfire.Server;
+using Hangfire.Storage;
+
+namespace RaftQueue.Hangfire;
+
+/// <summary>
+/// Hangfire opens a connection for each operation, such as creating a job, and uses it on one thread. The connection remembers
+/// what the operation has read, because the transaction that follows names only the changes.
+/// </summary>
+internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnection
+{
+    private readonly Dictionary<string, QueueJob> _observed = new(StringComparer.Ordinal);
+
+    public RaftQueueStorage Storage => storage;
+
+    public JobCreation Creation => field ??= new JobCreation(this);
+
+    public RecurringJobs Recurring => field ??= new RecurringJobs(this);
+
+    /// <summary>The job that Hangfire's worker fetched through this connection, or null for a client's connection.</summary>
+    public LeasedJob? Leased { get; private set; }
+
+    public override IWriteOnlyTransaction CreateWriteTransaction() => new StorageTransaction(this);
+
+    public override string? CreateExpiredJob(
+        HangfireJob job,
+        IDictionary<string, string?> parameters,
+        DateTime createdAt,
+        TimeSpan expireIn
+    ) => Creation.Create(job, parameters);
+
+    public override IFetchedJob FetchNextJob(string[] queues, CancellationToken cancellationToken) =>
+        Leased = LeasedJob.OfThread ?? throw Unsupported.Server();
+
+    /// <summary>
+    /// Grants the locks that Hangfire takes around its own updates, because each such update is one atomic request here, and the
+    /// lock of <c>[DisableConcurrentExecution]</c>, because the job's lease already holds the corresponding limit.
+    /// </summary>
+    public override IDisposable AcquireDistributedLock(string resource, TimeSpan timeout)
+    {
+        bool isHangfiresOwn =
+            resource.StartsWith("lock:recurring-job:", StringComparison.Ordinal)
+            || (resource.StartsWith("job:", StringComparison.Ordinal) && resource.EndsWith(":state-lock", StringComparison.Ordinal));
+        if (!isHangfiresOwn)
+            storage.Locks.RequireHeld(Leased, resource);
+        return NothingToRelease.Instance;
+    }
+
+    public override JobData? GetJobData(string jobId)
+    {
+        if (Leased?.JobId == jobId)
+            return Leased.Data;
+        return Read(jobId) is { } job ? StoredJob.DataOf(job) : null;
+    }
+
+    public override StateData? GetStateData(string jobId)
+    {
+        if (Leased?.JobId == jobId)
+            return Leased.StateData;
+        return Read(jobId) is { } job ? StoredJob.StateOf(job) : null;
+    }
+
+    public override string? GetJobParameter(string id, string name)
+    {
+        if (Creation.ParametersOf(id) is { } parameters)
+            return parameters.GetValueOrDefault(name);
+        return (FindRunning(id)?.Parameters.ToDictionary() ?? GetJobData(id)?.ParametersSnapshot)?.GetValueOrDefault(name);
+    }
+
+    public override void SetJobParameter(string id, string name, string? value)
+    {
+        if (id == JobCreation.PendingId && Creation.ParametersOf(id) is { } parameters)
+        {
+            parameters[name] = value;
+            return;
+        }
+
+        LeasedJob running =
+            FindRunning(id)
+            ?? throw Unsupported.Feature(
+                $"setting the parameter {name} of a job that is not running in this process",
+                "Set it in IClientFilter.OnCreating or in the job itself, or keep it in your own database."
+            );
+        running.Parameters.Set(name, value);
+    }
+
+    /// <summary>Returns the job as it was when Hangfire decided to change its state.</summary>
+    public QueueJob? FindObserved(string jobId) => _observed.GetValueOrDefault(jobId) ?? Read(jobId);
+
+    public override Dictionary<string, string>? GetAllEntriesFromHash(string key) => Recurring.Read(RecurringJobs.IdOf(key));
+
+    public override string? GetValueFromHash(string key, string name) => GetAllEntriesFromHash(key)?.GetValueOrDefault(name);
+
+    public override long GetHashCount(string key) => GetAllEntriesFromHash(key)?.Count ?? 0;
+
+    public override HashSet<string> GetAllItemsFromSet(string key) => [.. Recurring.ListIds(key)];
+
+    public override long GetSetCount(string key) => Recurring.ListIds(key).Count;
+
+    public override bool GetSetContains(string key, string value) => Recurring.ListIds(key).Contains(value);
+
+    public override List<string> GetRangeFromSet(string key, int startingFrom, int endingAt) =>
+        [.. Recurring.ListIds(key).Where((_, index) => index >= startingFrom && index <= endingAt)];
+
+    public override string GetFirstByLowestScoreFromSet(string key, double fromScore, double toScore) =>
+        throw Unsupported.Data(key);
+
+    public override void SetRangeInHash(string key, IEnumerable<KeyValuePair<string, string>> keyValuePairs) =>
+        throw Unsupported.Data(key);
+
+    public override TimeSpan GetSetTtl(string key) => throw Unsupported.Data(key);
+
+    public override TimeSpan GetHashTtl(string key) => throw Unsupported.Data(key);
+
+    public override TimeSpan GetListTtl(string key) => throw Unsupported.Data(key);
+
+    public override long GetListCount(string key) => throw Unsupported.Data(key);
+
+    public override List<string> GetAllItemsFromList(string key) => throw Unsupported.Data(key);
+
+    public override List<string> GetRangeFromList(string key, int startingFrom, int endingAt) => throw Unsupported.Data(key);
+
+    public override long GetCounter(string key) => throw Unsupported.Data(key);
+
+    public override void AnnounceServer(string serverId, ServerContext context) => throw Unsupported.Server();
+
+    public override void RemoveServer(string serverId) => throw Unsupported.Server();
+
+    public override void Heartbeat(string serverId) => throw Unsupported.Server();
+
+    public override int RemoveTimedOutServers(TimeSpan timeOut) => throw Unsupported.Server();
+
+    private LeasedJob? FindRunning(string jobId) => Leased?.JobId == jobId ? Leased : storage.Running.GetValueOrDefault(jobId);
+
+    private QueueJob? Read(string jobId)
+    {
+        QueueJob? job = Blocking.Wait(() => storage.Client.GetJobAsync(jobId));
+        if (job is not null)
+            _observed[jobId] = job;
+        return job;
+    }
+
+    protected sealed class NothingToRelease : IDisposable
+    {
+        public static NothingToRelease Instance { get; } = new();
+
+        public void Dispose() { }
+    }
+}

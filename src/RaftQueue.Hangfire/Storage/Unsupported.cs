@@ -1,0 +1,44 @@
+using System.Transactions;
+
+namespace RaftQueue.Hangfire;
+
+/// <summary>The errors for Hangfire features that RaftQueue does not have. Each names an alternative.</summary>
+internal static class Unsupported
+{
+    public static NotSupportedException Feature(string feature, string alternative) =>
+        new($"RaftQueue's Hangfire storage does not support {feature}. {alternative}");
+
+    public static NotSupportedException Monitoring() =>
+        Feature(
+            "Hangfire's dashboard and monitoring API",
+            "Use the dashboard that every RaftQueue node serves, or RaftQueueClient.ListJobsAsync and GetQueuesAsync."
+        );
+
+    public static NotSupportedException Server() =>
+        Feature("Hangfire's own server", "Replace AddHangfireServer or UseHangfireServer with AddRaftQueueHangfireServer.");
+
+    public static NotSupportedException Lock(string resource) =>
+        Feature(
+            $"distributed locks (\"{resource}\")",
+            "Put [DisableConcurrentExecution] on the job's method, or use a lock in your own database."
+        );
+
+    public static NotSupportedException Data(string key) =>
+        Feature($"sets, hashes, lists and counters (\"{key}\")", "Keep this data in your own database.");
+
+    public static NotSupportedException State(string state, string when) =>
+        Feature($"the state {state} {when}", "Use one of the states Enqueued, Scheduled and Deleted.");
+
+    /// <summary>Hangfire's SQL storages join an ambient transaction, so the caller may rely on a rollback.</summary>
+    public static void ThrowIfInTransaction()
+    {
+        if (Transaction.Current is not null)
+        {
+            throw Feature(
+                "joining a TransactionScope",
+                "Make the call after the scope has completed, or in a scope with TransactionScopeOption.Suppress. "
+                    + "To enqueue a job atomically with your data, use RaftQueue.Outbox."
+            );
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using Hangfire.Client;
+using Hangfire.Common;
+using Hangfire.Server;
+using Hangfire.States;
+using Hangfire.Storage;
+
+namespace RaftQueue.Hangfire.Tests;
+
+/// <summary>Records the calls of every kind of filter, except for the one that races with the start of the job.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class TraceCallsAttribute : JobFilterAttribute, IClientFilter, IServerFilter, IElectStateFilter, IApplyStateFilter
+{
+    public void OnCreating(CreatingContext context) => Trace.Of(context.Job).Add("creating");
+
+    public void OnCreated(CreatedContext context) => Trace.Of(context.Job).Add("created");
+
+    public void OnPerforming(PerformingContext context) => Trace.Of(context.BackgroundJob.Job).Add("performing");
+
+    public void OnPerformed(PerformedContext context) => Trace.Of(context.BackgroundJob.Job).Add("performed");
+
+    public void OnStateElection(ElectStateContext context) =>
+        Trace.Of(context.BackgroundJob.Job).Add($"elect {context.CandidateState.GetType().Name}");
+
+    public void OnStateApplied(ApplyStateContext context, IWriteOnlyTransaction transaction) =>
+        Trace.Of(context.BackgroundJob.Job).Add($"apply {context.OldStateName}>{context.NewState.Name}");
+
+    public void OnStateUnapplied(ApplyStateContext context, IWriteOnlyTransaction transaction) { }
+}
+
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class TraceAppliedStatesAttribute : JobFilterAttribute, IApplyStateFilter
+{
+    public void OnStateApplied(ApplyStateContext context, IWriteOnlyTransaction transaction)
+    {
+        if (context.OldStateName is not null)
+            Trace.Of(context.BackgroundJob.Job).Add(context.NewState.Name);
+    }
+
+    public void OnStateUnapplied(ApplyStateContext context, IWriteOnlyTransaction transaction) { }
+}
+
+/// <summary>Intervenes as the job's second argument says.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class SteerAttribute : JobFilterAttribute, IClientFilter, IServerFilter, IElectStateFilter, IApplyStateFilter
+{
+    public void OnCreating(CreatingContext context)
+    {
+        context.Canceled = Is(context.Job, "cancel creation");
+        if (Is(context.Job, "add tenant"))
+            context.SetJobParameter("Tenant", "acme");
+        if (Is(context.Job, "change queue"))
+            ((EnqueuedState)context.InitialState!).Queue = "unserved";
+    }
+
+    public void OnCreated(CreatedContext context) { }
+
+    public void OnPerforming(PerformingContext context) => context.Canceled = Is(context.BackgroundJob.Job, "cancel run");
+
+    public void OnPerformed(PerformedContext context) { }
+
+    public void OnStateElection(ElectStateContext context)
+    {
+        Job job = context.BackgroundJob.Job;
+        bool isFirst = context.CurrentState is null;
+        if (isFirst && Is(job, "show ids"))
+            Trace.Of(job).Add(context.BackgroundJob.Id);
+        if (isFirst && Is(job, "elect tenant"))
+            context.SetJobParameter("Tenant", "elected");
+        if (isFirst && Is(job, "delete"))
+            context.CandidateState = new DeletedState();
+        if ((isFirst && Is(job, "schedule")) || (context.CandidateState is ProcessingState && Is(job, "postpone")))
+            context.CandidateState = new ScheduledState(TimeSpan.FromHours(1));
+        if (context.CandidateState is SucceededState && Is(job, "custom state"))
+            context.CandidateState = new ReviewState();
+    }
+
+    public void OnStateApplied(ApplyStateContext context, IWriteOnlyTransaction transaction)
+    {
+        Job job = context.BackgroundJob.Job;
+        if (context.OldStateName is null && Is(job, "show ids"))
+            Trace.Of(job).Add(context.BackgroundJob.Id);
+        if (context.OldStateName is null && Is(job, "throw when applied"))
+        {
+            Trace.Of(job).Add(context.BackgroundJob.Id);
+            throw new InvalidOperationException("Rejected.");
+        }
+
+        if (Is(job, "keep longer"))
+            context.JobExpirationTimeout = TimeSpan.FromDays(7);
+    }
+
+    public void OnStateUnapplied(ApplyStateContext context, IWriteOnlyTransaction transaction) { }
+
+    private static bool Is(Job job, string command) => (string)job.Args[1] == command;
+
+    private sealed class ReviewState : IState
+    {
+        public string Name => "Review";
+
+        public string? Reason => null;
+
+        public bool IsFinal => false;
+
+        public bool IgnoreJobLoadException => false;
+
+        public Dictionary<string, string> SerializeData() => [];
+    }
+}

@@ -1,0 +1,94 @@
+using RaftQueue.Client;
+
+namespace RaftQueue.Hangfire.Tests;
+
+[Collection(HangfireCollection.Name)]
+public sealed class ClientTests(Cluster cluster)
+{
+    private readonly Trace _trace = new();
+
+    /// <summary>The key of the trace, which also serves as the name of the test's own queue.</summary>
+    private string Key => _trace.Key;
+
+    [Fact]
+    public async Task ALostResponseCreatesOneJob()
+    {
+        using var lossy = new LosingHandler(responses: 2);
+        await using App app = await App.StartAsync(cluster.Options with { Handler = lossy });
+        string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, ""));
+        Assert.Equal(id, Assert.Single(await JobsAsync()).Id);
+    }
+
+    [Fact]
+    public async Task HangfiresOwnRetriesDoNotRepeatAnUnknownOutcome()
+    {
+        using var lossy = new LosingHandler(responses: int.MaxValue);
+        await using App app = await App.StartAsync(cluster.Options with { Handler = lossy, RetryFor = TimeSpan.Zero });
+        var client = new BackgroundJobClient { RetryAttempts = 2 };
+        var error = Assert.Throws<BackgroundJobClientException>(() => client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, "")));
+        Assert.True(Assert.IsType<RaftQueueException>(error.InnerException?.InnerException).IsOutcomeUnknown);
+        Assert.Single(await JobsAsync());
+    }
+
+    [Fact]
+    public async Task EnqueuingAndWorkingNeedOnlyTheirOwnRoles()
+    {
+        await using App producer = await App.StartAsync(await cluster.WithTokenAsync(new("web", [TokenRole.Enqueue], [Key])));
+        string parent = producer.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 1, null!));
+        string child = producer.Client.ContinueJobWith<Jobs>(parent, Key, jobs => jobs.Say(Key, "child"));
+        string toDelete = producer.Client.Enqueue<Jobs>(Key, jobs => jobs.FailAndDelete(Key));
+        string alone = producer.Client.Enqueue<Jobs>(Key, jobs => jobs.ImpatientAsync(Key));
+        var error = Assert.Throws<BackgroundJobClientException>(() => producer.Client.Delete(parent));
+        Assert.Equal("forbidden", Assert.IsType<RaftQueueException>(error.InnerException).Code);
+
+        await using App worker = await App.StartAsync(await cluster.WithTokenAsync(new("worker", [TokenRole.Work], [Key])), Key);
+        await producer.WaitForAsync(child, "Succeeded");
+        await producer.WaitForAsync(toDelete, "Failed");
+        Assert.Contains("hangfire:*", (await cluster.WaitForAsync(alone, job => job.IsFinished)).Error, StringComparison.Ordinal);
+        Assert.Equal("retry 0, retry 1, child", _trace.ToString());
+    }
+
+    [Fact]
+    public async Task ATokenForItsOwnQueuesRunsRecurringAndExclusiveJobs()
+    {
+        await cluster.Admin.DeleteLimitAsync("hangfire:lock:*");
+        var token = new NewToken("team", [TokenRole.Read, TokenRole.Enqueue, TokenRole.Work, TokenRole.Operate], [Key, "hangfire:*"]);
+        await using App app = await App.StartAsync(await cluster.WithTokenAsync(token with { Payloads = true }), Key);
+        app.Recurring.AddOrUpdate<Jobs>(Key, Key, jobs => jobs.AloneAsync(Key), Cron.Never());
+        string id = app.Recurring.TriggerJob(Key);
+        await app.WaitForAsync(id, "Succeeded");
+        Assert.NotNull(await cluster.Admin.GetLimitAsync("hangfire:lock:*"));
+        Assert.True(app.Client.Delete(id));
+
+        await using App blind = await App.StartAsync(await cluster.WithTokenAsync(token with { Name = "blind" }));
+        Exception error = Assert.Throws<InvalidOperationException>(() => blind.Recurring.TriggerJob(Key));
+        Assert.Contains("payloads", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AJobThatPredatesItsDisableConcurrentExecutionFails()
+    {
+        await using App app = await App.StartAsync(cluster.Options, Key);
+        string id = app.Client.Schedule<Jobs>(Key, jobs => jobs.ImpatientAsync(Key), TimeSpan.FromDays(1));
+        var withoutLimit = new NewJob { Payload = (await cluster.Admin.GetJobAsync(id))!.Payload };
+        Job job = await cluster.WaitForAsync((await cluster.Admin.EnqueueAsync(Key, withoutLimit)).Id, job => job.IsFinished);
+        Assert.Contains("Enqueue the job again", job.Error, StringComparison.Ordinal);
+    }
+
+    private ValueTask<List<Job>> JobsAsync() => cluster.Admin.ListJobsAsync(new JobFilter { Queue = Key }).ToListAsync();
+
+    /// <summary>Delivers each request, but loses the first responses, as a leader that dies after its commit does.</summary>
+    private sealed class LosingHandler(int responses) : DelegatingHandler(new SocketsHttpHandler())
+    {
+        private int _lost;
+
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
+            if (Interlocked.Increment(ref _lost) > responses)
+                return response;
+            response.Dispose();
+            throw new HttpRequestException(HttpRequestError.ResponseEnded, "The connection was closed.");
+        }
+    }
+}

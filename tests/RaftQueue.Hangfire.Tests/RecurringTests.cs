@@ -1,0 +1,143 @@
+using System.Globalization;
+using Hangfire.InMemory;
+using Hangfire.Storage;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using RaftQueue.Client;
+using RaftQueue.Testing;
+
+namespace RaftQueue.Hangfire.Tests;
+
+/// <summary>Tests recurring jobs on the test queue, whose clock they control.</summary>
+[Collection(HangfireCollection.Name)]
+public sealed class RecurringTests : IAsyncLifetime
+{
+    private static readonly string[] Expressions =
+    [
+        "0 0 1-7 * 1", "0 9 13 * FRI", "0 0 L * *", "0 0 L-2 * *", "0 6 LW * *", "0 6 15W * *", "0 6 1W * *", "0 6 * * 5L", "0 6 * * 1#2", "0 6 ? * MON-FRI",
+        "0 6 * * FRI-MON", "0 6 28-2 * *", "0 6 1 NOV-FEB *", "0 6 * * 7", "0 6 */10 * */2", "0 12 29 2 *", "0/15 * * * *", "5/20 22-2 * * *", "0 22-4/3 * * *",
+        "*/20 * * * * *", "15 30 4 * * *", "30 * * * *", "0 * * * *", "0 */2 * * *", "30 2 * * *", "30 1 * * *", "0 0 * * *", "0,30 2 * * *", "*/30 2 * * *", "30 1-3 * * *", "30 1,2,3 * * *",
+        "@every_second", "@every_minute", "@hourly", "@daily", "@midnight", "@weekly", "@monthly", "@yearly", "@annually",
+    ];
+
+    private readonly FakeTimeProvider _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 30, TimeSpan.Zero));
+    private readonly Trace _trace = new();
+    private App _app = null!;
+
+    private string Key => _trace.Key;
+
+    private TestQueue Queue => _app.Services.GetRequiredService<TestQueue>();
+
+    public async Task InitializeAsync() =>
+        _app = await App.StartAsync(services =>
+            services
+                .AddHangfire((provider, config) => config.UseRaftQueueStorage(provider))
+                .AddRaftQueueHangfireServer()
+                .AddSingleton<TimeProvider>(_time)
+                .AddTestQueue()
+        );
+
+    public async Task DisposeAsync() => await _app.DisposeAsync();
+
+    [Fact]
+    public async Task AddOrUpdateAtEachStartNeitherRepeatsNorSkipsARun()
+    {
+        for (int halfHours = 1; halfHours <= 4; halfHours++)
+        {
+            RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Parameter(Key, "Time", null!), Cron.Hourly());
+            await Queue.RunDueJobsAsync();
+            _time.Advance(TimeSpan.FromMinutes(30));
+        }
+
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Parameter(Key, "Time", null!), Cron.Hourly());
+        await Queue.RunDueJobsAsync();
+        long midnight = new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeSeconds();
+        Assert.Equal($"{midnight + 3600}, {midnight + 7200}", _trace.ToString());
+    }
+
+    [Fact]
+    public async Task AddOrUpdateKeepsAnOperatorsPause()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "old"), Cron.Hourly());
+        await Queue.Client.PauseScheduleAsync("hangfire:report");
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "new"), Cron.Hourly());
+        _time.Advance(TimeSpan.FromHours(1));
+        Assert.Equal(0, await Queue.RunDueJobsAsync());
+        await Queue.Client.ResumeScheduleAsync("hangfire:report");
+        _time.Advance(TimeSpan.FromHours(1));
+        await Queue.RunDueJobsAsync();
+        Assert.Equal("new", _trace.ToString());
+    }
+
+    [Theory]
+    [InlineData(MisfireHandlingMode.Relaxed, MissedRuns.One, 1)]
+    [InlineData(MisfireHandlingMode.Ignorable, MissedRuns.Skip, 1)]
+    [InlineData(MisfireHandlingMode.Strict, MissedRuns.All, 3)]
+    public async Task RunsThatFireWhileTheApplicationIsDownFollowTheMisfireMode(MisfireHandlingMode mode, MissedRuns missed, int runs)
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), Cron.Hourly(), new() { MisfireHandling = mode });
+        for (int hour = 0; hour < 3; hour++)
+        {
+            _time.Advance(TimeSpan.FromHours(1));
+            Assert.Equal(missed, (await Queue.Client.GetScheduleAsync("hangfire:report"))!.Missed);
+        }
+
+        Assert.Equal(runs, await Queue.RunDueJobsAsync());
+    }
+
+    [Fact]
+    public async Task AFailedRunIsRetriedWhileTheNextOneWaits()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.FailWithoutRetry(Key), Cron.Hourly());
+        _time.Advance(TimeSpan.FromHours(1));
+        await Queue.RunDueJobsAsync();
+        _time.Advance(TimeSpan.FromHours(1));
+        Assert.True(BackgroundJob.Requeue(Queue.Jobs[0].Id));
+        Assert.Equal(2, await Queue.RunDueJobsAsync());
+    }
+
+    [Fact]
+    public async Task AClientFilterThatCancelsARunDeletesItsJob()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Steered(Key, "cancel creation", null!), Cron.Hourly());
+        _time.Advance(TimeSpan.FromHours(1));
+        await Queue.RunDueJobsAsync();
+        Assert.Equal((JobState.Cancelled, 0), (Assert.Single(Queue.Jobs).State, _trace.Count));
+    }
+
+    [Theory]
+    [InlineData("UTC", "2030-01-31T23:10:10Z")]
+    [InlineData("Asia/Kathmandu", "2030-05-30T12:00:00Z")]
+    [InlineData("Europe/Berlin", "2030-03-30T23:50:00Z")]
+    [InlineData("Europe/Berlin", "2030-10-26T23:50:00Z")]
+    [InlineData("America/New_York", "2030-11-03T04:50:00Z")]
+    public async Task OccurrencesEqualHangfires(string zone, string now)
+    {
+        _time.SetUtcNow(DateTimeOffset.Parse(now, CultureInfo.InvariantCulture));
+        var options = new RecurringJobOptions { TimeZone = TimeZoneInfo.FindSystemTimeZoneById(zone) };
+        using var memory = new InMemoryStorage();
+        List<string> different = [];
+        foreach (string cron in Expressions)
+        {
+            RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), cron, options);
+            IReadOnlyList<DateTimeOffset> actual = (await Queue.Client.GetScheduleAsync("hangfire:report"))!.NextRuns;
+            List<DateTimeOffset> expected = [];
+            while (expected.Count < 5)
+                expected.Add(HangfiresNext(memory, cron, options, expected.Count == 0 ? _time.GetUtcNow() : expected[^1]));
+            if (!expected.SequenceEqual(actual))
+                different.Add($"{cron}: {string.Join(" ", expected.Select(t => $"{t:MM-dd HH:mm}"))} / {string.Join(" ", actual.Select(t => $"{t:MM-dd HH:mm}"))}");
+        }
+
+        Assert.True(different.Count == 0, string.Join("\n", different));
+    }
+
+    /// <summary>Hangfire computes the first occurrence of a new recurring job from one second before the current time.</summary>
+    private DateTimeOffset HangfiresNext(JobStorage storage, string cron, RecurringJobOptions options, DateTimeOffset after)
+    {
+        var manager = new RecurringJobManager(storage, global::Hangfire.Common.JobFilterProviders.Providers, new DefaultTimeZoneResolver(), () => after.UtcDateTime.AddSeconds(1));
+        manager.RemoveIfExists("report");
+        manager.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), cron, options);
+        using IStorageConnection connection = storage.GetConnection();
+        return connection.GetRecurringJobs().Single().NextExecution!.Value;
+    }
+}

@@ -26,7 +26,9 @@ internal sealed class NodeStop(NodeShared node, long deadlineMicroseconds)
                 shard.Raft.TransferLeadership(NodeId.None, nowMicroseconds / 1000);
         }
 
-        if ((!leads && node.Replies.Count == 0) || nowMicroseconds >= deadlineMicroseconds)
+        // The check and the closing are one step. A request that arrived between them could be sent to the log just before the
+        // node stops, and would end with an unknown outcome instead of being rejected.
+        if ((!leads && node.Replies.CloseIfEmpty()) || nowMicroseconds >= deadlineMicroseconds)
             _drained.TrySetResult();
     }
 }

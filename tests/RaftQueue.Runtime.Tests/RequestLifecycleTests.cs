@@ -280,4 +280,22 @@ public sealed class RequestLifecycleTests
             Assert.All(reads, read => Assert.True(read.IsCompleted));
         }
     }
+
+    /// <summary>
+    /// On real threads, some time passes between the end of the drain and the closing of the node. A command that was accepted in
+    /// that interval would end with an unknown outcome.
+    /// </summary>
+    [Fact]
+    public void ADrainedNodeRejectsCommands()
+    {
+        var cluster = new SimulatedCluster(1, 1, 70);
+        cluster.StartAll();
+        Node node = cluster.AwaitLeader().Node!;
+        var stop = new NodeStop(node.Parts.Shared, long.MaxValue);
+        node.Parts.Replica.Post(now => node.Parts.Replica.BeginStop(stop, now));
+        cluster.RunFor(1000);
+        Assert.True(stop.Drained.IsCompleted);
+        Task<CommandOutcome> late = node.Parts.Replica.Shards[0].Router.Submit(CommandType.Enqueue, new byte[1], out _);
+        Assert.Equal(NotAppliedReason.Stopping, cluster.Await(new ValueTask<CommandOutcome>(late), "a late command").Reason);
+    }
 }

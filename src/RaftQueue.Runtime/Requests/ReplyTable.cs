@@ -44,6 +44,16 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
             IsClosed = true;
     }
 
+    /// <summary>Closes the table if no request is in flight, and returns whether none is.</summary>
+    public bool CloseIfEmpty()
+    {
+        lock (_gate)
+        {
+            IsClosed |= _count == 0;
+            return _count == 0;
+        }
+    }
+
     /// <summary>
     /// Returns the limit on the total size of in-flight requests. It is <paramref name="maxBytes"/> for new work, and higher for
     /// requests that finish work, such as acks.

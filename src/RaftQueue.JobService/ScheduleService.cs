@@ -16,6 +16,17 @@ public sealed class ScheduleService(Node node)
     private const int MaxReconcileRounds = 32;
 
     /// <summary>
+    /// Returns null if the schedule's shard has a cluster version that supports it, which must hold before it is put: a leader of
+    /// the previous release could not fire it. Otherwise returns the read that found an older version or failed.
+    /// </summary>
+    public Task<ReadOutcome?> FindUnsupportedAsync(Caller caller, ScheduleDefinition schedule)
+    {
+        caller.RequireQueue(schedule.Queue);
+        ShardId home = QueueName.ShardOf(schedule.Queue, node.Shards.Count);
+        return ShardVersions.FindOlderAsync(node, [home], schedule.MinClusterVersion);
+    }
+
+    /// <summary>
     /// Creates or replaces a schedule. A schedule that moves to a queue in another shard is deleted in the old shard first, so
     /// that it does not fire in both, and stays paused if it was. Concurrent calls that all succeed leave exactly one schedule.
     /// </summary>

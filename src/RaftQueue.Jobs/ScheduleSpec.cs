@@ -5,8 +5,8 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A recurring schedule as its caller specified it: <c>[ cron|nil, timeZone|nil, everyMs|nil, missed, skipsOverlap, job, enqueue
-/// ]</c>. All spans point into the caller's buffer. The state machine never evaluates the cron expression; the run times are
-/// stored in the log.
+/// ; dayMatch ]</c>. All spans point into the caller's buffer. The state machine never evaluates the cron expression; the run
+/// times are stored in the log.
 /// </summary>
 public ref struct ScheduleSpec
 {
@@ -17,7 +17,7 @@ public ref struct ScheduleSpec
     /// <summary>The cron expression, or empty if <see cref="EveryMs"/> is set.</summary>
     public ReadOnlySpan<byte> Cron;
 
-    /// <summary>An IANA time zone name, or empty for UTC.</summary>
+    /// <summary>An IANA or Windows time zone name, or empty for UTC.</summary>
     public ReadOnlySpan<byte> TimeZone;
     public long? EveryMs;
     public MissedChoice Missed;
@@ -31,9 +31,12 @@ public ref struct ScheduleSpec
     /// <summary>The body of the single-job <see cref="EnqueueCommand"/> that is applied when the schedule fires.</summary>
     public ReadOnlySpan<byte> Enqueue;
 
+    /// <summary><see cref="DayMatch.Both"/> requires <see cref="Primitives.ClusterVersions.ExtendedCron"/>.</summary>
+    public DayMatch DayMatch;
+
     public readonly void Write(in MessagePackWriter writer)
     {
-        writer.WriteRecordHeader(RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         writer.WriteStringOrNil(Cron);
         writer.WriteStringOrNil(TimeZone);
         writer.WriteInt64OrNil(EveryMs);
@@ -41,6 +44,8 @@ public ref struct ScheduleSpec
         writer.WriteBool(SkipsOverlap);
         writer.WriteBinary(Job);
         writer.WriteBinary(Enqueue);
+        if (record.BeginOptional(DayMatch != DayMatch.Either))
+            writer.WriteInt64((byte)DayMatch);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> encoded, out ScheduleSpec spec)
@@ -51,6 +56,7 @@ public ref struct ScheduleSpec
             encoded.Length <= JobLimits.MaxScheduleBytes
             && reader.TryReadRecordHeader(RequiredFields, out int rest)
             && read.TryReadFields(ref reader)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadEnum(out read.DayMatch))
             && reader.TryEndRecord(rest)
             && reader.IsAtEnd;
         spec = read;
@@ -59,7 +65,10 @@ public ref struct ScheduleSpec
 
     /// <summary>Returns whether both schedules have the same run times.</summary>
     public readonly bool HasSameTiming(scoped in ScheduleSpec other) =>
-        Cron.SequenceEqual(other.Cron) && TimeZone.SequenceEqual(other.TimeZone) && EveryMs == other.EveryMs;
+        Cron.SequenceEqual(other.Cron)
+        && TimeZone.SequenceEqual(other.TimeZone)
+        && EveryMs == other.EveryMs
+        && DayMatch == other.DayMatch;
 
     private bool TryReadFields(scoped ref MessagePackReader reader) =>
         reader.TryReadStringOrNil(JobLimits.MaxCronBytes, out Cron)

@@ -21,6 +21,9 @@ public static class ClusterVersions
     /// <summary>The version that introduced text and job ids in the filter of a bulk change.</summary>
     public const byte SearchFilters = 2;
 
+    /// <summary>The version that introduced the extended cron syntax, <c>dayMatch</c> and Windows time zone names.</summary>
+    public const byte ExtendedCron = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

@@ -26,9 +26,16 @@ public sealed class ReferenceTests
         ["RaftQueue.JobService"] = ["Microsoft.Extensions.Caching.Memory"],
         ["RaftQueue.Kafka"] = ["Confluent.Kafka", "System.CommandLine"],
         ["RaftQueue.Outbox.EntityFrameworkCore"] = ["Microsoft.EntityFrameworkCore.Relational"],
-        ["RaftQueue.Runtime"] = ["Cronos"],
+        ["RaftQueue.Runtime"] = ["Cronos", "TimeZoneConverter"],
         ["RaftQueue.Server"] = ["OpenTelemetry.Exporter.OpenTelemetryProtocol", "OpenTelemetry.Exporter.Prometheus.AspNetCore"],
-        ["RaftQueue.Testing"] = ["Cronos", "MessagePack", "Microsoft.AspNetCore.TestHost", "System.Diagnostics.DiagnosticSource"],
+        ["RaftQueue.Testing"] =
+        [
+            "Cronos",
+            "MessagePack",
+            "Microsoft.AspNetCore.TestHost",
+            "System.Diagnostics.DiagnosticSource",
+            "TimeZoneConverter",
+        ],
         ["RaftQueue.Transport"] = ["MessagePack"],
     };
 

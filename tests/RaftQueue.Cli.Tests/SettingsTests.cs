@@ -102,6 +102,8 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
                 "0 5 * * *",
                 "--time-zone",
                 "Europe/Berlin",
+                "--day-match",
+                "both",
                 "--queue",
                 "reports",
                 "--type",
@@ -112,6 +114,7 @@ public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalClu
         ).Ok();
         JsonElement before = await cluster.JsonAsync("schedules", "show", "report");
         JsonElement after = await cluster.JsonAsync("schedules", "set", "report", "--priority", "4");
+        Assert.Equal("both", after.GetProperty("dayMatch").GetString());
         Assert.Equal("""{"payload":{"n":1.0},"priority":4,"type":"daily"}""", Sorted(after.GetProperty("job")));
         foreach (string same in new[] { "cron", "timeZone", "queue", "missed", "overlap" })
             Assert.Equal(before.GetProperty(same).GetString(), after.GetProperty(same).GetString());

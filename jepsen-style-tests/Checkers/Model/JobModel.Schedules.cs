@@ -34,7 +34,8 @@ public sealed partial class JobModel
             _schedules.Add(name, schedule = new ModelSchedule { Name = name });
         bool sameTimes =
             !created
-            && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs);
+            && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs)
+            && schedule.Spec.DayMatch == spec.DayMatch;
         schedule!.Spec = spec;
         if (!sameTimes)
         {

@@ -20,6 +20,7 @@ namespace RaftQueue.Client;
         typeof(SnakeCaseEnumConverter<QueueFullBehavior>),
         typeof(SnakeCaseEnumConverter<OperationState>),
         typeof(SnakeCaseEnumConverter<BulkAction>),
+        typeof(SnakeCaseEnumConverter<DayMatch>),
         typeof(SnakeCaseEnumConverter<MissedRuns>),
         typeof(SnakeCaseEnumConverter<ScheduleOverlap>),
         typeof(SnakeCaseEnumConverter<LimitScope>),

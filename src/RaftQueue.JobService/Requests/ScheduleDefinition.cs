@@ -25,6 +25,9 @@ public sealed class ScheduleDefinition : EncodedRequest
     /// <summary>Whether the schedule exceeds <see cref="JobLimits.MaxScheduleBytes"/>.</summary>
     public bool IsTooLarge { get; }
 
+    /// <summary>The oldest cluster version at which every node can compute the schedule's occurrences.</summary>
+    public byte MinClusterVersion { get; init; }
+
     internal byte[] Name { get; }
 
     internal byte[] Queue { get; }

@@ -213,6 +213,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
             schedule.NameText(),
             schedule.Number,
             spec.Cron.IsEmpty ? null : Encoding.UTF8.GetString(spec.Cron),
+            spec.DayMatch,
             spec.TimeZone.IsEmpty ? null : Encoding.UTF8.GetString(spec.TimeZone),
             spec.EveryMs,
             spec.Missed,

@@ -4,7 +4,8 @@ namespace RaftQueue.Jobs.Views;
 /// <param name="Name">The schedule's name in UTF-8.</param>
 /// <param name="Number">Distinguishes the schedule's fire times from earlier ones under the same name.</param>
 /// <param name="Cron">The cron expression, or null if <paramref name="EveryMs"/> is set.</param>
-/// <param name="TimeZone">An IANA time zone name, or null for UTC.</param>
+/// <param name="DayMatch">How the two day fields of <paramref name="Cron"/> combine.</param>
+/// <param name="TimeZone">An IANA or Windows time zone name, or null for UTC.</param>
 /// <param name="EveryMs">The interval between fire times.</param>
 /// <param name="Missed">The policy for missed times. Unless all of them are fired, only the last one must be computed.</param>
 /// <param name="AfterMs">All fire times up to this time (Unix ms) are already known.</param>
@@ -13,6 +14,7 @@ public sealed record ScheduleTiming(
     byte[] Name,
     ulong Number,
     string? Cron,
+    DayMatch DayMatch,
     string? TimeZone,
     long? EveryMs,
     MissedChoice Missed,

@@ -1,15 +1,16 @@
 using System.Diagnostics.CodeAnalysis;
 using Cronos;
+using RaftQueue.Jobs;
 
 namespace RaftQueue.Runtime;
 
 /// <summary>
 /// Computes the occurrences of a cron expression in a time zone. The expression has five fields following Vixie cron's rules, or
-/// six with seconds first, or is a macro such as <c>@daily</c>. Immutable.
+/// six with seconds first, or is a macro such as <c>@daily</c>. It may use the extensions of Quartz and Hangfire. Immutable.
 /// </summary>
 /// <remarks>
-/// Daylight saving time is handled according to the hour field. <c>*</c>, <c>*/n</c>, <c>0-23</c> and <c>0-23/n</c> are
-/// intervals, which fire whenever the local clock shows a matching time: a skipped hour adds no run, and a repeated hour runs
+/// Daylight saving time is handled according to the hour field. <c>*</c>, <c>*/n</c>, <c>0/n</c>, <c>0-23</c> and <c>0-23/n</c>
+/// are intervals, which fire whenever the local clock shows a matching time: a skipped hour adds no run, and a repeated hour runs
 /// twice. All other values are fixed times: a time in a skipped hour fires once right after the gap, and a time in a repeated
 /// hour fires only the first time. Cronos decides this from the syntax of each field, so expressions are normalized to one syntax
 /// per meaning.
@@ -25,6 +26,9 @@ public sealed class Cron
         ["@daily"] = "0 0 * * *",
         ["@midnight"] = "0 0 * * *",
         ["@hourly"] = "0 * * * *",
+        // These are written with a question mark, so that they count as extended syntax.
+        ["@every_minute"] = "* * * * ?",
+        ["@every_second"] = "* * * * * ?",
     };
 
     private static readonly CronField[] Fields =
@@ -37,32 +41,45 @@ public sealed class Cron
         CronField.DayOfWeek,
     ];
 
-    private readonly SortedSet<int>[] _values;
+    private readonly CronValues[] _values;
     private readonly CronExpression[] _expressions;
     private readonly TimeZoneInfo _zone;
     private readonly bool _isInterval;
 
-    private Cron(string[] parts, SortedSet<int>[] values, TimeZoneInfo zone)
+    private Cron(string[] parts, CronValues[] values, DayMatch dayMatch, TimeZoneInfo zone)
     {
         _values = values;
         _zone = zone;
-        string hours = parts[2].Replace("0-23", "*", StringComparison.Ordinal);
+        string hours = parts[2].Replace("0-23", "*", StringComparison.Ordinal).Replace('?', '*');
+        if (hours.StartsWith("0/", StringComparison.Ordinal))
+            hours = $"*{hours[1..]}";
         _isInterval = hours == "*" || (hours.StartsWith("*/", StringComparison.Ordinal) && !hours.Contains(','));
         // Rewrite the hour step in a normalized form, because the Cronos parser rejects a step of 24 hours or more, and leading
         // zeros in a step.
         if (_isInterval)
-            hours = values[2].Count == 1 ? "0-0" : $"*/{values[2].ElementAt(1)}";
-        string time = $"{List(0)} {List(1)} {(_isInterval ? hours : List(2))}";
-        bool eitherDay = parts[3][0] != '*' && parts[5][0] != '*';
-        string[] days = eitherDay ? [$"{List(3)} {List(4)} *", $"* {List(4)} {List(5)}"] : [$"{List(3)} {List(4)} {List(5)}"];
+            hours = values[2].Numbers.Count == 1 ? "0-0" : $"*/{values[2].Numbers.ElementAt(1)}";
+        string time = $"{values[0]} {values[1]} {(_isInterval ? hours : values[2].ToString())}";
+        bool eitherDay = dayMatch == DayMatch.Either && parts[3][0] is not ('*' or '?') && parts[5][0] is not ('*' or '?');
+        string[] days = eitherDay
+            ? [$"{values[3]} {values[4]} *", $"* {values[4]} {values[5]}"]
+            : [$"{values[3]} {values[4]} {values[5]}"];
         _expressions = [.. days.Select(day => CronExpression.Parse($"{time} {day}", CronFormat.IncludeSeconds))];
     }
+
+    /// <summary>Whether the expression uses syntax that Vixie cron does not have, other than the field for seconds.</summary>
+    public bool IsExtended => Array.Exists(_values, static values => values.IsExtended);
 
     /// <summary>Parses a cron expression.</summary>
     /// <param name="error">
     /// On failure, a user-facing message with the field, its value and the allowed values. Empty on success.
     /// </param>
-    public static bool TryParse(string text, TimeZoneInfo zone, [NotNullWhen(true)] out Cron? cron, out string error)
+    public static bool TryParse(
+        string text,
+        DayMatch dayMatch,
+        TimeZoneInfo zone,
+        [NotNullWhen(true)] out Cron? cron,
+        out string error
+    )
     {
         ArgumentNullException.ThrowIfNull(text);
         cron = null;
@@ -83,14 +100,14 @@ public sealed class Cron
             return false;
         }
 
-        var values = new SortedSet<int>[Fields.Length];
+        var values = new CronValues[Fields.Length];
         for (int i = 0; i < Fields.Length; i++)
         {
             if (!Fields[i].TryRead(parts[i], out values[i], out error))
                 return false;
         }
 
-        cron = new Cron(parts, values, zone);
+        cron = new Cron(parts, values, dayMatch, zone);
         error = "";
         return true;
     }
@@ -125,7 +142,7 @@ public sealed class Cron
     }
 
     private bool Matches(DateTimeOffset local) =>
-        _values[0].Contains(local.Second) && _values[1].Contains(local.Minute) && _values[2].Contains(local.Hour);
-
-    private string List(int field) => string.Join(',', _values[field]);
+        _values[0].Numbers.Contains(local.Second)
+        && _values[1].Numbers.Contains(local.Minute)
+        && _values[2].Numbers.Contains(local.Hour);
 }

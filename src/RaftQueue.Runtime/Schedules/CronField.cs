@@ -37,45 +37,80 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
     private string AllowedValues => Names.Length == 0 ? $"{Min} to {Max}" : $"{Min} to {Max}, or {Names[0]} to {Names[^1]}";
 
     /// <summary>
-    /// Parses a list of values, ranges (<c>1-5</c>) and steps (<c>*/15</c>, <c>8-18/2</c>). On failure, returns false and an
-    /// error message.
+    /// Parses a list of values, ranges (<c>1-5</c>, <c>22-2</c>) and steps (<c>*/15</c>, <c>0/15</c>, <c>8-18/2</c>), or a day
+    /// that depends on the month (<c>L</c>, <c>15W</c>, <c>1#2</c>). On failure, returns false and an error message.
     /// </summary>
-    public bool TryRead(string text, out SortedSet<int> values, out string error)
+    public bool TryRead(string text, out CronValues values, out string error)
     {
-        values = [];
+        values = new CronValues();
+        if (RelativeDay(text.ToUpperInvariant()) is { } day)
+        {
+            (values.RelativeDay, values.IsExtended, error) = (day, true, "");
+            return true;
+        }
+
+        error = "";
         foreach (string part in text.Split(','))
         {
             error = Add(part, values);
             if (error.Length > 0)
-                return false;
+                break;
         }
 
-        error = "";
-        return true;
+        if (error.Length > 0 && this == DayOfMonth && text.AsSpan().ContainsAny("LlWw"))
+            error = $"\"{text}\" is not a valid {Name}: use L, L-3, LW or 15W alone, not in a list, range or step.";
+        else if (error.Length > 0 && this == DayOfWeek && text.AsSpan().ContainsAny("Ll#"))
+            error = $"\"{text}\" is not a valid {Name}: use 5L or 1#2 (#1 to #5) alone, not in a list, range or step.";
+        return error.Length == 0;
+    }
+
+    /// <summary>Returns a day that depends on the month in the syntax of Cronos, or null if the text is not one.</summary>
+    private string? RelativeDay(string text)
+    {
+        if (this == DayOfWeek)
+        {
+            if (text.EndsWith('L') && TryParseValue(text[..^1], out int last))
+                return $"{last}L";
+            return text is [.. var name, '#', >= '1' and <= '5' and var nth] && TryParseValue(name, out int weekday)
+                ? $"{weekday}#{nth}"
+                : null;
+        }
+
+        if (this != DayOfMonth)
+            return null;
+        string nearest = text.EndsWith('W') ? "W" : "";
+        return text[..^nearest.Length] switch
+        {
+            "L" => text,
+            ['L', '-', .. var offset] when TryParseValue(offset, out int days) && days < Max => $"L-{days}{nearest}",
+            var number when nearest.Length > 0 && TryParseValue(number, out int day) => $"{day}W",
+            _ => null,
+        };
     }
 
     /// <summary>Adds the values of one list item. Returns an error message, or an empty string on success.</summary>
-    private string Add(string part, SortedSet<int> values)
+    private string Add(string part, CronValues values)
     {
         string[] steps = part.Split('/');
-        string[] ends = steps[0] == "*" ? [] : steps[0].Split('-');
+        string[] ends = steps[0] is "*" or "?" ? [] : steps[0].Split('-');
         if (steps.Length > 2 || ends.Length > 2)
             return $"\"{part}\" is not a valid {Name}: use {AllowedValues}, a range such as {Min}-{Max}, or a step such as */2.";
         int step = 1;
         if (steps.Length == 2 && !(int.TryParse(steps[1], NumberStyles.None, CultureInfo.InvariantCulture, out step) && step > 0))
             return $"\"{steps[1]}\" in \"{part}\" is not a valid step: use a positive integer.";
-        if (steps.Length == 2 && ends.Length == 1)
-            return $"\"{part}\" is not a valid {Name}: a step needs a range, such as {ends[0]}-{Max}/{steps[1]}.";
+        bool isOpenEnded = steps.Length == 2 && ends.Length == 1;
         int first = Min;
         int last = Max;
         if (ends.Length > 0 && !TryParseValue(ends[0], out first))
             return $"{ends[0]} is not a valid {Name}: use {AllowedValues}.";
-        if (ends.Length > 0 && !TryParseValue(ends[^1], out last))
+        if (ends.Length > 0 && !isOpenEnded && !TryParseValue(ends[^1], out last))
             return $"{ends[^1]} is not a valid {Name}: use {AllowedValues}.";
-        if (first > last)
-            return $"\"{part}\" is not a valid {Name}: the range ends before it begins.";
-        for (long value = first; value <= last; value += step)
-            values.Add((int)value);
+        values.IsExtended |= steps[0] == "?" || isOpenEnded || first > last;
+        // A reversed range wraps around, and its step continues across the wrap. A week has seven days, although Sunday has two
+        // numbers.
+        int period = this == DayOfWeek ? 7 : Max - Min + 1;
+        for (long value = first; value <= (first > last ? last + period : last); value += step)
+            values.Numbers.Add((int)(value > Max ? value - period : value));
         return "";
     }
 

@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using RaftQueue.Jobs;
+using TimeZoneConverter;
 
 namespace RaftQueue.Runtime;
 
@@ -18,15 +20,19 @@ public sealed class Recurrence
         _everyMs = everyMs;
     }
 
+    /// <inheritdoc cref="Cron.IsExtended"/>
+    public bool IsExtended => _cron is { IsExtended: true };
+
     /// <summary>Creates a recurrence from a cron expression. On failure, returns false and a user-facing error message.</summary>
     public static bool TryFromCron(
         string expression,
+        DayMatch dayMatch,
         TimeZoneInfo zone,
         [NotNullWhen(true)] out Recurrence? recurrence,
         out string error
     )
     {
-        bool isCron = Cron.TryParse(expression, zone, out Cron? cron, out error);
+        bool isCron = Cron.TryParse(expression, dayMatch, zone, out Cron? cron, out error);
         recurrence = isCron ? new Recurrence(cron, 0) : null;
         return isCron;
     }
@@ -35,12 +41,19 @@ public sealed class Recurrence
     public static Recurrence Every(long milliseconds) => new(null, milliseconds);
 
     /// <summary>
-    /// Finds a time zone by its IANA name; null means UTC. Returns false if this machine does not know the zone.
+    /// Finds a time zone by its IANA or Windows name; null means UTC. Returns false if this machine does not know the zone.
     /// </summary>
     public static bool TryFindZone(string? name, [NotNullWhen(true)] out TimeZoneInfo? zone)
     {
         zone = TimeZoneInfo.Utc;
-        return name is null || (name.Length <= MaxZoneNameLength && TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone));
+        if (name is null)
+            return true;
+        // .NET converts Windows names only with ICU, which the executable does not use on Linux.
+        return name.Length <= MaxZoneNameLength
+            && (
+                TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone)
+                || (TZConvert.TryWindowsToIana(name, out string? iana) && TimeZoneInfo.TryFindSystemTimeZoneById(iana, out zone))
+            );
     }
 
     /// <summary>

@@ -105,7 +105,7 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
         if (schedule.EveryMs is { } everyMs)
             recurrence = Recurrence.Every(everyMs);
         else if (Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone))
-            Recurrence.TryFromCron(schedule.Cron!, zone, out recurrence, out error);
+            Recurrence.TryFromCron(schedule.Cron!, schedule.DayMatch, zone, out recurrence, out error);
         if (recurrence is null)
         {
             if (_logged.Add(schedule.Number))

@@ -22,11 +22,17 @@ function start(schedule) {
   const payload = schedule?.job.payload;
   return {
     name: schedule?.name ?? '', kind: schedule?.everyMs ? 'every' : 'cron', cron: schedule?.cron ?? '',
-    timeZone: schedule?.timeZone ?? ownZone,
+    timeZone: schedule?.timeZone ?? ownZone, dayMatch: schedule?.dayMatch ?? 'either',
     seconds: (schedule?.everyMs ?? 300_000) / 1000, queue: schedule?.queue ?? '', type: schedule?.job.type ?? '',
     payload: payload === undefined ? '' : JSON.stringify(payload, null, 2),
     missed: schedule?.missed ?? 'one', overlap: schedule?.overlap ?? 'allow',
   };
+}
+
+/** Returns whether `dayMatch` has an effect on a cron expression. */
+export function restrictsBothDays(cron) {
+  const fields = cron.trim().split(/\s+/);
+  return fields.length >= 5 && [fields.at(-3), fields.at(-1)].every((field) => !/^[*?]/.test(field));
 }
 
 /** Builds the request body. Job properties that the form does not show, such as tags, are preserved. */
@@ -36,7 +42,7 @@ function body(values, schedule) {
   if (values.payload.trim()) job.payload = JSON.parse(values.payload, exact);
   const when = values.kind === 'every'
     ? { everyMs: Math.round(values.seconds * 1000) }
-    : { cron: values.cron, timeZone: values.timeZone };
+    : { cron: values.cron, timeZone: values.timeZone, dayMatch: values.dayMatch };
   return { ...when, queue: values.queue, job, missed: values.missed, overlap: values.overlap };
 }
 
@@ -96,6 +102,9 @@ export function ScheduleForm({ schedule, taken, saved, close }) {
         })}
         ${field('timeZone', 'Time zone', {
           list: 'zones', hint: ownZone === values.timeZone ? 'Your local time zone.' : `Your local time zone is ${ownZone}.`,
+        })}
+        ${restrictsBothDays(values.cron) && field('dayMatch', 'Day of month and day of week', {
+          as: 'select', children: choice([['either', 'Either must match'], ['both', 'Both must match']]),
         })}`
       : html`${field('seconds', 'Interval (seconds)', {
         type: 'number', step: 'any', pointer: '/everyMs', hint: `Runs every ${duration(values.seconds * 1000)}.`,

@@ -67,6 +67,7 @@ internal static class CommandExamples
                 .Concat(version >= ClusterVersions.AccessTokens ? OfAccess() : [])
                 .Concat(version >= ClusterVersions.JobLogs ? OfLogs() : [])
                 .Concat(version >= ClusterVersions.SearchFilters ? OfSearchFilters() : [])
+                .Concat(version >= ClusterVersions.ExtendedCron ? OfExtendedCron() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
         ];
@@ -122,6 +123,9 @@ internal static class CommandExamples
                 [Bodies.Bulk(BulkAction.Delete, FullFilter with { PayloadContains = "a", ErrorContains = "b", Ids = [Id] })]
             ),
         ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfExtendedCron() =>
+        [(CommandType.PutSchedule, [Bodies.PutSchedule("name", new() { Cron = "0 0 1-7 * 1", DayMatch = DayMatch.Both })])];
 
     private static (CommandType Type, byte[][] Bodies)[] OfOtherResources() =>
         [

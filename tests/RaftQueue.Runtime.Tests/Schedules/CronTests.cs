@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftQueue.Jobs;
 
 namespace RaftQueue.Runtime.Tests;
 
@@ -24,6 +25,9 @@ public sealed class CronTests
     [InlineData("* * 2 * * *", "2026-03-29", "03:00")]
     [InlineData("0 */2 * * *", "2026-03-28 23:00", "00:00 04:00 06:00")]
     [InlineData("0 0-23/2 * * *", "2026-03-28 23:00", "00:00 04:00 06:00")]
+    [InlineData("0 0/2 * * *", "2026-03-28 23:00", "00:00 04:00 06:00")]
+    [InlineData("30 ? * * *", "2026-10-25 01:00", "01:30+2 02:30+2 02:30+1 03:30+1")]
+    [InlineData("0 23-2 * * *", "2026-10-24 22:00", "23:00 00:00 01:00 02:00+2 23:00")]
     [InlineData("0 0,2,4 * * *", "2026-03-28 23:00", "00:00 03:00 04:00")]
     [InlineData("0 */2 * * *", "2026-10-24 23:00", "00:00+2 02:00+2 02:00+1 04:00+1")]
     [InlineData("0 2 29 3 1", "2026-03-28 23:00", "03:00 02:00")]
@@ -132,8 +136,24 @@ public sealed class CronTests
     [InlineData("* * * foo *", "foo is not a valid month: use 1 to 12, or jan to dec.")]
     [InlineData("* * * * 8", "8 is not a valid day of the week: use 0 to 7, or sun to sat.")]
     [InlineData("*/0 * * * *", "\"0\" in \"*/0\" is not a valid step: use a positive integer.")]
-    [InlineData("5/15 * * * *", "\"5/15\" is not a valid minute: a step needs a range, such as 5-59/15.")]
-    [InlineData("* 22-2 * * *", "\"22-2\" is not a valid hour: the range ends before it begins.")]
+    [InlineData("* L * * *", "L is not a valid hour: use 0 to 23.")]
+    [InlineData(
+        "* * 1,L * *",
+        "\"1,L\" is not a valid day of the month: use L, L-3, LW or 15W alone, not in a list, range or step."
+    )]
+    [InlineData(
+        "* * L-31 * *",
+        "\"L-31\" is not a valid day of the month: use L, L-3, LW or 15W alone, not in a list, range or step."
+    )]
+    [InlineData("* * W * *", "\"W\" is not a valid day of the month: use L, L-3, LW or 15W alone, not in a list, range or step.")]
+    [InlineData(
+        "* * * * 1#6",
+        "\"1#6\" is not a valid day of the week: use 5L or 1#2 (#1 to #5) alone, not in a list, range or step."
+    )]
+    [InlineData(
+        "* * * * L",
+        "\"L\" is not a valid day of the week: use 5L or 1#2 (#1 to #5) alone, not in a list, range or step."
+    )]
     [InlineData(
         "* * * *",
         "Has 4 fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first."
@@ -141,17 +161,18 @@ public sealed class CronTests
     [InlineData("1,,2 * * * *", " is not a valid minute: use 0 to 59.")]
     [InlineData(
         "@reboot",
-        "Unknown macro. The supported macros are @yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly."
+        "Unknown macro. The supported macros are @yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly, "
+            + "@every_minute, @every_second."
     )]
     public void AnErrorNamesTheFieldItsValueAndTheValidRange(string cron, string error)
     {
-        Assert.False(Cron.TryParse(cron, TimeZoneInfo.Utc, out _, out string actualError));
+        Assert.False(Cron.TryParse(cron, DayMatch.Either, TimeZoneInfo.Utc, out _, out string actualError));
         Assert.Equal(error, actualError);
     }
 
     private static Cron Parse(string text, TimeZoneInfo zone)
     {
-        Assert.True(Cron.TryParse(text, zone, out Cron? cron, out string error), error);
+        Assert.True(Cron.TryParse(text, DayMatch.Either, zone, out Cron? cron, out string error), error);
         return cron;
     }
 }

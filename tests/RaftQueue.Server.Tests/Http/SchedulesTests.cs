@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using RaftQueue.Server.Tests.Access;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
@@ -17,7 +18,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
         Reply shown = await node.Http.GetReplyAsync("/v1/schedules/daily");
         Assert.Equal(created.Text, shown.Text);
         Assert.StartsWith(
-            """{"name":"daily","cron":"0 5 * * *","timeZone":"Europe/Berlin","queue":"reports","job":{"payload": {"n":1.0},"type":"report"},"missed":"all","overlap":"skip","paused":false,"nextRuns":[""",
+            """{"name":"daily","cron":"0 5 * * *","timeZone":"Europe/Berlin","dayMatch":"either","queue":"reports","job":{"payload": {"n":1.0},"type":"report"},"missed":"all","overlap":"skip","paused":false,"nextRuns":[""",
             shown.Text,
             StringComparison.Ordinal
         );
@@ -40,6 +41,45 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
             (await node.Http.SendAsync(HttpMethod.Delete, "/v1/schedules/daily", null, null)).Code
         );
         Assert.Equal("schedule_not_found", (await node.Http.PostAsync("/v1/schedules/daily/run", "{}")).Code);
+    }
+
+    [Fact]
+    public async Task ChangingOnlyTheDayMatchReplacesTheTimesThatTheLeaderComputed()
+    {
+        const string Fields = """ "cron":"0 12 1-7 * 1","timeZone":"W. Europe Standard Time","queue":"mondays" """;
+        Assert.Equal(201, (await PutAsync("mondays", $"{{{Fields}}}")).Status);
+        await AwaitComputedTimesAsync();
+        Assert.Equal(200, (await PutAsync("mondays", $$"""{{{Fields}},"dayMatch":"both"}""")).Status);
+        await AwaitComputedTimesAsync();
+        Reply shown = await node.Http.GetReplyAsync("/v1/schedules/mondays");
+        Assert.Equal("both W. Europe Standard Time", $"{shown.Json["dayMatch"]} {shown.Json["timeZone"]}");
+        Assert.All(Runs(shown).Select(run => TimeZoneInfo.ConvertTimeBySystemTimeZoneId(run, "Europe/Berlin")), run =>
+            Assert.True(run is { DayOfWeek: DayOfWeek.Monday, Day: <= 7, Hour: 12 }, shown.Text)
+        );
+
+        // A schedule that is put later can fire only after the leader has also computed the times of the earlier ones.
+        async Task AwaitComputedTimesAsync()
+        {
+            string queue = $"marker-{Guid.NewGuid():N}";
+            await PutAsync(queue, $$"""{"cron":"@every_second","queue":"{{queue}}"}""");
+            Reply leased = await node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{queue}}"],"waitMs":60000}""");
+            Assert.Single(leased.Json["jobs"]!.AsArray());
+            await node.Http.SendAsync(HttpMethod.Delete, $"/v1/schedules/{queue}", null, null);
+        }
+    }
+
+    [Fact]
+    public async Task AClusterAtVersion1RejectsSchedulesThatThePreviousReleaseCannotFire()
+    {
+        await using var old = new SecuredCluster { MaxClusterVersion = 1 };
+        await old.InitializeAsync();
+        Task<string> PutOldAsync(string fields) =>
+            old.Admin.OutcomeAsync("PUT /v1/schedules/s", $$"""{"queue":"q",{{fields}}}""");
+        Assert.Equal("upgrade_required", await PutOldAsync(""" "cron":"0 0 L * *" """));
+        Assert.Equal("upgrade_required", await PutOldAsync(""" "cron":"0 0 1 * 1","dayMatch":"both" """));
+        Assert.Equal("upgrade_required", await PutOldAsync(""" "cron":"@daily","timeZone":"Tokyo Standard Time" """));
+        Assert.Equal("ok", await PutOldAsync(""" "cron":"0 0 1 * 1","dayMatch":"either","timeZone":"Asia/Tokyo" """));
+        Assert.Equal("ok", await PutOldAsync(""" "cron":"@daily","timeZone":"UTC" """));
     }
 
     [Fact]
@@ -109,6 +149,9 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"everyMs":999,"queue":"q"}""", "/everyMs", null)]
     [InlineData("""{"everyMs":1000,"timeZone":"UTC","queue":"q"}""", "/timeZone", null)]
     [InlineData("""{"everyMs":1000,"cron":"@daily","queue":"q"}""", "/everyMs", null)]
+    [InlineData("""{"everyMs":1000,"dayMatch":"both","queue":"q"}""", "/dayMatch", null)]
+    [InlineData("""{"cron":"@daily","dayMatch":"all","queue":"q"}""", "/dayMatch", null)]
+    [InlineData("""{"cron":"0 0 1-7 * 1#2","dayMatch":"both","queue":"q"}""", "/cron", "This expression never matches a date.")]
     [InlineData("""{"queue":"q"}""", "/cron", null)]
     [InlineData("""{"cron":"@daily"}""", "/queue", null)]
     [InlineData("""{"cron":"@daily","queue":"a b"}""", "/queue", null)]

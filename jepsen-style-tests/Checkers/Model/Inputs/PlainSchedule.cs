@@ -10,6 +10,7 @@ public sealed record PlainSchedule
 {
     public string? Cron { get; init; }
     public string? TimeZone { get; init; }
+    public DayMatch DayMatch { get; init; }
     public long? EveryMs { get; init; }
     public MissedChoice Missed { get; init; }
     public bool SkipsOverlap { get; init; }
@@ -26,6 +27,7 @@ public sealed record PlainSchedule
         {
             Cron = Encoding.UTF8.GetBytes(Cron ?? ""),
             TimeZone = Encoding.UTF8.GetBytes(TimeZone ?? ""),
+            DayMatch = DayMatch,
             EveryMs = EveryMs,
             Missed = Missed,
             SkipsOverlap = SkipsOverlap,

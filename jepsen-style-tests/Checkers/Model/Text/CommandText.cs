@@ -262,6 +262,7 @@ internal static class CommandText
             {
                 Cron = ViewText.Text(command.Spec.Cron),
                 TimeZone = ViewText.Text(command.Spec.TimeZone),
+                DayMatch = command.Spec.DayMatch,
                 EveryMs = command.Spec.EveryMs,
                 Missed = command.Spec.Missed,
                 SkipsOverlap = command.Spec.SkipsOverlap,

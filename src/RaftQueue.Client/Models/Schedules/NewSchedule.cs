@@ -13,9 +13,12 @@ public sealed record NewSchedule(string Queue)
     public string? Cron { get; init; }
 
     /// <summary>
-    /// The IANA time zone in which <see cref="Cron"/> is evaluated, such as <c>Europe/Berlin</c>. The default is UTC.
+    /// The IANA or Windows time zone in which <see cref="Cron"/> is evaluated, such as <c>Europe/Berlin</c>. The default is UTC.
     /// </summary>
     public string? TimeZone { get; init; }
+
+    /// <summary>How the two day fields of <see cref="Cron"/> combine. The default is <see cref="DayMatch.Either"/>.</summary>
+    public DayMatch? DayMatch { get; init; }
 
     /// <summary>A fixed interval of at least one second. Cannot be combined with <see cref="Cron"/>.</summary>
     [JsonPropertyName("everyMs")]

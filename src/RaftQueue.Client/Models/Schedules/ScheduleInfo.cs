@@ -11,6 +11,8 @@ public sealed record ScheduleInfo
 
     public string? TimeZone { get; init; }
 
+    public DayMatch DayMatch { get; init; }
+
     [JsonPropertyName("everyMs")]
     public TimeSpan? Every { get; init; }
 

@@ -34,6 +34,7 @@ internal static class ScheduleReplies
         {
             reply.Member("cron"u8, schedule.Spec.Cron);
             reply.Member("timeZone"u8, schedule.Spec.TimeZone.IsEmpty ? "UTC"u8 : schedule.Spec.TimeZone);
+            reply.Member("dayMatch"u8, schedule.Spec.DayMatch == DayMatch.Both ? "both" : "either");
         }
 
         reply.Member("queue"u8, queue);
@@ -95,7 +96,13 @@ internal static class ScheduleReplies
                 out TimeZoneInfo? zone
             )
         )
-            Recurrence.TryFromCron(Encoding.UTF8.GetString(schedule.Spec.Cron), zone, out recurrence, out _);
+            Recurrence.TryFromCron(
+                Encoding.UTF8.GetString(schedule.Spec.Cron),
+                schedule.Spec.DayMatch,
+                zone,
+                out recurrence,
+                out _
+            );
         IEnumerable<long> further = recurrence?.Next(schedule.KnownThroughMs, NextRuns) ?? [];
         return schedule.Times.Concat(further).Take(NextRuns);
     }

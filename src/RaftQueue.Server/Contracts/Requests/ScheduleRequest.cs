@@ -1,6 +1,7 @@
 using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Contracts;
@@ -9,13 +10,16 @@ namespace RaftQueue.Server.Contracts;
 /// <param name="schedule">A valid schedule name.</param>
 public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch, byte[] schedule) : BodyRequest
 {
-    private static readonly Fields Names = new("cron", "timeZone", "everyMs", "queue", "job", "missed", "overlap");
+    private static readonly Fields Names = new("cron", "timeZone", "everyMs", "queue", "job", "missed", "overlap", "dayMatch");
     private static readonly Fields MissedWords = new("one", "skip", "all");
     private static readonly Fields OverlapWords = new("allow", "skip");
+    private static readonly Fields DayMatchWords = new("either", "both");
 
     private readonly RequestErrors _errors = scratch.Errors;
     private MissedChoice _missed;
+    private DayMatch? _dayMatch;
     private bool _skipsOverlap;
+    private bool _isExtended;
     private long? _everyMs;
     private string? _cron;
     private string? _zone;
@@ -54,6 +58,9 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
                     break;
                 case "overlap":
                     _skipsOverlap = FieldReading.Choice(ref reader, _errors, name, OverlapWords) == 1;
+                    break;
+                case "dayMatch":
+                    _dayMatch = (DayMatch?)FieldReading.Choice(ref reader, _errors, name, DayMatchWords);
                     break;
                 default:
                     text = reader.Peek();
@@ -110,6 +117,8 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
                 _errors.Add("cron", "A schedule requires either cron, such as \"0 5 * * *\", or everyMs.");
             else if (_zone is not null)
                 _errors.Add("timeZone", "Is only allowed with cron; everyMs does not depend on a time zone.");
+            else if (_dayMatch is not null)
+                _errors.Add("dayMatch", "Is only allowed with cron.");
         }
         else if (_everyMs is not null)
         {
@@ -119,13 +128,18 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         {
             _errors.Add("timeZone", $"Unknown time zone {_zone}. Use an IANA name, such as Europe/Berlin.");
         }
-        else if (!Recurrence.TryFromCron(_cron, zone, out Recurrence? recurrence, out string error))
+        else if (!Recurrence.TryFromCron(_cron, _dayMatch ?? default, zone, out Recurrence? recurrence, out string error))
         {
             _errors.Add("cron", error);
         }
         else if (recurrence.Next(0, 1).Count == 0)
         {
             _errors.Add("cron", "This expression never matches a date.");
+        }
+        else
+        {
+            bool isWindowsZone = _zone is not null && !_zone.Equals(zone.Id, StringComparison.OrdinalIgnoreCase);
+            _isExtended = recurrence.IsExtended || _dayMatch == DayMatch.Both || isWindowsZone;
         }
     }
 
@@ -139,8 +153,12 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
             Missed = _missed,
             SkipsOverlap = _skipsOverlap,
             Job = text,
+            DayMatch = _dayMatch ?? default,
         };
-        Definition = new ScheduleDefinition(scratch.Command, schedule, Queue, spec, job);
+        Definition = new ScheduleDefinition(scratch.Command, schedule, Queue, spec, job)
+        {
+            MinClusterVersion = _isExtended ? ClusterVersions.ExtendedCron : ClusterVersions.None,
+        };
         if (Definition.IsTooLarge)
             _errors.Add(ProblemCode.PayloadTooLarge, "job", "Is too large for a schedule.");
     }

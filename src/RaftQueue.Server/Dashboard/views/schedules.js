@@ -4,7 +4,7 @@ import { to } from '../address.js';
 import { change, get, useLive } from '../api.js';
 import { duration } from '../format.js';
 import { Action, Empty, Failure, Heading, State, Time } from '../parts.js';
-import { exact, ScheduleForm } from '../schedule-form.js';
+import { exact, restrictsBothDays, ScheduleForm } from '../schedule-form.js';
 import { may } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 
@@ -88,8 +88,10 @@ const All = ({ schedules, edit, refresh }) => html`
     </table>
   </div>`;
 
+const DAY_MATCH = { either: 'either day field', both: 'both day fields' };
+
 function Row({ schedule, edit, refresh }) {
-  const { name, cron, timeZone, queue, paused, nextRuns: [next], lastJob, lastError } = schedule;
+  const { name, cron, timeZone, dayMatch, queue, paused, nextRuns: [next], lastJob, lastError } = schedule;
   const act = (method, action) => async () => {
     await change(method, path(schedule, action));
     await refresh();
@@ -99,7 +101,7 @@ function Row({ schedule, edit, refresh }) {
       <td data-label="Schedule"><span><strong>${name}</strong> ${paused && html`<span
         class="state paused">paused</span>`}</span></td>
       <td data-label="Runs"><span>${cron
-        ? html`<code>${cron}</code><br /><small>${timeZone}</small>`
+        ? html`<code>${cron}</code><br /><small>${timeZone}${restrictsBothDays(cron) && `, ${DAY_MATCH[dayMatch]}`}</small>`
         : frequency(schedule)}</span></td>
       <td data-label="Queue"><a href=${to('queues', queue)}>${queue}</a></td>
       <td data-label="Next run"><span>${paused ? 'None while paused'

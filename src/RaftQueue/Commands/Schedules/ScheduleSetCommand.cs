@@ -25,6 +25,13 @@ internal static class ScheduleSetCommand
         HelpName = "Europe/Berlin",
     };
 
+    private static readonly Option<DayMatch?> Days = new("--day-match")
+    {
+        Description =
+            "If --cron restricts the day of month and the day of week, whether a day must match either (the default) or both.",
+        HelpName = "either|both",
+    };
+
     private static readonly Option<TimeSpan?> Every = Durations.Option(
         "--every",
         "10m",
@@ -60,6 +67,7 @@ internal static class ScheduleSetCommand
                 Payload,
                 Cron,
                 TimeZone,
+                Days,
                 Every,
                 Queue,
                 Missed,
@@ -102,6 +110,8 @@ internal static class ScheduleSetCommand
         {
             Cron = isNewTime ? cron : current?.Cron,
             TimeZone = parsed.GetValue(TimeZone) ?? (every is null ? current?.TimeZone : null),
+            // The default is omitted, because the previous release does not know the field.
+            DayMatch = parsed.GetValue(Days) ?? (every is null && current?.DayMatch == DayMatch.Both ? DayMatch.Both : null),
             Every = isNewTime ? every : current?.Every,
             Missed = parsed.GetValue(Missed) ?? current?.Missed,
             Overlap = parsed.GetValue(Overlap) ?? current?.Overlap,

@@ -119,7 +119,9 @@ internal static class SchedulesCommand
     private static string When(ScheduleInfo schedule) =>
         schedule.Every is { } every
             ? $"every {Durations.Text(every)}"
-            : schedule.Cron + (schedule.TimeZone is null or "UTC" ? "" : $" {schedule.TimeZone}");
+            : schedule.Cron
+                + (schedule.TimeZone is null or "UTC" ? "" : $" {schedule.TimeZone}")
+                + (schedule.DayMatch == DayMatch.Both ? " (both day fields)" : "");
 
     private static string Times(DateTimeOffset time) => $"{Local(time)} ({Utc(time)})";
 

@@ -1,0 +1,114 @@
+import { after, deferred, nextTurn, onAbort } from "./async.js";
+
+const MAX_ITEMS = 1_000;
+
+/** A UTF-16 code unit takes at most three bytes in UTF-8, so this keeps a request below the server's limit of 8 MiB. */
+const MAX_CODE_UNITS = 2_500_000;
+
+/** How long a batch waits for the previous one, so that a request on a dead connection does not hold up all others. */
+const MAX_WAIT_MS = 1_000;
+
+export interface BatchProtocol<Result> {
+  /** Sends JSON items and returns their results in order. `elapsedMs` is set for a part of a rejected batch: that batch's age. */
+  send(items: string[], signal: AbortSignal, elapsedMs: number | undefined): Promise<Result[]>;
+  /** Whether one item may have caused this error, and the items can safely be sent again in smaller requests. */
+  canSplit(error: unknown): boolean;
+  /** Whether another item of the request may have caused this result. */
+  isSharedRejection?(result: Result): boolean;
+  /** Called when no call is waiting any more. */
+  onIdle?(): void;
+}
+
+interface Call<Result> {
+  item: string;
+  signal: AbortSignal | undefined;
+  resolve(result: Result): void;
+  reject(error: unknown): void;
+}
+
+/**
+ * Combines calls into shared requests: those that are made in the same turn of the event loop, and those that are made while a
+ * request is in flight. Nothing waits for a batch to fill, so batches grow with the load.
+ */
+export class Batcher<Result> {
+  readonly #protocol: BatchProtocol<Result>;
+  readonly #waiting: Call<Result>[] = [];
+  #draining = false;
+
+  constructor(protocol: BatchProtocol<Result>) {
+    this.#protocol = protocol;
+  }
+
+  /** Sends an item. Aborting the signal rejects only this call, and drops the item if it has not been sent. */
+  async add(item: string, signal?: AbortSignal): Promise<Result> {
+    let unsubscribe!: () => void;
+    try {
+      return await new Promise<Result>((resolve, reject) => {
+        unsubscribe = onAbort(signal, () => reject(signal?.reason));
+        this.#waiting.push({ item, signal, resolve, reject });
+        if (!this.#draining) void this.#drain();
+      });
+    } finally {
+      unsubscribe();
+    }
+  }
+
+  async #drain(): Promise<void> {
+    this.#draining = true;
+    for (await nextTurn(); this.#waiting.length > 0; await nextTurn()) {
+      const overdue = deferred();
+      const cancel = after(MAX_WAIT_MS, overdue.resolve);
+      await Promise.race([this.#send(this.#take()), overdue.promise]);
+      cancel();
+    }
+    this.#draining = false;
+    this.#protocol.onIdle?.();
+  }
+
+  #take(): Call<Result>[] {
+    let count = 0;
+    let codeUnits = 0;
+    for (const { item } of this.#waiting) {
+      codeUnits += item.length;
+      if (count === MAX_ITEMS || (count > 0 && codeUnits > MAX_CODE_UNITS)) break;
+      count++;
+    }
+    return this.#waiting.splice(0, count);
+  }
+
+  /** Settles the calls, and never rejects. A rejected batch is halved until the item that caused the rejection is alone. */
+  async #send(calls: Call<Result>[], batchSentAt?: number): Promise<void> {
+    calls = calls.filter((call) => !call.signal?.aborted);
+    if (calls.length === 0) return;
+    const now = performance.now();
+    const shared = calls.length > 1;
+    let rejected: Call<Result>[] = [];
+    try {
+      const results = await this.#request(calls, batchSentAt === undefined ? undefined : now - batchSentAt);
+      for (const [i, call] of calls.entries()) {
+        if (shared && this.#protocol.isSharedRejection?.(results[i]!)) rejected.push(call);
+        else call.resolve(results[i]!);
+      }
+    } catch (error) {
+      if (shared && this.#protocol.canSplit(error)) rejected = calls;
+      else for (const call of calls) call.reject(error);
+    }
+
+    const half = Math.ceil(rejected.length / 2);
+    await this.#send(rejected.slice(0, half), batchSentAt ?? now);
+    await this.#send(rejected.slice(half), batchSentAt ?? now);
+  }
+
+  /** The request is aborted when all of its callers have given up, because it would otherwise keep the process alive. */
+  async #request(calls: Call<Result>[], elapsedMs: number | undefined): Promise<Result[]> {
+    const controller = new AbortController();
+    let interested = calls.length;
+    const subscriptions = calls.map((call) => onAbort(call.signal, () => --interested === 0 && controller.abort()));
+    try {
+      const items = calls.map((call) => call.item);
+      return await this.#protocol.send(items, controller.signal, elapsedMs);
+    } finally {
+      for (const unsubscribe of subscriptions) unsubscribe();
+    }
+  }
+}

@@ -1,0 +1,187 @@
+import { withTimeout } from "./async.js";
+import { Enqueuer, toEnqueuedJob } from "./enqueuer.js";
+import { JobCancelledError, JobDeadError, RequestError, RequestFailedError, WaitTimeoutError } from "./errors.js";
+import { requireAtLeast } from "./settings.js";
+import { Transport, type ApiRequest } from "./transport.js";
+import type { CallOptions, ClientOptions, EnqueueOptions, WaitOptions, WriteOptions } from "./types/client.js";
+import type { AnyJobs, Dependency, EnqueuedJob, Job, JobLogs, NewJob } from "./types/jobs.js";
+import type { NewSchedule, Schedule } from "./types/schedules.js";
+import type { WorkerOptions } from "./types/worker.js";
+import { decodePayload, encodePayload, segment } from "./wire.js";
+import { Worker } from "./worker/worker.js";
+
+const POLL_MS = 20_000;
+
+/** How long the response to the last poll of `waitForResult` may take after the timeout. */
+const LAST_RESPONSE_MS = 1_000;
+
+/**
+ * A client of a RaftQueue cluster. Create one per process; it does not need to be closed. `Jobs` maps each job type to the type
+ * of its payload.
+ *
+ * Calls fail over between the nodes. A call that does not succeed rejects with `RequestFailedError` if nothing was applied, and
+ * with `OutcomeUnknownError` otherwise.
+ */
+export class RaftQueue<Jobs extends object = AnyJobs> {
+  readonly #transport: Transport;
+  readonly #enqueuer: Enqueuer;
+
+  constructor(options: ClientOptions = {}) {
+    this.#transport = new Transport(options);
+    this.#enqueuer = new Enqueuer(this.#transport);
+  }
+
+  /**
+   * Enqueues a job, and creates the queue if necessary. Concurrent calls share requests, but succeed or fail independently. A
+   * call with an `idempotencyKey` or `waitMs` gets its own request.
+   */
+  enqueue(queue: string, job: NewJob<Jobs>, options: EnqueueOptions = {}): Promise<EnqueuedJob> {
+    return this.#enqueuer.one(queue, job, options);
+  }
+
+  /** Enqueues up to 1,000 jobs or 8 MiB atomically: all of them or none. The results are in the order of the jobs. */
+  enqueueMany(queue: string, jobs: readonly NewJob<Jobs>[], options: EnqueueOptions = {}): Promise<EnqueuedJob[]> {
+    return this.#enqueuer.many(queue, jobs, options);
+  }
+
+  /** Returns a job, or `undefined` if it does not exist. */
+  async getJob(id: string, { signal }: CallOptions = {}): Promise<Job | undefined> {
+    const job = await this.#find<Job>({ method: "GET", path: jobPath(id), signal });
+    return job && decodePayload(job);
+  }
+
+  /**
+   * Cancels a job and returns it, or `undefined` if it does not exist. A running job stays `leased`, with `cancelRequested` set,
+   * until its handler ends. The call fails with the code `wrong_state` if the job has succeeded or is dead.
+   */
+  async cancelJob(id: string, { signal }: CallOptions = {}): Promise<Job | undefined> {
+    const job = await this.#find<Job>({ method: "DELETE", path: jobPath(id), signal });
+    return job && decodePayload(job);
+  }
+
+  /** Returns a job's log, or `undefined` if the job does not exist. */
+  async getJobLogs(id: string, { signal }: CallOptions = {}): Promise<JobLogs | undefined> {
+    return this.#find({ method: "GET", path: `${jobPath(id)}/logs`, signal });
+  }
+
+  /** Lists a job's dependencies with all their results, including those that did not fit into `job.dependencies`. */
+  async *listDependencies(id: string, { signal }: CallOptions = {}): AsyncGenerator<Dependency, void> {
+    yield* this.#list<Dependency>(`${jobPath(id)}/dependencies`, "dependencies", signal);
+  }
+
+  /**
+   * Waits until a job has succeeded and returns its result, which is not checked against `Result`. A job that an operator moves
+   * to another queue is followed there.
+   *
+   * @throws `JobDeadError`, `JobCancelledError` or `WaitTimeoutError`; `RequestFailedError` if the job does not exist
+   * (`job_not_found`), the token may not read its result (`forbidden`), or the cluster is unavailable.
+   */
+  async waitForResult<Result = unknown>(id: string, { timeoutMs = Infinity, signal }: WaitOptions = {}): Promise<Result> {
+    const deadline = performance.now() + requireAtLeast("timeoutMs", timeoutMs, 0);
+    const job = await withTimeout(timeoutMs + LAST_RESPONSE_MS, signal, (limited) =>
+      this.#pollUntilFinished(id, deadline, limited).catch((error) => {
+        if (!limited.aborted || signal?.aborted) throw error;
+      }),
+    );
+    if (!job) throw new WaitTimeoutError(id, timeoutMs);
+    if (hasDied(job)) throw new JobDeadError(job);
+    if (job.state === "cancelled") throw new JobCancelledError(job);
+    if (!job.payloadHidden) return job.result as Result;
+    throw new RequestFailedError(`Job ${id} succeeded, but the token may not read its result.`, { code: "forbidden", jobId: id });
+  }
+
+  /** Creates or replaces a recurring schedule. If its timing is unchanged, so are its next runs. */
+  async putSchedule(name: string, schedule: NewSchedule<Jobs>, { signal }: CallOptions = {}): Promise<Schedule> {
+    const body = JSON.stringify({ ...schedule, job: schedule.job && encodePayload(schedule.job) });
+    return decodeSchedule(await this.#transport.send({ method: "PUT", path: schedulePath(name), body, signal }));
+  }
+
+  /** Returns a schedule, or `undefined` if it does not exist. */
+  async getSchedule(name: string, { signal }: CallOptions = {}): Promise<Schedule | undefined> {
+    const schedule = await this.#find<Schedule>({ method: "GET", path: schedulePath(name), signal });
+    return schedule && decodeSchedule(schedule);
+  }
+
+  /** Lists all schedules, ordered by name. */
+  async *listSchedules({ signal }: CallOptions = {}): AsyncGenerator<Schedule, void> {
+    for await (const schedule of this.#list<Schedule>("v1/schedules", "schedules", signal)) yield decodeSchedule(schedule);
+  }
+
+  /** Deletes a schedule if it exists, but not the jobs that it has created. */
+  async deleteSchedule(name: string, { signal }: CallOptions = {}): Promise<void> {
+    await this.#find({ method: "DELETE", path: schedulePath(name), signal });
+  }
+
+  /** Pauses a schedule. The runs that are due before it is resumed are skipped. */
+  async pauseSchedule(name: string, options: WriteOptions = {}): Promise<Schedule> {
+    return decodeSchedule(await this.#postToSchedule(name, "pause", options));
+  }
+
+  async resumeSchedule(name: string, options: WriteOptions = {}): Promise<Schedule> {
+    return decodeSchedule(await this.#postToSchedule(name, "resume", options));
+  }
+
+  /** Enqueues a schedule's job now, even if the schedule is paused. */
+  async runSchedule(name: string, options: WriteOptions = {}): Promise<EnqueuedJob> {
+    return toEnqueuedJob(await this.#postToSchedule(name, "run", options));
+  }
+
+  /**
+   * Runs a worker. The promise resolves after a graceful shutdown, which SIGTERM, SIGINT or `options.signal` starts. The worker
+   * outlasts outages of the cluster, but rejects with a `RequestError` if the cluster refuses it, for example because its token
+   * was revoked (`unauthorized`) or lacks a role or queue (`forbidden`).
+   */
+  async work(options: WorkerOptions<Jobs>): Promise<void> {
+    await new Worker(this.#transport, options as WorkerOptions).run();
+  }
+
+  /** Returns `undefined` if the job is unfinished at the deadline. */
+  async #pollUntilFinished(id: string, deadline: number, signal: AbortSignal): Promise<Job | undefined> {
+    for (;;) {
+      const waitMs = Math.max(0, Math.min(POLL_MS, Math.ceil(deadline - performance.now())));
+      const job = await this.#transport.send<Job>({ method: "GET", path: `${jobPath(id)}?waitMs=${waitMs}`, waitMs, signal });
+      if (job.movedTo && job.state === "cancelled" && !hasDied(job)) id = job.movedTo.id;
+      else if (["succeeded", "dead", "cancelled"].includes(job.state)) return decodePayload(job);
+      else if (performance.now() >= deadline) return undefined;
+    }
+  }
+
+  #postToSchedule<T>(name: string, action: string, { idempotencyKey = crypto.randomUUID(), signal }: WriteOptions): Promise<T> {
+    return this.#transport.send({ method: "POST", path: `${schedulePath(name)}/${action}`, body: "{}", idempotencyKey, signal });
+  }
+
+  async #find<T>(request: ApiRequest): Promise<T | undefined> {
+    try {
+      return await this.#transport.send<T>(request);
+    } catch (error) {
+      if (error instanceof RequestError && ["job_not_found", "schedule_not_found"].includes(error.code)) return undefined;
+      throw error;
+    }
+  }
+
+  async *#list<T>(path: string, field: string, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
+    let query = "";
+    do {
+      const page = await this.#transport.send<Record<string, T[]> & { next?: string }>({
+        method: "GET",
+        path: path + query,
+        signal,
+      });
+      yield* page[field]!;
+      query = page.next ? `?cursor=${encodeURIComponent(page.next)}` : "";
+    } while (query);
+  }
+}
+
+const jobPath = (id: string) => `v1/jobs/${segment(id)}`;
+const schedulePath = (name: string) => `v1/schedules/${segment(name)}`;
+
+/** A job that went to a dead letter queue is `cancelled` in its own queue, but keeps the reason for its death. */
+function hasDied(job: Job): boolean {
+  return job.state === "dead" || (job.state === "cancelled" && job.movedTo !== undefined && job.reason !== undefined);
+}
+
+function decodeSchedule(schedule: Schedule): Schedule {
+  decodePayload(schedule.job);
+  return schedule;
+}

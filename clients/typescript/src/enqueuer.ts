@@ -1,0 +1,81 @@
+import { Batcher } from "./batcher.js";
+import { RequestFailedError } from "./errors.js";
+import { isRejection, type Transport } from "./transport.js";
+import type { EnqueueOptions } from "./types/client.js";
+import type { EnqueuedJob, JobOptions } from "./types/jobs.js";
+import { encodePayload, segment } from "./wire.js";
+
+/** How long the server waits by default for room in a full queue that has `onFull: "wait"`. */
+const DEFAULT_WAIT_MS = 10_000;
+
+type UntypedJob = JobOptions & { payload?: unknown };
+
+/** Sends new jobs, and batches concurrent calls for the same queue. */
+export class Enqueuer {
+  readonly #transport: Transport;
+  readonly #batchers = new Map<string, Batcher<EnqueuedJob>>();
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  async one(queue: string, job: UntypedJob, options: EnqueueOptions): Promise<EnqueuedJob> {
+    const item = serialize(job);
+    // A ref is scoped to its request. In a shared request, it could link the jobs of unrelated callers.
+    const usesRefs = job.ref !== undefined || job.dependsOn?.some((id) => id.startsWith("#"));
+    if (usesRefs || options.idempotencyKey !== undefined || options.waitMs !== undefined) {
+      return (await this.#post(queue, item, options))[0]!;
+    }
+    return this.#batcher(queue).add(item, options.signal);
+  }
+
+  async many(queue: string, jobs: readonly UntypedJob[], options: EnqueueOptions): Promise<EnqueuedJob[]> {
+    return jobs.length === 0 ? [] : this.#post(queue, batchOf(jobs.map(serialize)), options);
+  }
+
+  #batcher(queue: string): Batcher<EnqueuedJob> {
+    let batcher = this.#batchers.get(queue);
+    if (batcher) return batcher;
+    batcher = new Batcher({
+      send: (items, signal, elapsedMs) => {
+        // The parts of a rejected batch wait for room in a full queue only for the rest of the default time.
+        const waitMs = elapsedMs === undefined ? undefined : Math.max(0, Math.round(DEFAULT_WAIT_MS - elapsedMs));
+        return this.#post(queue, items.length === 1 ? items[0]! : batchOf(items), { signal, waitMs });
+      },
+      // A batch that may have been applied is never split, because its parts would have new idempotency keys.
+      canSplit: (error) =>
+        error instanceof RequestFailedError && (error.code === "queue_full" || (error.status !== 401 && isRejection(error))),
+      onIdle: () => this.#batchers.delete(queue),
+    });
+    this.#batchers.set(queue, batcher);
+    return batcher;
+  }
+
+  async #post(queue: string, body: string, { idempotencyKey, waitMs, signal }: EnqueueOptions): Promise<EnqueuedJob[]> {
+    const response = await this.#transport.send<EnqueuedJob & { jobs?: EnqueuedJob[] }>({
+      method: "POST",
+      path: `v1/queues/${segment(queue)}/jobs${waitMs === undefined ? "" : `?waitMs=${waitMs}`}`,
+      body,
+      idempotencyKey: idempotencyKey ?? crypto.randomUUID(),
+      waitMs,
+      signal,
+    });
+    return (response.jobs ?? [response]).map(toEnqueuedJob);
+  }
+}
+
+export function toEnqueuedJob({ id, state, duplicate = false, replaced = false }: EnqueuedJob): EnqueuedJob {
+  return { id, state, duplicate, replaced };
+}
+
+function serialize(job: UntypedJob): string {
+  // The server would read an object with a `jobs` field as a batch.
+  if (typeof job !== "object" || job === null || Array.isArray(job) || "jobs" in job) {
+    throw new TypeError('A job is an object such as { type: "resize", payload: { file: "a.png" } }.');
+  }
+  return JSON.stringify(encodePayload(job));
+}
+
+function batchOf(items: string[]): string {
+  return `{"jobs":[${items.join(",")}]}`;
+}

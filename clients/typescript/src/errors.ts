@@ -1,0 +1,111 @@
+import type { Job } from "./types/jobs.js";
+
+/** The base class of the errors that the client throws. */
+export class RaftQueueError extends Error {
+  override name = "RaftQueueError";
+}
+
+export interface RequestErrorDetails {
+  code: string;
+  status?: number;
+  retryAfterMs?: number;
+  jobId?: string;
+  errors?: readonly { pointer: string; detail: string }[];
+  cause?: unknown;
+}
+
+/** A request did not succeed. The subclass tells whether it may have been applied, and the fields describe the last attempt. */
+export abstract class RequestError extends RaftQueueError {
+  /** The server's error code, such as `queue_full`. Without one, it is `unreachable` or `invalid_response`. */
+  readonly code: string;
+  /** The HTTP status, if there was a response. */
+  readonly status?: number;
+  readonly retryAfterMs?: number;
+  /** The job that caused a conflict or was not found. */
+  readonly jobId?: string;
+  /** The invalid fields, as JSON pointers into the request. */
+  readonly errors: readonly { pointer: string; detail: string }[];
+
+  constructor(message: string, details: RequestErrorDetails) {
+    super(message, details.cause === undefined ? undefined : { cause: details.cause });
+    this.code = details.code;
+    this.status = details.status;
+    this.retryAfterMs = details.retryAfterMs;
+    this.jobId = details.jobId;
+    this.errors = details.errors ?? [];
+  }
+}
+
+/** The request failed, and nothing was applied. */
+export class RequestFailedError extends RequestError {
+  override name = "RequestFailedError";
+}
+
+/** The request may or may not have been applied. Repeating it is safe if the call had an idempotency key or a unique key. */
+export class OutcomeUnknownError extends RequestError {
+  override name = "OutcomeUnknownError";
+}
+
+/** The awaited job failed permanently. If it went to a dead letter queue, `job.movedTo` names the dead letter. */
+export class JobDeadError extends RaftQueueError {
+  override name = "JobDeadError";
+
+  constructor(readonly job: Job) {
+    super(`Job ${job.id} is dead: ${job.error ?? job.reason}`);
+  }
+}
+
+/** The awaited job was cancelled. */
+export class JobCancelledError extends RaftQueueError {
+  override name = "JobCancelledError";
+
+  constructor(readonly job: Job) {
+    super(`Job ${job.id} was cancelled.`);
+  }
+}
+
+/** The awaited job did not finish in time. The job itself is not affected. */
+export class WaitTimeoutError extends RaftQueueError {
+  override name = "WaitTimeoutError";
+
+  constructor(
+    readonly jobId: string,
+    timeoutMs: number,
+  ) {
+    super(`Job ${jobId} did not finish within ${timeoutMs} ms.`);
+  }
+}
+
+const abortMessages = {
+  cancelled: "The job was cancelled.",
+  lease_lost: "The job's lease was lost.",
+  shutdown: "The worker is shutting down.",
+};
+
+/** The reason with which a running job's `signal` is aborted. */
+export class JobAbortedError extends RaftQueueError {
+  override name = "JobAbortedError";
+
+  constructor(readonly code: "cancelled" | "lease_lost" | "shutdown") {
+    super(abortMessages[code]);
+  }
+}
+
+/** A handler throws this error to make its job dead, even if attempts remain. */
+export class PermanentError extends Error {
+  override name = "PermanentError";
+}
+
+/** A handler throws this error to fail the attempt and have the next one start after `delayMs` instead of the job's backoff. */
+export class RetryAfterError extends Error {
+  override name = "RetryAfterError";
+
+  constructor(
+    message: string,
+    readonly delayMs: number,
+    options?: { cause?: unknown },
+  ) {
+    super(message, options);
+    if (!Number.isFinite(delayMs) || delayMs < 0) throw new RangeError(`delayMs must be 0 or more, but is ${delayMs}.`);
+  }
+}

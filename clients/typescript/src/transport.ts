@@ -1,0 +1,176 @@
+import { backoffMs, sleep, withTimeout } from "./async.js";
+import { OutcomeUnknownError, RequestError, RequestFailedError, type RequestErrorDetails } from "./errors.js";
+import { requireAtLeast, resolveServers, resolveToken } from "./settings.js";
+import type { ClientOptions } from "./types/client.js";
+import { byteLength } from "./wire.js";
+
+const MAX_BODY_BYTES = 8 * 1024 * 1024;
+
+/** A request that is safe to repeat, because it is a read, is naturally idempotent, or has an idempotency key. */
+export interface ApiRequest {
+  method: "GET" | "POST" | "PUT" | "DELETE";
+  path: string;
+  body?: string;
+  idempotencyKey?: string;
+  /** How long the server may hold the request before it responds. */
+  waitMs?: number;
+  /** Shortens the timeout of each attempt. */
+  timeoutMs?: number;
+  signal?: AbortSignal;
+  /** Called for each attempt that failed or was aborted but may have been applied. */
+  onAmbiguous?: () => void;
+}
+
+interface Failure extends RequestErrorDetails {
+  message: string;
+  ambiguous: boolean;
+}
+
+/** Sends a request to each server in turn until one gives a final response. */
+export class Transport {
+  /** The `performance.now()` at which a node last responded. */
+  lastResponseAt = performance.now();
+
+  readonly #servers: string[];
+  readonly #token: string | undefined;
+  readonly #fetch: ClientOptions["fetch"];
+  readonly #requestTimeoutMs: number;
+  readonly #retryForMs: number;
+  #preferred: number;
+
+  constructor(options: ClientOptions) {
+    this.#servers = resolveServers(options.servers);
+    this.#token = resolveToken(options.token);
+    this.#fetch = options.fetch;
+    this.#requestTimeoutMs = requireAtLeast("requestTimeoutMs", options.requestTimeoutMs ?? 15_000, 1);
+    this.#retryForMs = requireAtLeast("retryForMs", options.retryForMs ?? 5_000, 0);
+    this.#preferred = Math.floor(Math.random() * this.#servers.length);
+  }
+
+  /** Returns the parsed response. Throws a `RequestError`, or the reason of the request's signal. */
+  async send<T>(request: ApiRequest): Promise<T> {
+    validate(request);
+    const count = this.#servers.length;
+    const first = this.#preferred;
+    let ambiguous: Failure | undefined;
+    let deadline: number | undefined;
+    for (let attempt = 0; ; attempt++) {
+      request.signal?.throwIfAborted();
+      const index = (first + attempt) % count;
+      const outcome = await this.#attempt(request, this.#servers[index]!);
+      if ("value" in outcome) {
+        if (attempt > 0) this.#preferred = index;
+        return outcome.value as T;
+      }
+
+      if (outcome.ambiguous && request.method !== "GET") {
+        ambiguous ??= outcome;
+        request.onAmbiguous?.();
+      }
+      // The next call starts with another server, also if the caller gave up on this one because it did not respond.
+      const final = outcome.status !== undefined && ((outcome.status >= 300 && outcome.status < 500) || outcome.status === 501);
+      if (!final && this.#preferred === index) this.#preferred = (index + 1) % count;
+      request.signal?.throwIfAborted();
+
+      const roundContinues = attempt % count < count - 1;
+      let pauseMs = outcome.status === undefined && roundContinues ? 0 : backoffMs(Math.floor(attempt / count), 50, 2_000);
+      if (outcome.code === "overloaded") pauseMs = Math.max(pauseMs, outcome.retryAfterMs ?? 0);
+      deadline ??= performance.now() + this.#retryForMs;
+      if (final || (attempt >= count - 1 && performance.now() + pauseMs >= deadline)) throw toError(outcome, ambiguous);
+      if (pauseMs > 0) await sleep(pauseMs, request.signal);
+    }
+  }
+
+  async #attempt(request: ApiRequest, server: string): Promise<{ value: unknown } | Failure> {
+    const { method, body } = request;
+    const headers: Record<string, string> = {};
+    if (body !== undefined) headers["Content-Type"] = "application/json";
+    if (this.#token !== undefined) headers["Authorization"] = `Bearer ${this.#token}`;
+    if (request.idempotencyKey !== undefined) headers["Idempotency-Key"] = request.idempotencyKey;
+    const timeoutMs = Math.min(this.#requestTimeoutMs, request.timeoutMs ?? Infinity) + (request.waitMs ?? 0);
+    let status: number, text: string;
+    try {
+      [status, text] = await withTimeout(timeoutMs, request.signal, async (signal) => {
+        const response = await (this.#fetch ?? fetch)(server + request.path, {
+          method,
+          headers,
+          body,
+          redirect: "manual",
+          signal,
+        });
+        return [response.status, await response.text()] as const;
+      });
+    } catch (error) {
+      const cause = rootCause(error);
+      const message = `No response from ${server}: ${cause?.message ?? cause}`;
+      return { code: "unreachable", message, cause: error, ambiguous: !failedToConnect(cause) };
+    }
+
+    const value = status === 204 ? {} : parseObject(text);
+    const succeeded = status >= 200 && status < 300;
+    if (!value || (!succeeded && typeof value.code !== "string")) {
+      // Such a response comes from a proxy, which may have forwarded the request.
+      const message = `${server} responded with status ${status}, but not in RaftQueue's format.`;
+      return { code: "invalid_response", status, message, ambiguous: true };
+    }
+    this.lastResponseAt = performance.now();
+    if (succeeded) return { value };
+    const { code, retryAfterMs, jobId, errors, detail } = value;
+    const ambiguous = status >= 500 && status !== 501 && status !== 503;
+    return { code, status, retryAfterMs, jobId, errors, message: `${detail ?? "The request failed."} (${code})`, ambiguous };
+  }
+}
+
+/** Whether a node refused the request for a reason that waiting does not fix. */
+export function isRejection(error: unknown): error is RequestError & { status: number } {
+  if (!(error instanceof RequestError) || error.status === undefined || error.code === "invalid_response") return false;
+  return (error.status < 500 && error.status !== 429) || error.status === 501;
+}
+
+/** Rejects the requests whose failure would look like a broken connection, and therefore like an unknown outcome. */
+function validate({ body = "", idempotencyKey }: ApiRequest): void {
+  if (idempotencyKey !== undefined && !/^[ -~]{1,128}$/.test(idempotencyKey)) {
+    throw new TypeError("An idempotency key must consist of 1 to 128 printable ASCII characters.");
+  }
+  if (body.length * 3 > MAX_BODY_BYTES && byteLength(body) > MAX_BODY_BYTES) {
+    throw new RequestFailedError("The request is larger than 8 MiB. (payload_too_large)", {
+      code: "payload_too_large",
+      status: 413,
+    });
+  }
+}
+
+function toError(last: Failure, ambiguous: Failure | undefined): RequestError {
+  if (!ambiguous) return new RequestFailedError(last.message, last);
+  const later = last.message === ambiguous.message ? "" : `; the last attempt: ${last.message}`;
+  return new OutcomeUnknownError(`The request may have been applied. ${ambiguous.message}${later}`, last);
+}
+
+function parseObject(text: string): Record<string, any> | undefined {
+  try {
+    const value = JSON.parse(text);
+    return typeof value === "object" && value !== null ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+type SystemError = { message?: string; code?: unknown; syscall?: string } | undefined;
+
+/** `fetch` wraps the system's error. For a host with several addresses, that is an `AggregateError` of connection failures. */
+function rootCause(error: unknown): SystemError {
+  const cause = (error as Error | undefined)?.cause ?? error;
+  return (cause instanceof AggregateError ? cause.errors[0] : cause) as SystemError;
+}
+
+/** Whether the error proves that nothing was sent: the name, the connection or the server's certificate was the problem. */
+function failedToConnect(cause: SystemError): boolean {
+  return (
+    cause?.syscall === "connect" ||
+    cause?.syscall === "getaddrinfo" ||
+    cause?.message === "bad port" ||
+    /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|ERR_SSL_WRONG_VERSION_NUMBER|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/.test(
+      `${cause?.code}`,
+    )
+  );
+}

@@ -1,0 +1,44 @@
+export interface ClientOptions {
+  /** The addresses of the nodes, as a list or separated by commas. Default: `RAFTQUEUE_SERVER`, or `http://127.0.0.1:8001`. */
+  servers?: string | readonly (string | URL)[];
+  /** The access token. Default: `RAFTQUEUE_TOKEN`, or the content of the file that `RAFTQUEUE_TOKEN_FILE` names. */
+  token?: string;
+  /** Replaces the global `fetch`, for example to trust a private certificate authority. It must not retry requests. */
+  fetch?: (url: string, init: FetchInit) => Promise<{ status: number; text(): Promise<string> }>;
+  /** The timeout of one attempt, in addition to any time that the request asks the server to wait. Default: 15,000. */
+  requestTimeoutMs?: number;
+  /** How long a call is retried after its first failure. Every server is tried at least once. Default: 5,000. */
+  retryForMs?: number;
+}
+
+/** The options that the client passes to `fetch`. */
+export interface FetchInit {
+  method: string;
+  headers: Record<string, string>;
+  body?: string;
+  redirect: "manual";
+  signal: AbortSignal;
+}
+
+export interface CallOptions {
+  /** Makes the call reject with the signal's reason. A write that was already sent may still be applied. */
+  signal?: AbortSignal;
+}
+
+export interface WriteOptions extends CallOptions {
+  /**
+   * 1 to 128 printable ASCII characters. Repeating the call with the same key and arguments, even from another process, returns
+   * the first outcome for as long as the cluster retains the key (an hour by default). Default: a random key.
+   */
+  idempotencyKey?: string;
+}
+
+export interface EnqueueOptions extends WriteOptions {
+  /** How long to wait for room in a full queue that has `onFull: "wait"`. Default: 10,000. */
+  waitMs?: number;
+}
+
+export interface WaitOptions extends CallOptions {
+  /** How long to wait for the job to finish. Default: no limit. */
+  timeoutMs?: number;
+}

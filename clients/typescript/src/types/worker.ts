@@ -1,0 +1,59 @@
+import type { AnyJobs, Job, NewJob } from "./jobs.js";
+
+export interface WorkerOptions<Jobs = AnyJobs> {
+  /** The queues in strict order of priority, or with weights that determine their shares. */
+  queues: readonly string[] | readonly { name: string; weight: number }[];
+  /**
+   * The handler of each job type. Jobs of other types are released for other workers. A job without a type is handled only if
+   * there is exactly one handler.
+   */
+  handlers: Handlers<Jobs>;
+  /** The maximum number of jobs that run at the same time. Default: 10. */
+  concurrency?: number;
+  /** The lease duration. The worker extends a lease after a third of it. Default: the queue's setting. */
+  leaseMs?: number;
+  /** The name that is recorded in each job's attempts. Default: the host name and the process id. */
+  name?: string;
+  /** Shuts the worker down gracefully. */
+  signal?: AbortSignal;
+  /** Whether SIGTERM and SIGINT shut the worker down gracefully. A second one ends the grace period. Default: true. */
+  handleSignals?: boolean;
+  /** How long running jobs may take to finish during a shutdown before they are aborted and released. Default: 20,000. */
+  gracePeriodMs?: number;
+  /** Receives failures of jobs and requests. Default: `console`. */
+  logger?: Logger;
+}
+
+export interface Logger {
+  warn(message: string): void;
+  error(message: string): void;
+}
+
+export type Handlers<Jobs = AnyJobs> = { [Type in keyof Jobs]?: Handler<Jobs[Type], Jobs> };
+
+/** Runs a job. The value that it returns or resolves to is stored as the job's result, and an exception fails the attempt. */
+export type Handler<Payload = any, Jobs = AnyJobs> = (job: RunningJob<Payload, Jobs>) => unknown;
+
+/** The job that a handler is running. Its functions can be destructured. */
+export interface RunningJob<Payload = any, Jobs = AnyJobs> extends Omit<Job<Payload>, "lease"> {
+  /** The fencing token, which increases with every lease. Other systems can use it to reject a worker that lost its lease. */
+  readonly fence: number;
+  /** Aborted with a `JobAbortedError` when the job is cancelled, its lease is lost, or the grace period of a shutdown ends. */
+  readonly signal: AbortSignal;
+  /** Sets the job's progress to a JSON value of up to 4 KiB. The latest value is sent about once per second. */
+  readonly setProgress: (progress: unknown) => void;
+  /** Adds a line to the job's log. New lines are sent about once per second. The default level is `info`. */
+  readonly log: (message: string, level?: "debug" | "info" | "warning" | "error") => void;
+  /** Enqueues a job atomically with the success of this run (`then` in the HTTP API). It is dropped if the attempt fails. */
+  readonly followUp: (queue: string, job: NewJob<Jobs>) => void;
+  /** Makes the same job run again later if this run succeeds. Such a run has no result, so the handler must return nothing. */
+  readonly reschedule: (next: NextRun<Payload>) => void;
+}
+
+/** When a rescheduled job runs again. Its payload and priority are kept unless they are given. */
+export type NextRun<Payload = any> = ({ delayMs: number; runAt?: never } | { runAt: Date | string; delayMs?: never }) & {
+  payload?: Payload;
+  /** The media type of a new binary payload. */
+  contentType?: string;
+  priority?: number;
+};

@@ -1,0 +1,46 @@
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Converts a binary payload to the form that the HTTP API expects. */
+export function encodePayload<T extends { payload?: unknown }>(job: T): object {
+  if (!(job.payload instanceof Uint8Array)) return job;
+  let binary = "";
+  for (let start = 0; start < job.payload.length; start += 8192) {
+    binary += String.fromCharCode(...job.payload.subarray(start, start + 8192));
+  }
+  return { ...job, payload: undefined, payloadBase64: btoa(binary) };
+}
+
+/** Reverses `encodePayload` in place. */
+export function decodePayload<T extends { payload?: unknown; payloadBase64?: string }>(job: T): T {
+  if (job.payloadBase64 === undefined) return job;
+  const binary = atob(job.payloadBase64);
+  const bytes = new Uint8Array(binary.length);
+  for (let i = 0; i < binary.length; i++) bytes[i] = binary.charCodeAt(i);
+  job.payload = bytes;
+  delete job.payloadBase64;
+  return job;
+}
+
+/** Copies a value as JSON, so that later changes do not affect it. Throws if it cannot be serialized. */
+export function snapshot(value: unknown): unknown {
+  const json = JSON.stringify(value);
+  return json === undefined ? undefined : JSON.parse(json);
+}
+
+export function byteLength(text: string): number {
+  return encoder.encode(text).length;
+}
+
+/** Cuts text at a character boundary, and replaces lone surrogates, which the server rejects. */
+export function truncate(text: string, maxBytes: number): string {
+  const bytes = new Uint8Array(Math.min(maxBytes, text.length * 3));
+  return decoder.decode(bytes.subarray(0, encoder.encodeInto(text, bytes).written));
+}
+
+/** Escapes a path segment. URL parsing would remove an empty or dot segment, and the request would go to another resource. */
+export function segment(name: string): string {
+  if (typeof name !== "string" || /^\.{0,2}$/.test(name))
+    throw new TypeError(`${JSON.stringify(name)} is not a valid name or id.`);
+  return encodeURIComponent(name);
+}

@@ -1,0 +1,21 @@
+import type { Transport } from "../transport.js";
+import type { Logger } from "../types/worker.js";
+import type { LeaseOperations } from "./leases.js";
+
+/** What the jobs of a worker share. The signals are the stages of a shutdown, in their order. */
+export interface WorkerContext {
+  transport: Transport;
+  leases: LeaseOperations;
+  logger: Logger;
+  leaseMs: number | undefined;
+  /** The worker leases no more jobs. */
+  stopping: AbortSignal;
+  /** The grace period is over, and the handlers are aborted. */
+  aborting: AbortSignal;
+  /** The worker no longer waits for handlers that ignore their signal. */
+  abandoning: AbortSignal;
+  /** The worker gives up its last requests. */
+  deadline: AbortSignal;
+  /** Stops the worker and makes it reject with this error. */
+  fail(error: unknown): void;
+}

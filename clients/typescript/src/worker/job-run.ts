@@ -1,0 +1,145 @@
+import { backoffMs, deferred, onAbort, sleep } from "../async.js";
+import { JobAbortedError, PermanentError, RetryAfterError } from "../errors.js";
+import type { Handler, RunningJob } from "../types/worker.js";
+import { decodePayload, encodePayload, snapshot, truncate } from "../wire.js";
+import type { WorkerContext } from "./context.js";
+import { LeaseKeeper } from "./lease-keeper.js";
+import type { LeasedJob, LeaseResult, Verb } from "./leases.js";
+
+const MAX_ERROR_BYTES = 4 * 1024;
+
+interface Outcome {
+  verb: Exclude<Verb, "extend">;
+  fields: Record<string, unknown>;
+}
+
+const SHUTDOWN: Outcome = { verb: "release", fields: { reason: "The worker shut down." } };
+
+/** One lease of a job, from the grant until its outcome has been reported. */
+export class JobRun {
+  readonly #worker: WorkerContext;
+  readonly #job: LeasedJob;
+  readonly #keeper: LeaseKeeper;
+  readonly #controller = new AbortController();
+  readonly #followUps: unknown[] = [];
+  #nextRun: object | undefined;
+  #isCancelRequested = false;
+
+  constructor(worker: WorkerContext, job: LeasedJob) {
+    this.#worker = worker;
+    this.#job = job;
+    this.#keeper = new LeaseKeeper(worker, job, (code) => this.#abort(code));
+  }
+
+  /** Returns the job without running it and without using an attempt. */
+  release(fields = SHUTDOWN.fields): Promise<void> {
+    return this.#report({ verb: "release", fields });
+  }
+
+  async run(handler: Handler): Promise<void> {
+    const abandoned = deferred<Outcome>();
+    const subscriptions = [
+      onAbort(this.#worker.aborting, () => this.#abort("shutdown")),
+      onAbort(this.#worker.abandoning, () => abandoned.resolve(SHUTDOWN)),
+    ];
+    this.#keeper.start();
+    let outcome = SHUTDOWN;
+    try {
+      outcome = await Promise.race([this.#handle(handler), abandoned.promise]);
+    } finally {
+      for (const unsubscribe of subscriptions) unsubscribe();
+      await this.#keeper.stop(outcome.verb === "release");
+    }
+    if (this.#keeper.isLost) this.#worker.logger.warn(`${this.#name} lost its lease, and may run again elsewhere.`);
+    else await this.#report(outcome);
+  }
+
+  get #name(): string {
+    return `Job ${this.#job.id} in queue ${this.#job.queue}`;
+  }
+
+  #abort(code: JobAbortedError["code"]): void {
+    this.#isCancelRequested ||= code === "cancelled";
+    this.#controller.abort(new JobAbortedError(code));
+  }
+
+  async #handle(handler: Handler): Promise<Outcome> {
+    try {
+      const result = await handler(this.#describe());
+      const then = this.#followUps.length > 0 ? [...this.#followUps] : undefined;
+      if (!this.#nextRun) return { verb: "ack", fields: { result: snapshot(result), then } };
+      if (result !== undefined) this.#worker.logger.warn(`${this.#name} was rescheduled, so its result is discarded.`);
+      return { verb: "reschedule", fields: { ...this.#nextRun, then } };
+    } catch (error) {
+      if (this.#isCancelRequested) return { verb: "nack", fields: { error: "cancelled" } };
+      // Libraries wrap the reason of an aborted signal in their own errors, so any error may be the result of the shutdown.
+      const isDeliberate = error instanceof PermanentError || error instanceof RetryAfterError;
+      if (this.#worker.aborting.aborted && !isDeliberate) return SHUTDOWN;
+      const delayMs = error instanceof RetryAfterError ? Math.ceil(error.delayMs) : undefined;
+      return this.#failure(describeError(error), { delayMs, dead: error instanceof PermanentError || undefined });
+    }
+  }
+
+  #describe(): RunningJob {
+    const { lease, ...job } = decodePayload(this.#job);
+    return {
+      ...job,
+      fence: lease.fence,
+      signal: this.#controller.signal,
+      setProgress: (progress) => void (this.#keeper.progress = { value: snapshot(progress) ?? null }),
+      log: (message, level = "info") => this.#keeper.logs.add(String(message), truncate(String(level), 32)),
+      followUp: (queue, next) => void this.#followUps.push(snapshot({ ...encodePayload(next), queue })),
+      reschedule: (next) => void (this.#nextRun = snapshot({ ...encodePayload(next) }) as object),
+    };
+  }
+
+  #failure(error: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
+    const { attempt, maxAttempts } = this.#job;
+    if (!this.#keeper.isLost) {
+      const isFinal = fields.dead || attempt >= maxAttempts;
+      const message = `${this.#name} failed ${isFinal ? "permanently " : ""}in attempt ${attempt} of ${maxAttempts}: ${error}`;
+      this.#worker.logger[isFinal ? "error" : "warn"](message);
+    }
+    return { verb: "nack", fields: { error: truncate(error, MAX_ERROR_BYTES), ...fields } };
+  }
+
+  /** Reports the outcome. If the cluster rejects its content, the attempt fails with that reason instead of expiring. */
+  async #report(outcome: Outcome): Promise<void> {
+    let result = await this.#send(outcome);
+    if (result.status === "invalid" && result.code !== "unauthorized" && outcome.verb !== "release") {
+      result = await this.#send(this.#failure(`The cluster rejected the job's ${outcome.verb}: ${result.detail ?? result.code}`));
+    }
+    if (result.status === "ok") return;
+    const reason = result.detail ?? result.status;
+    this.#worker.logger.warn(`${this.#name} may run again, because its ${outcome.verb} was not confirmed: ${reason}`);
+  }
+
+  /** Giving up would waste completed work, so an outcome is repeated for as long as it can still count. */
+  async #send({ verb, fields }: Outcome): Promise<LeaseResult> {
+    const { leases, deadline } = this.#worker;
+    const item = {
+      ...fields,
+      token: this.#job.lease.token,
+      logs: verb === "release" ? undefined : this.#keeper.logs.finalBatch(),
+    };
+    for (let round = 0; ; round++) {
+      const result = await leases.send(verb, item, deadline);
+      const isUnresolved = result.status === "unknown" || result.status === "not_applied";
+      if (!isUnresolved || deadline.aborted || this.#keeper.isAbandoned) return result;
+      await sleep(backoffMs(round, 100, 2_000), deadline);
+    }
+  }
+}
+
+/** Describes anything that a handler can throw, with the causes of an error. The first line has the message. */
+function describeError(error: unknown, depth = 0): string {
+  try {
+    if (typeof error !== "object" || error === null) return String(error);
+    const { stack, message, cause } = error as Partial<Error>;
+    if (typeof stack !== "string") return JSON.stringify(error) ?? String(error);
+    const text = stack.includes(message ?? "") ? stack : `${error}\n${stack}`;
+    return cause === undefined || depth === 3 ? text : `${text}\nCaused by: ${describeError(cause, depth + 1)}`;
+  } catch {
+    return "The handler threw a value that cannot be converted to text.";
+  }
+}

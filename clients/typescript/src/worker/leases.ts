@@ -1,0 +1,61 @@
+import { Batcher } from "../batcher.js";
+import { isRejection, type Transport } from "../transport.js";
+import type { Job } from "../types/jobs.js";
+
+/**
+ * The timeout of one attempt at an extension or a release. These requests are small and urgent, so they move on to another node
+ * sooner than others do.
+ */
+export const URGENT_TIMEOUT_MS = 3_000;
+
+export type Verb = "ack" | "nack" | "reschedule" | "release" | "extend";
+
+export interface LeasedJob extends Job {
+  lease: { token: string; fence: number; expiresAt: string; remainingMs: number };
+}
+
+export interface LeaseResult {
+  status: "ok" | "lease_lost" | "not_applied" | "unknown" | "invalid";
+  code?: string;
+  detail?: string;
+  remainingMs?: number;
+  cancelRequested?: boolean;
+}
+
+/** Sends the operations on leases in batches. All of them are idempotent, so they need no idempotency keys. */
+export class LeaseOperations {
+  readonly #transport: Transport;
+  readonly #batchers: Partial<Record<Verb, Batcher<LeaseResult>>> = {};
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  /** Never rejects. The failure of a request becomes the status `invalid` if it is final, and `unknown` otherwise. */
+  async send(verb: Verb, item: Record<string, unknown>, signal: AbortSignal): Promise<LeaseResult> {
+    try {
+      return await (this.#batchers[verb] ??= this.#createBatcher(verb)).add(JSON.stringify(item), signal);
+    } catch (error) {
+      if (!isRejection(error)) return { status: "unknown", detail: (error as Error).message };
+      // During a rolling upgrade, a node of the previous release rejects these fields, which must not keep a job from finishing.
+      const { logs, reason, ...rest } = item;
+      if ((logs ?? reason) !== undefined && error.errors.some(({ pointer }) => /^\/\w+\/0\/(logs|reason)$/.test(pointer))) {
+        return this.send(verb, rest, signal);
+      }
+      return { status: "invalid", code: error.code, detail: error.message };
+    }
+  }
+
+  #createBatcher(verb: Verb): Batcher<LeaseResult> {
+    const timeoutMs = verb === "extend" || verb === "release" ? URGENT_TIMEOUT_MS : undefined;
+    return new Batcher({
+      send: async (items, signal) => {
+        const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
+        return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, timeoutMs, signal })).results;
+      },
+      canSplit: (error) => isRejection(error) && error.status !== 401,
+      // A shard rejects all of its items if the token lacks a permission for one of them.
+      isSharedRejection: (result) => result.code === "forbidden",
+    });
+  }
+}

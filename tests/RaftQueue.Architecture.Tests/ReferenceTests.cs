@@ -91,7 +91,12 @@ public sealed class ReferenceTests
         if (projectName is "RaftQueue.Server" or "RaftQueue" or "RaftQueue.Testing")
             return;
         bool mayUseExtensions =
-            projectName is "RaftQueue.Extensions.Hosting" or "RaftQueue.Hangfire" or "RaftQueue.Outbox" or "RaftQueue.JobService" or "RaftQueue.Faktory";
+            projectName
+            is "RaftQueue.Extensions.Hosting"
+                or "RaftQueue.Hangfire"
+                or "RaftQueue.Outbox"
+                or "RaftQueue.JobService"
+                or "RaftQueue.Faktory";
         Assert.DoesNotContain(AssemblyReferences(projectName), name =>
             name.StartsWith("Microsoft.AspNetCore", StringComparison.Ordinal)
             || (!mayUseExtensions && name.StartsWith("Microsoft.Extensions", StringComparison.Ordinal))

@@ -52,7 +52,11 @@ public sealed class ClientTests(Cluster cluster)
     public async Task ATokenForItsOwnQueuesRunsRecurringAndExclusiveJobs()
     {
         await cluster.Admin.DeleteLimitAsync("hangfire:lock:*");
-        var token = new NewToken("team", [TokenRole.Read, TokenRole.Enqueue, TokenRole.Work, TokenRole.Operate], [Key, "hangfire:*"]);
+        var token = new NewToken(
+            "team",
+            [TokenRole.Read, TokenRole.Enqueue, TokenRole.Work, TokenRole.Operate],
+            [Key, "hangfire:*"]
+        );
         await using App app = await App.StartAsync(await cluster.WithTokenAsync(token with { Payloads = true }), Key);
         app.Recurring.AddOrUpdate<Jobs>(Key, Key, jobs => jobs.AloneAsync(Key), Cron.Never());
         string id = app.Recurring.TriggerJob(Key);
@@ -82,7 +86,10 @@ public sealed class ClientTests(Cluster cluster)
     {
         private int _lost;
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
             if (Interlocked.Increment(ref _lost) > responses)

@@ -31,9 +31,8 @@ public sealed class ComparisonTests(ComparisonTests.Outcomes outcomes) : IClassF
         while (!File.Exists(Path.Combine(directory.FullName, "RaftQueue.sln")))
             directory = directory.Parent!;
         string guide = File.ReadAllText(Path.Combine(directory.FullName, "docs/guides/migrating-from-hangfire.md"));
-        Assert.All(
-            Scenarios.Where(scenario => scenario.OnHangfire != scenario.OnRaftQueue),
-            scenario => Assert.Contains($"\n| {scenario.Name} |", guide, StringComparison.Ordinal)
+        Assert.All(Scenarios.Where(scenario => scenario.OnHangfire != scenario.OnRaftQueue), scenario =>
+            Assert.Contains($"\n| {scenario.Name} |", guide, StringComparison.Ordinal)
         );
     }
 

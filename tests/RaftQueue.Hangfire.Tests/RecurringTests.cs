@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hangfire.Common;
 using Hangfire.InMemory;
 using Hangfire.Storage;
 using Microsoft.Extensions.DependencyInjection;
@@ -14,10 +15,46 @@ public sealed class RecurringTests : IAsyncLifetime
 {
     private static readonly string[] Expressions =
     [
-        "0 0 1-7 * 1", "0 9 13 * FRI", "0 0 L * *", "0 0 L-2 * *", "0 6 LW * *", "0 6 15W * *", "0 6 1W * *", "0 6 * * 5L", "0 6 * * 1#2", "0 6 ? * MON-FRI",
-        "0 6 * * FRI-MON", "0 6 28-2 * *", "0 6 1 NOV-FEB *", "0 6 * * 7", "0 6 */10 * */2", "0 12 29 2 *", "0/15 * * * *", "5/20 22-2 * * *", "0 22-4/3 * * *",
-        "*/20 * * * * *", "15 30 4 * * *", "30 * * * *", "0 * * * *", "0 */2 * * *", "30 2 * * *", "30 1 * * *", "0 0 * * *", "0,30 2 * * *", "*/30 2 * * *", "30 1-3 * * *", "30 1,2,3 * * *",
-        "@every_second", "@every_minute", "@hourly", "@daily", "@midnight", "@weekly", "@monthly", "@yearly", "@annually",
+        "0 0 1-7 * 1",
+        "0 9 13 * FRI",
+        "0 0 L * *",
+        "0 0 L-2 * *",
+        "0 6 LW * *",
+        "0 6 15W * *",
+        "0 6 1W * *",
+        "0 6 * * 5L",
+        "0 6 * * 1#2",
+        "0 6 ? * MON-FRI",
+        "0 6 * * FRI-MON",
+        "0 6 28-2 * *",
+        "0 6 1 NOV-FEB *",
+        "0 6 * * 7",
+        "0 6 */10 * */2",
+        "0 12 29 2 *",
+        "0/15 * * * *",
+        "5/20 22-2 * * *",
+        "0 22-4/3 * * *",
+        "*/20 * * * * *",
+        "15 30 4 * * *",
+        "30 * * * *",
+        "0 * * * *",
+        "0 */2 * * *",
+        "30 2 * * *",
+        "30 1 * * *",
+        "0 0 * * *",
+        "0,30 2 * * *",
+        "*/30 2 * * *",
+        "30 1-3 * * *",
+        "30 1,2,3 * * *",
+        "@every_second",
+        "@every_minute",
+        "@hourly",
+        "@daily",
+        "@midnight",
+        "@weekly",
+        "@monthly",
+        "@yearly",
+        "@annually",
     ];
 
     private readonly FakeTimeProvider _time = new(new DateTimeOffset(2030, 1, 1, 0, 0, 30, TimeSpan.Zero));
@@ -73,7 +110,11 @@ public sealed class RecurringTests : IAsyncLifetime
     [InlineData(MisfireHandlingMode.Relaxed, MissedRuns.One, 1)]
     [InlineData(MisfireHandlingMode.Ignorable, MissedRuns.Skip, 1)]
     [InlineData(MisfireHandlingMode.Strict, MissedRuns.All, 3)]
-    public async Task RunsThatFireWhileTheApplicationIsDownFollowTheMisfireMode(MisfireHandlingMode mode, MissedRuns missed, int runs)
+    public async Task RunsThatFireWhileTheApplicationIsDownFollowTheMisfireMode(
+        MisfireHandlingMode mode,
+        MissedRuns missed,
+        int runs
+    )
     {
         RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), Cron.Hourly(), new() { MisfireHandling = mode });
         for (int hour = 0; hour < 3; hour++)
@@ -108,36 +149,55 @@ public sealed class RecurringTests : IAsyncLifetime
     [Theory]
     [InlineData("UTC", "2030-01-31T23:10:10Z")]
     [InlineData("Asia/Kathmandu", "2030-05-30T12:00:00Z")]
-    [InlineData("Europe/Berlin", "2030-03-30T23:50:00Z")]
-    [InlineData("Europe/Berlin", "2030-10-26T23:50:00Z")]
-    [InlineData("America/New_York", "2030-11-03T04:50:00Z")]
-    public async Task OccurrencesEqualHangfires(string zone, string now)
+    [InlineData("W. Europe Standard Time", "2030-07-01T00:00:00Z")]
+    // Hangfire adds a run right after a skipped hour, even if the expression runs every hour or every few hours.
+    [InlineData("Europe/Berlin", "2030-03-30T23:50:00Z", "30 * * * *", "0 */2 * * *")]
+    // Hangfire runs in both passes of a repeated hour if the minute or hour field has a range or a step.
+    [InlineData("Europe/Berlin", "2030-10-26T23:50:00Z", "5/20 22-2 * * *", "*/30 2 * * *", "30 1-3 * * *")]
+    [InlineData("America/New_York", "2030-11-03T04:50:00Z", "5/20 22-2 * * *", "0 22-4/3 * * *", "30 1-3 * * *")]
+    public async Task OccurrencesEqualHangfires(string zone, string now, params string[] withFewerRuns)
     {
         _time.SetUtcNow(DateTimeOffset.Parse(now, CultureInfo.InvariantCulture));
-        var options = new RecurringJobOptions { TimeZone = TimeZoneInfo.FindSystemTimeZoneById(zone) };
+
+        // A Windows name can be resolved here only with ICU, so it is given the rules of its IANA equivalent.
+        TimeZoneInfo rules = TimeZoneInfo.FindSystemTimeZoneById(
+            zone.StartsWith("W. ", StringComparison.Ordinal) ? "Europe/Berlin" : zone
+        );
+        var options = new RecurringJobOptions
+        {
+            TimeZone = TimeZoneInfo.CreateCustomTimeZone(zone, rules.BaseUtcOffset, zone, zone),
+        };
+        var resolver = new FixedZone(rules);
+        var manager = new RecurringJobManager(_app.Storage, JobFilterProviders.Providers, resolver);
         using var memory = new InMemoryStorage();
         List<string> different = [];
         foreach (string cron in Expressions)
         {
-            RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), cron, options);
+            manager.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), cron, options);
             IReadOnlyList<DateTimeOffset> actual = (await Queue.Client.GetScheduleAsync("hangfire:report"))!.NextRuns;
             List<DateTimeOffset> expected = [];
             while (expected.Count < 5)
-                expected.Add(HangfiresNext(memory, cron, options, expected.Count == 0 ? _time.GetUtcNow() : expected[^1]));
+                expected.Add(HangfiresNext(memory, cron, resolver, expected.Count == 0 ? _time.GetUtcNow() : expected[^1]));
+            Assert.Empty(actual.Where(run => run <= expected[^1]).Except(expected));
             if (!expected.SequenceEqual(actual))
-                different.Add($"{cron}: {string.Join(" ", expected.Select(t => $"{t:MM-dd HH:mm}"))} / {string.Join(" ", actual.Select(t => $"{t:MM-dd HH:mm}"))}");
+                different.Add(cron);
         }
 
-        Assert.True(different.Count == 0, string.Join("\n", different));
+        Assert.Equal(withFewerRuns, different);
     }
 
     /// <summary>Hangfire computes the first occurrence of a new recurring job from one second before the current time.</summary>
-    private DateTimeOffset HangfiresNext(JobStorage storage, string cron, RecurringJobOptions options, DateTimeOffset after)
+    private DateTimeOffset HangfiresNext(JobStorage storage, string cron, FixedZone zone, DateTimeOffset after)
     {
-        var manager = new RecurringJobManager(storage, global::Hangfire.Common.JobFilterProviders.Providers, new DefaultTimeZoneResolver(), () => after.UtcDateTime.AddSeconds(1));
+        var manager = new RecurringJobManager(storage, JobFilterProviders.Providers, zone, () => after.UtcDateTime.AddSeconds(1));
         manager.RemoveIfExists("report");
-        manager.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), cron, options);
+        manager.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), cron);
         using IStorageConnection connection = storage.GetConnection();
         return connection.GetRecurringJobs().Single().NextExecution!.Value;
+    }
+
+    private sealed class FixedZone(TimeZoneInfo zone) : ITimeZoneResolver
+    {
+        public TimeZoneInfo GetTimeZoneById(string timeZoneId) => zone;
     }
 }

@@ -28,7 +28,9 @@ public sealed class WorkerTests(Cluster cluster)
         Assert.Contains("""{"Number":7,"Customer":"Zoë","Prices":[42.0]}""", job.Payload?.Text, StringComparison.Ordinal);
         Assert.Equal("Order 7", Assert.Single((await cluster.Admin.GetJobLogsAsync(id))!.Lines).Message);
 
-        Job dead = await cluster.WaitForAsync(app.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 9, null!)), job => job.IsFinished);
+        Job dead = await cluster.WaitForAsync(app.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 9, null!)), job =>
+            job.IsFinished
+        );
         Assert.Equal(JobState.Dead, dead.State);
         Assert.StartsWith("System.InvalidOperationException: Out of stock.", dead.Error, StringComparison.Ordinal);
         Assert.Contains("Jobs.Fail(", dead.Error, StringComparison.Ordinal);
@@ -58,7 +60,6 @@ public sealed class WorkerTests(Cluster cluster)
             await _trace.WaitForAsync(1);
         }
 
-        // The release has a time limit, so a stalled machine may leave the job to its lease's expiry instead.
         Job job = await cluster.WaitForAsync(id, job => job.State != JobState.Leased);
         Assert.Equal((JobState.Ready, 0), (job.State, job.Attempt));
         _trace.Gate.SetResult();
@@ -71,9 +72,15 @@ public sealed class WorkerTests(Cluster cluster)
     public async Task ShutdownWaitsForAJobUntilTheStopTimeout()
     {
         App app = await App.StartAsync(services =>
-            services.AddHangfire(config => config.UseRaftQueueStorage(cluster.Options)).AddRaftQueueHangfireServer(options =>
-                (options.Queues, options.StopTimeout, options.ShutdownTimeout) = ([Key], TimeSpan.FromMinutes(2), TimeSpan.FromMinutes(3))
-            )
+            services
+                .AddHangfire(config => config.UseRaftQueueStorage(cluster.Options))
+                .AddRaftQueueHangfireServer(options =>
+                    (options.Queues, options.StopTimeout, options.ShutdownTimeout) = (
+                        [Key],
+                        TimeSpan.FromMinutes(2),
+                        TimeSpan.FromMinutes(3)
+                    )
+                )
         );
         string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.WaitAsync(Key, null!, CancellationToken.None));
         await _trace.WaitForAsync(1);
@@ -87,7 +94,10 @@ public sealed class WorkerTests(Cluster cluster)
     [Fact]
     public async Task ACrashDoesNotCountAsARetry()
     {
-        await cluster.Admin.PutQueueAsync(Key, new() { Defaults = new() { Retry = new() { Base = TimeSpan.FromMilliseconds(1) } } });
+        await cluster.Admin.PutQueueAsync(
+            Key,
+            new() { Defaults = new() { Retry = new() { Base = TimeSpan.FromMilliseconds(1) } } }
+        );
         string id;
         await using (App producer = await App.StartAsync(cluster.Options))
             id = producer.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 99, null!));
@@ -95,7 +105,8 @@ public sealed class WorkerTests(Cluster cluster)
         for (int i = 0; i < 3; i++)
             await Eventually.TrueAsync(async () => (await cluster.Admin.LeaseAsync(crash)).Count == 1);
         await using App app = await App.StartAsync(cluster.Options, Key);
-        Assert.Equal(6, (await cluster.WaitForAsync(id, job => job.IsFinished)).Attempt);
+        Job dead = await cluster.WaitForAsync(id, job => job.IsFinished);
+        Assert.Equal((6, 102), (dead.Attempt, dead.MaxAttempts));
         Assert.Equal("retry 0, retry 1, retry 2", _trace.ToString());
     }
 
@@ -114,13 +125,19 @@ public sealed class WorkerTests(Cluster cluster)
         ];
         foreach ((string text, string reason) in cases)
         {
-            EnqueuedJob enqueued = await cluster.Admin.EnqueueAsync(Key, new NewJob { Payload = JsonText.Parse(text), Type = reason });
+            EnqueuedJob enqueued = await cluster.Admin.EnqueueAsync(
+                Key,
+                new NewJob { Payload = JsonText.Parse(text), Type = reason }
+            );
             Job job = await cluster.WaitForAsync(enqueued.Id, job => job.State != JobState.Leased && job.Attempts.Count > 0);
             Assert.Equal((0, "released"), (job.Attempt, job.Attempts[0].Outcome));
             Assert.Contains(reason, job.Attempts[0].Reason, StringComparison.Ordinal);
         }
 
-        Assert.Equal(3, app.Log.From(LogLevel.Warning).Count(line => line.Text.Contains("cannot load", StringComparison.Ordinal)));
+        Assert.Equal(
+            3,
+            app.Log.From(LogLevel.Warning).Count(line => line.Text.Contains("cannot load", StringComparison.Ordinal))
+        );
         Assert.Equal("known", _trace.ToString());
     }
 
@@ -223,5 +240,14 @@ public sealed class WorkerTests(Cluster cluster)
         }
 
         Assert.Equal("retry 0, retry 1, delayed, hourly", _trace.ToString());
+
+        // As in Hangfire, succeeded jobs expire after a day, and failed jobs never do.
+        RecurringJob.RemoveIfExists("hourly");
+        string failed = BackgroundJob.Enqueue<Jobs>(jobs => jobs.FailWithoutRetry(Key));
+        await queue.RunDueJobsAsync();
+        time.Advance(TimeSpan.FromHours(23));
+        Assert.Equal(4, queue.Jobs.Count);
+        time.Advance(TimeSpan.FromDays(400));
+        Assert.Equal(failed, Assert.Single(queue.Jobs).Id);
     }
 }

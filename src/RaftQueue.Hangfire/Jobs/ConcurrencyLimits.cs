@@ -40,7 +40,12 @@ internal sealed class ConcurrencyLimits(RaftQueueStorage storage)
             if (await storage.Client.GetLimitAsync(Pattern, cancellationToken).ConfigureAwait(false) is null)
             {
                 await storage
-                    .Client.PutLimitAsync(Pattern, concurrency: 1, scope: LimitScope.Cluster, cancellationToken: cancellationToken)
+                    .Client.PutLimitAsync(
+                        Pattern,
+                        concurrency: 1,
+                        scope: LimitScope.Cluster,
+                        cancellationToken: cancellationToken
+                    )
                     .ConfigureAwait(false);
             }
 
@@ -61,7 +66,10 @@ internal sealed class ConcurrencyLimits(RaftQueueStorage storage)
         if (!leased.Job.Limits.Contains(limit, StringComparer.Ordinal))
         {
             throw LimitsOf(leased.Data.Job).Contains(limit, StringComparer.Ordinal)
-                ? Unsupported.Feature("adding [DisableConcurrentExecution] to a job that already exists", "Enqueue the job again.")
+                ? Unsupported.Feature(
+                    "adding [DisableConcurrentExecution] to a job that already exists",
+                    "Enqueue the job again."
+                )
                 : Unsupported.Lock(resource);
         }
 

@@ -35,7 +35,8 @@ internal sealed class JobCreation(StorageConnection connection)
         state.Queue == EnqueuedState.DefaultQueue ? job.Queue ?? state.Queue : state.Queue;
 
     /// <summary>Returns the parameters of a job that is being created through this connection, or null for any other job.</summary>
-    public Dictionary<string, string?>? ParametersOf(string id) => _enqueued?.Id == id || id == PendingId ? _parameters.GetValueOrDefault(id) : null;
+    public Dictionary<string, string?>? ParametersOf(string id) =>
+        _enqueued?.Id == id || id == PendingId ? _parameters.GetValueOrDefault(id) : null;
 
     public void Begin(CreatingContext context) => (_context, _unknownOutcome) = (context, null);
 
@@ -114,7 +115,7 @@ internal sealed class JobCreation(StorageConnection connection)
     /// <summary>Returns the RaftQueue job for a method call, without its queue and due time.</summary>
     public NewJob Describe(HangfireJob job, JobPayload payload)
     {
-        string type = $"{job.Type.ToGenericTypeString()}.{job.Method.Name}";
+        string type = $"{job.Type.Name.Split('`')[0]}.{job.Method.Name}";
         int retries = FiltersOf<AutomaticRetryAttribute>(job).Select(retry => retry.Attempts).DefaultIfEmpty().Max();
         return new NewJob
         {

@@ -33,7 +33,8 @@ internal sealed class JobParameters
     public JobParameters(QueueJob job, JobPayload? payload)
     {
         _initial = new(payload?.Parameters ?? [], StringComparer.Ordinal);
-        _saved = job.Attempts.Reverse().Select(each => Parse(each.Error ?? each.Reason)).FirstOrDefault(each => each is not null) ?? [];
+        _saved = job.Attempts.Reverse().Select(each => Parse(each.Error ?? each.Reason)).FirstOrDefault(each => each is not null)
+            ?? [];
 
         // [FromResult] and [FromException] read these parameters if the application calls UseResultsInContinuations.
         if (job.Dependencies is [{ State: JobState.Succeeded, Result: { } result }])
@@ -45,7 +46,8 @@ internal sealed class JobParameters
     public static string Serialize(object value) => SerializationHelper.Serialize(value, SerializationOption.User);
 
     /// <summary>Returns an error without the saved parameters.</summary>
-    public static string RemoveFrom(string error) => Parse(error) is null ? error : error[..error.LastIndexOf(Marker, StringComparison.Ordinal)];
+    public static string RemoveFrom(string error) =>
+        Parse(error) is null ? error : error[..error.LastIndexOf(Marker, StringComparison.Ordinal)];
 
     public Dictionary<string, string?> ToDictionary()
     {

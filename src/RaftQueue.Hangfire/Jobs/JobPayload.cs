@@ -46,10 +46,11 @@ internal sealed record JobPayload(string Type, string Method, string[] Parameter
         int[] texts = [.. Enumerable.Range(0, arguments.Length).Where(i => arguments[i] is { } text && !IsJson(text))];
         JsonText?[] values =
         [
-            .. arguments.Select((text, i) =>
-                text is null ? (JsonText?)null
-                : texts.Contains(i) ? JsonText.FromString(text)
-                : JsonText.Parse(text)
+            .. arguments.Select(
+                (text, i) =>
+                    text is null ? (JsonText?)null
+                    : texts.Contains(i) ? JsonText.FromString(text)
+                    : JsonText.Parse(text)
             ),
         ];
         return new JobPayload(data.Type, data.Method, JsonSerializer.Deserialize<string[]>(data.ParameterTypes)!, values)
@@ -89,10 +90,19 @@ internal sealed record JobPayload(string Type, string Method, string[] Parameter
 
     public InvocationData ToInvocationData()
     {
-        IEnumerable<string?> arguments = Arguments.Select((value, i) =>
-            TextArguments?.Contains(i) == true && value is { } json && json.TryGetString(out string? text) ? text : value?.Text
+        IEnumerable<string?> arguments = Arguments.Select(
+            (value, i) =>
+                TextArguments?.Contains(i) == true && value is { } json && json.TryGetString(out string? text)
+                    ? text
+                    : value?.Text
         );
-        return new InvocationData(Type, Method, JsonSerializer.Serialize(ParameterTypes), JsonSerializer.Serialize(arguments), Queue);
+        return new InvocationData(
+            Type,
+            Method,
+            JsonSerializer.Serialize(ParameterTypes),
+            JsonSerializer.Serialize(arguments),
+            Queue
+        );
     }
 
     /// <summary>The fields of a recurring job that a schedule does not have.</summary>

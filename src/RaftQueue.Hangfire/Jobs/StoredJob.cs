@@ -24,8 +24,7 @@ internal static class StoredJob
         };
         try
         {
-            data.Job =
-                data.InvocationData?.DeserializeJob()
+            data.Job = data.InvocationData?.DeserializeJob()
                 ?? throw new JobLoadException("Could not load the job.", new FormatException("It is not a Hangfire job."));
         }
         catch (JobLoadException exception)
@@ -47,7 +46,10 @@ internal static class StoredJob
             JobState.Cancelled => DeletedState.StateName,
 
             // A continuation that died with its parent is restored when the parent is retried, so it is still waiting.
-            JobState.Dead => job.Reason == "dependency" ? AwaitingState.StateName : FailedState.StateName,
+            JobState.Dead when job.Reason == "dependency" => IsParentRemoved(job)
+                ? DeletedState.StateName
+                : AwaitingState.StateName,
+            JobState.Dead => FailedState.StateName,
             _ => throw new InvalidOperationException($"Job {job.Id} has the unknown state {job.State}."),
         };
 
@@ -75,9 +77,16 @@ internal static class StoredJob
         return new StateData
         {
             Name = name,
-            Data = fields.Where(each => each.Value is not null).ToDictionary(each => each.Key, each => each.Value, StringComparer.Ordinal),
+            Data = fields
+                .Where(each => each.Value is not null)
+                .ToDictionary(each => each.Key, each => each.Value, StringComparer.Ordinal),
         };
     }
 
-    private static string? Format(DateTimeOffset? time) => time is { } value ? JobHelper.SerializeDateTime(value.UtcDateTime) : null;
+    /// <summary>Only the error distinguishes a removed dependency from a dead one.</summary>
+    private static bool IsParentRemoved(QueueJob job) =>
+        job.Error?.EndsWith("no longer exists", StringComparison.Ordinal) == true;
+
+    private static string? Format(DateTimeOffset? time) =>
+        time is { } value ? JobHelper.SerializeDateTime(value.UtcDateTime) : null;
 }

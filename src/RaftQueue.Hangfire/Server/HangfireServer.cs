@@ -46,12 +46,16 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
         _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue.Hangfire");
         _executor = new JobExecutor(storage, options, services, _logger);
         if (OptionsWithoutEffect(options) is [_, ..] names)
-            _logger.LogWarning("These server options have no effect, because the cluster does their work: {Options}", string.Join(", ", names));
+            _logger.LogWarning(
+                "These server options have no effect, because the cluster does their work: {Options}",
+                string.Join(", ", names)
+            );
     }
 
     private string QueueNames => string.Join(", ", _options.Queues);
 
-    public bool Accepts(QueueJob job) => _options.Queues.Contains(job.Queue, StringComparer.Ordinal) && StoredJob.DataOf(job).LoadException is null;
+    public bool Accepts(QueueJob job) =>
+        _options.Queues.Contains(job.Queue, StringComparer.Ordinal) && StoredJob.DataOf(job).LoadException is null;
 
     public Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken) =>
         _executor.HandleAsync(run, cancellationToken);
@@ -85,10 +89,15 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await _running.WaitAsync(_options.ShutdownTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _running
+            .WaitAsync(_options.ShutdownTimeout, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_running.IsCompleted)
             return;
-        _logger.LogWarning("Jobs of queues {Queues} have not stopped in time, and run again when their leases expire", QueueNames);
+        _logger.LogWarning(
+            "Jobs of queues {Queues} have not stopped in time, and run again when their leases expire",
+            QueueNames
+        );
     }
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -169,6 +178,10 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
     private void LogUnconfirmed(JobRun run, JobOutcome outcome, LeaseResult result)
     {
         if (result.Status != LeaseStatus.Ok)
-            _logger.LogWarning("The outcome of job {JobId} was not confirmed ({Status}), so it may run again", run.Job.Id, result.Status);
+            _logger.LogWarning(
+                "The outcome of job {JobId} was not confirmed ({Status}), so it may run again",
+                run.Job.Id,
+                result.Status
+            );
     }
 }

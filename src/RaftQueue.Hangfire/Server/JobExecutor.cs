@@ -36,8 +36,8 @@ internal sealed class JobExecutor
         _logger = logger;
         _filters = options.FilterProvider ?? services.GetService<IJobFilterProvider>() ?? JobFilterProviders.Providers;
         JobActivator activator = options.Activator ?? services.GetService<JobActivator>() ?? JobActivator.Current;
-        IBackgroundJobPerformer performer =
-            services.GetService<IBackgroundJobPerformer>() ?? new BackgroundJobPerformer(_filters, activator, options.TaskScheduler);
+        IBackgroundJobPerformer performer = services.GetService<IBackgroundJobPerformer>()
+            ?? new BackgroundJobPerformer(_filters, activator, options.TaskScheduler);
         _worker = new HangfireWorker(
             options.Queues,
             new AbortingPerformer(performer),
@@ -91,7 +91,9 @@ internal sealed class JobExecutor
                 LeasedJob.OfThread = leased;
                 var properties = new Dictionary<string, object>(StringComparer.Ordinal);
                 if (leased.LastChange is null)
-                    _worker.Execute(new(ServerId, _storage, properties, _executionId, cancellationToken, cancellationToken, default));
+                    _worker.Execute(
+                        new(ServerId, _storage, properties, _executionId, cancellationToken, cancellationToken, default)
+                    );
                 finished.SetResult();
             }
             catch (Exception exception)

@@ -46,7 +46,9 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
         // The caller may have required a waiting state, and would take success to mean that the job never started.
         return job.State == JobState.Leased
             ? cancelled
-            : throw new InvalidOperationException($"Job {job.Id} started while it was being deleted, and has been asked to stop.");
+            : throw new InvalidOperationException(
+                $"Job {job.Id} started while it was being deleted, and has been asked to stop."
+            );
     }
 
     /// <summary>
@@ -84,7 +86,8 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
         string from = StoredJob.StateNameOf(job);
         if (job.IsFinished && from != AwaitingState.StateName && change.State is EnqueuedState)
             return _client.RetryAsync(job.Id);
-        bool isWaiting = job.State is JobState.Ready or JobState.Scheduled || (job.State == JobState.Blocked && job.Dependencies.Count == 0);
+        bool isWaiting =
+            job.State is JobState.Ready or JobState.Scheduled || (job.State == JobState.Blocked && job.Dependencies.Count == 0);
         if (isWaiting)
             return _client.ChangeAsync(job.Id, new JobChange { Delay = StateChange.DelayOf(change.State!) });
         throw Unsupported.Feature(

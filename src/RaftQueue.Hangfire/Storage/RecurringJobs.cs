@@ -131,12 +131,20 @@ internal sealed class RecurringJobs(StorageConnection connection)
         };
         IState state = connection.Creation.Elect(job, parameters, new EnqueuedState(fields["Queue"]), current: null);
         if (state is not EnqueuedState enqueued)
-            throw Unsupported.Feature($"the state {state.Name} for a recurring job", "Let its election filters keep it Enqueued.");
+            throw Unsupported.Feature(
+                $"the state {state.Name} for a recurring job",
+                "Let its election filters keep it Enqueued."
+            );
 
         var misfire = (MisfireHandlingMode)int.Parse(fields.GetValueOrDefault("Misfire", "0"), CultureInfo.InvariantCulture);
         JobPayload payload = JobPayload.Of(job, parameters) with
         {
-            Recurring = new(id, fields["Queue"], JobHelper.DeserializeDateTime(fields["CreatedAt"]), isNever ? new(fields["Cron"], fields["TimeZoneId"]) : null),
+            Recurring = new(
+                id,
+                fields["Queue"],
+                JobHelper.DeserializeDateTime(fields["CreatedAt"]),
+                isNever ? new(fields["Cron"], fields["TimeZoneId"]) : null
+            ),
         };
         var schedule = new NewSchedule(JobCreation.QueueOf(job, enqueued))
         {

@@ -40,7 +40,10 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
     {
         bool isHangfiresOwn =
             resource.StartsWith("lock:recurring-job:", StringComparison.Ordinal)
-            || (resource.StartsWith("job:", StringComparison.Ordinal) && resource.EndsWith(":state-lock", StringComparison.Ordinal));
+            || (
+                resource.StartsWith("job:", StringComparison.Ordinal)
+                && resource.EndsWith(":state-lock", StringComparison.Ordinal)
+            );
         if (!isHangfiresOwn)
             storage.Locks.RequireHeld(Leased, resource);
         return NothingToRelease.Instance;
@@ -75,8 +78,7 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
             return;
         }
 
-        LeasedJob running =
-            FindRunning(id)
+        LeasedJob running = FindRunning(id)
             ?? throw Unsupported.Feature(
                 $"setting the parameter {name} of a job that is not running in this process",
                 "Set it in IClientFilter.OnCreating or in the job itself, or keep it in your own database."

@@ -16,7 +16,9 @@ internal static class JobScenarios
         new("static API", "static", run => run.AfterAsync(BackgroundJob.Enqueue(() => Jobs.Static(run.Key)))),
         new("arguments and result", "Zoë \"Z\" <z@example.org> 2026-07-01T12:00:00.0000000Z Friday null NaN = 42", async run =>
         {
-            string id = run.Client.Enqueue<Jobs>(jobs => jobs.TotalAsync(run.Key, Order, Noon, DayOfWeek.Friday, null, double.NaN));
+            string id = run.Client.Enqueue<Jobs>(jobs =>
+                jobs.TotalAsync(run.Key, Order, Noon, DayOfWeek.Friday, null, double.NaN)
+            );
             return $"{await run.AfterAsync(id)} = {run.Detail(id, "Result")}";
         }),
         new("generic method", "Int64 9007199254740993", run => run.RunAsync(jobs => jobs.Generic(run.Key, 9007199254740993))),
@@ -42,17 +44,21 @@ internal static class JobScenarios
             object? served = await run.RunAsync(jobs => jobs.Critical(run.Key));
             return $"{run.Detail(byAttribute, "Queue")} {run.Detail(byState, "Queue")} {served}";
         }),
-        new("scheduled into a queue", "Enqueued unserved Enqueued unserved", async run =>
+        new("scheduled into a queue", "Enqueued unserved overdue", async run =>
         {
-            string byAttribute = run.Client.Schedule<Jobs>(jobs => jobs.Routed(run.Key, "unserved"), TimeSpan.FromMilliseconds(50));
-            string byArgument = run.Client.Schedule<Jobs>("unserved", jobs => jobs.Say(run.Key, ""), DateTimeOffset.UnixEpoch);
+            string byAttribute = run.Client.Schedule<Jobs>(
+                jobs => jobs.Routed(run.Key, "unserved"),
+                TimeSpan.FromMilliseconds(50)
+            );
+            string byArgument = run.Client.Schedule<Jobs>("b", jobs => jobs.Say(run.Key, "overdue"), Noon.AddYears(-10));
             return $"{await run.OneOfAsync(byAttribute, "Enqueued")} {run.Detail(byAttribute, "Queue")} "
-                + $"{await run.OneOfAsync(byArgument, "Enqueued")} {run.Detail(byArgument, "Queue")}";
+                + await run.AfterAsync(byArgument);
         }),
         new("Reschedule", "Scheduled True 2100 True parent", async run =>
         {
             string id = run.Waiting();
-            string before = $"{run.App.StateOf(id)} {run.Client.Reschedule(id, new DateTimeOffset(2100, 6, 1, 0, 0, 0, default))}";
+            string before =
+                $"{run.App.StateOf(id)} {run.Client.Reschedule(id, new DateTimeOffset(2100, 6, 1, 0, 0, 0, default))}";
             int year = JobHelper.DeserializeDateTime(run.Detail(id, "EnqueueAt")).Year;
             return $"{before} {year} {run.Client.Requeue(id)} {await run.AfterAsync(id)}";
         }),
@@ -146,11 +152,15 @@ internal static class JobScenarios
             run.Client.Requeue(parent);
             return $"{state} {await run.AfterAsync(child)}";
         }),
-        new("continuations of a deleted parent", "any", async run =>
+        new("continuations of a deleted parent", "System.OperationCanceledException", async run =>
         {
             string parent = run.Waiting();
             string onSuccess = run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Say(run.Key, "success"));
-            string onAny = run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Say(run.Key, "any"), JobContinuationOptions.OnAnyFinishedState);
+            string onAny = run.Client.ContinueJobWith<Jobs>(
+                parent,
+                jobs => jobs.Explain(run.Key, null),
+                JobContinuationOptions.OnAnyFinishedState
+            );
             run.Client.Delete(parent);
             await run.AfterAsync(onSuccess, "Deleted");
             return await run.AfterAsync(onAny);

@@ -48,6 +48,8 @@ public sealed class Jobs(UnitOfWork work, ILogger<Jobs> logger)
 
     public void Receive(string key, [FromResult] int total) => Trace.Of(key).Add($"received {total}");
 
+    public void Explain(string key, [FromException] ExceptionInfo? error) => Trace.Of(key).Add(error?.Type.Split(',')[0]);
+
     [Queue("critical")]
     public void Critical(string key) => Trace.Of(key).Add("critical");
 

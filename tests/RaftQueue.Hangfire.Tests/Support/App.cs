@@ -1,14 +1,15 @@
-using Hangfire.Common;
+using Hangfire.Logging;
 using Hangfire.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
 using RaftQueue.Client.Tests;
+using JobFilter = Hangfire.Common.JobFilter;
 
 namespace RaftQueue.Hangfire.Tests;
 
-/// <summary>A running Hangfire application. Disposal stops it and restores Hangfire's global filters.</summary>
+/// <summary>A running Hangfire application. Disposal stops it and restores Hangfire's global filters and logging.</summary>
 public sealed class App : IAsyncDisposable
 {
     private readonly JobFilter[] _globalFilters = [.. GlobalJobFilters.Filters];
@@ -37,9 +38,17 @@ public sealed class App : IAsyncDisposable
     public static async Task<App> StartAsync(Action<IServiceCollection> startup)
     {
         var app = new App(startup);
-        await app._host.StartAsync();
-        _ = app.Storage;
-        return app;
+        try
+        {
+            await app._host.StartAsync();
+            _ = app.Storage;
+            return app;
+        }
+        catch
+        {
+            app.Release();
+            throw;
+        }
     }
 
     /// <summary>Starts an application on RaftQueue, which has a server if queues are given.</summary>
@@ -73,7 +82,13 @@ public sealed class App : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _host.StopAsync();
+        Release();
+    }
+
+    private void Release()
+    {
         _host.Dispose();
+        LogProvider.SetCurrentLogProvider(null);
         GlobalJobFilters.Filters.Clear();
         foreach (JobFilter filter in _globalFilters)
             GlobalJobFilters.Filters.Add(filter.Instance, filter.Order);

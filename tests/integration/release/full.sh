@@ -65,7 +65,9 @@ create_application() {
   local commands
   commands="$(shell_blocks docs/operations/installing.md "Reference the libraries")" &&
     online "cd app; $commands
-      for library in Client Outbox.EntityFrameworkCore Testing; do dotnet add package RaftQueue.\$library --version $version; done
+      for library in Client Hangfire Outbox.EntityFrameworkCore Testing; do
+        dotnet add package RaftQueue.\$library --version $version
+      done
       mv ../Program.cs . && dotnet build -o ../built"
 }
 
@@ -112,7 +114,7 @@ release || abort "make release succeeds" "$scratch/output"
 new_home
 check "the checksums match" install_by_guide offline "Verify the files"
 check "the checksums cover every file" checksums_cover_every_file
-for package in RaftQueue{,.Client,.Extensions.Hosting,.Kafka,.Outbox,.Outbox.EntityFrameworkCore,.Testing}; do
+for package in RaftQueue{,.Client,.Extensions.Hosting,.Hangfire,.Kafka,.Outbox,.Outbox.EntityFrameworkCore,.Testing}; do
   check "the package $package is complete" is_complete_package "$out/$package.$version.nupkg"
 done
 check "the SBOM lists the packages, the runtime and the dashboard's libraries" \

@@ -7,7 +7,9 @@ namespace Hangfire;
 /// <summary>Extension methods that make RaftQueue the storage of Hangfire's clients and recurring job managers.</summary>
 public static class RaftQueueConfigurationExtensions
 {
-    /// <summary>Stores jobs in the cluster with these nodes: <c>config.UseRaftQueueStorage("http://127.0.0.1:8001")</c>.</summary>
+    /// <summary>
+    /// Stores jobs in the cluster with these nodes: <c>config.UseRaftQueueStorage("http://127.0.0.1:8001")</c>.
+    /// </summary>
     public static IGlobalConfiguration<RaftQueueStorage> UseRaftQueueStorage(
         this IGlobalConfiguration configuration,
         params string[] servers

@@ -66,6 +66,7 @@ public static class RaftQueueHangfireServerExtensions
     private static RaftQueueStorage AsRaftQueue(JobStorage storage) =>
         storage as RaftQueueStorage
         ?? throw new InvalidOperationException(
-            $"AddRaftQueueHangfireServer cannot run the jobs of {storage.GetType().Name}. Call UseRaftQueueStorage in AddHangfire."
+            $"AddRaftQueueHangfireServer cannot run the jobs of {storage.GetType().Name}. "
+                + "Call UseRaftQueueStorage in AddHangfire."
         );
 }

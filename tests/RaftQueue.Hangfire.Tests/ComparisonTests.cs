@@ -3,7 +3,9 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace RaftQueue.Hangfire.Tests;
 
-/// <summary>Runs one application on Hangfire.InMemory and on RaftQueue. Only the storage line and the server line differ.</summary>
+/// <summary>
+/// Runs one application on Hangfire.InMemory and on RaftQueue. Only the storage line and the server line differ.
+/// </summary>
 [Collection(HangfireCollection.Name)]
 public sealed class ComparisonTests(ComparisonTests.Outcomes outcomes) : IClassFixture<ComparisonTests.Outcomes>
 {

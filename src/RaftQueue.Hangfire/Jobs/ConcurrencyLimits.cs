@@ -16,7 +16,9 @@ internal sealed class ConcurrencyLimits(RaftQueueStorage storage)
     /// <summary>Why the limits may not be in effect, or null if they are.</summary>
     private volatile RaftQueueException? _denied;
 
-    /// <summary>Returns the limits of a job, by letting its attributes lock their resources on a connection that records them.</summary>
+    /// <summary>
+    /// Returns the limits of a job, by letting its attributes lock their resources on a connection that records them.
+    /// </summary>
     public IReadOnlyList<string> LimitsOf(HangfireJob job)
     {
         using var recorder = new RecordingConnection(storage);

@@ -17,7 +17,8 @@ internal sealed class JobCreation(StorageConnection connection)
     public static readonly TimeSpan Forever = TimeSpan.FromDays(36_500);
 
     /// <summary>
-    /// Hangfire's filters decide whether a job is retried. The cluster's own limit only ends a job that keeps crashing its worker.
+    /// Hangfire's filters decide whether a job is retried. The cluster's own limit only ends a job that keeps crashing its
+    /// worker.
     /// </summary>
     private const int SpareAttempts = 100;
 
@@ -34,7 +35,9 @@ internal sealed class JobCreation(StorageConnection connection)
     public static string QueueOf(HangfireJob job, EnqueuedState state) =>
         state.Queue == EnqueuedState.DefaultQueue ? job.Queue ?? state.Queue : state.Queue;
 
-    /// <summary>Returns the parameters of a job that is being created through this connection, or null for any other job.</summary>
+    /// <summary>
+    /// Returns the parameters of a job that is being created through this connection, or null for any other job.
+    /// </summary>
     public Dictionary<string, string?>? ParametersOf(string id) =>
         _enqueued?.Id == id || id == PendingId ? _parameters.GetValueOrDefault(id) : null;
 

@@ -80,7 +80,9 @@ internal sealed class JobParameters
         }
     }
 
-    /// <summary>Appends the saved parameters to an error or a reason, which is shortened so that they are not truncated.</summary>
+    /// <summary>
+    /// Appends the saved parameters to an error or a reason, which is shortened so that they are not truncated.
+    /// </summary>
     public string AppendTo(string text)
     {
         string line;

@@ -9,7 +9,9 @@ internal static class Names
     private const int MaxLength = 128;
     private const int HashBytes = 12;
 
-    /// <summary>Returns the id with the prefix if that is a valid name, and otherwise a readable part of it and its hash.</summary>
+    /// <summary>
+    /// Returns the id with the prefix if that is a valid name, and otherwise a readable part of it and its hash.
+    /// </summary>
     public static string Encode(string prefix, string id)
     {
         if (prefix.Length + id.Length <= MaxLength && id.All(IsAllowed))

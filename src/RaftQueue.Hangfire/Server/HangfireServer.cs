@@ -72,7 +72,9 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
         return Task.CompletedTask;
     }
 
-    /// <summary>Stops leasing, and cancels the running jobs after the stop timeout, or in time for the host's own timeout.</summary>
+    /// <summary>
+    /// Stops leasing, and cancels the running jobs after the stop timeout, or in time for the host's own timeout.
+    /// </summary>
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
         TimeSpan host = _services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;

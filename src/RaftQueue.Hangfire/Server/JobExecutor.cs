@@ -152,7 +152,9 @@ internal sealed class JobExecutor
             WarnOnce(job, $"A state filter cannot move a job to another queue, so it is retried in {job.Queue}.");
     }
 
-    /// <summary>Leaves a job to a worker that can run it, such as a newer version of the application or another handler.</summary>
+    /// <summary>
+    /// Leaves a job to a worker that can run it, such as a newer version of the application or another handler.
+    /// </summary>
     private JobOutcome ReleaseUnloadable(QueueJob job, JobPayload? payload, Exception cause)
     {
         string reason = $"The worker cannot load the job, and releases it for other workers: {cause.Message}";

@@ -63,7 +63,9 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
 
     public void Apply(StateChange change) => _change = change;
 
-    /// <summary>Records a deletion by this process, which the next lease extension would report too late for a short job.</summary>
+    /// <summary>
+    /// Records a deletion by this process, which the next lease extension would report too late for a short job.
+    /// </summary>
     public void MarkDeleted() => _isDeleted = true;
 
     /// <summary>

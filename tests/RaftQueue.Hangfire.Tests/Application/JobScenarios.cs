@@ -12,39 +12,52 @@ internal static class JobScenarios
     private static readonly DateTime Noon = new(2026, 7, 1, 12, 0, 0, DateTimeKind.Utc);
 
     public static Scenario[] All { get; } =
-    [
-        new("static API", "static", run => run.AfterAsync(BackgroundJob.Enqueue(() => Jobs.Static(run.Key)))),
-        new("arguments and result", "Zoë \"Z\" <z@example.org> 2026-07-01T12:00:00.0000000Z Friday null NaN = 42", async run =>
-        {
-            string id = run.Client.Enqueue<Jobs>(jobs =>
-                jobs.TotalAsync(run.Key, Order, Noon, DayOfWeek.Friday, null, double.NaN)
-            );
-            return $"{await run.AfterAsync(id)} = {run.Detail(id, "Result")}";
-        }),
-        new("generic method", "Int64 9007199254740993", run => run.RunAsync(jobs => jobs.Generic(run.Key, 9007199254740993))),
-        new("a scope for each job", "new scope, disposed, new scope, disposed", async run =>
+    [.. Running(), .. Queues(), .. StateChanges(), .. Retries(), .. Attributes(), .. Continuations()];
+
+    private static IEnumerable<Scenario> Running()
+    {
+        yield return new("static API", "static", run => run.AfterAsync(BackgroundJob.Enqueue(() => Jobs.Static(run.Key))));
+        yield return new(
+            "arguments and result",
+            "Zoë \"Z\" <z@example.org> 2026-07-01T12:00:00.0000000Z Friday null NaN = 42",
+            async run =>
+            {
+                string id = run.Client.Enqueue<Jobs>(jobs =>
+                    jobs.TotalAsync(run.Key, Order, Noon, DayOfWeek.Friday, null, double.NaN)
+                );
+                return $"{await run.AfterAsync(id)} = {run.Detail(id, "Result")}";
+            }
+        );
+        yield return new("generic method", "Int64 9007199254740993", run =>
+            run.RunAsync(jobs => jobs.Generic(run.Key, 9007199254740993))
+        );
+        yield return new("a scope for each job", "new scope, disposed, new scope, disposed", async run =>
         {
             await run.RunAsync(jobs => jobs.Scoped(run.Key));
             return await run.RunAsync(jobs => jobs.Scoped(run.Key));
-        }),
-        new("culture", "de-DE/fr-FR", async run =>
+        });
+        yield return new("culture", "de-DE/fr-FR", async run =>
         {
             (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture) = (new("de-DE"), new("fr-FR"));
             return await run.RunAsync(jobs => jobs.Culture(run.Key));
-        }),
-        new("PerformContext", "ID True", async run =>
+        });
+        yield return new("PerformContext", "ID True", async run =>
         {
             string id = run.Client.Enqueue<Jobs>(jobs => jobs.Identify(run.Key, null!));
             return $"{await run.AfterAsync(id)}".Replace(id, "ID", StringComparison.Ordinal);
-        }),
-        new("queues", "unserved unserved critical", async run =>
+        });
+    }
+
+    private static IEnumerable<Scenario> Queues()
+    {
+        yield return new("queues", "unserved unserved critical", async run =>
         {
             string byAttribute = run.Client.Enqueue<Jobs>(jobs => jobs.Routed(run.Key, "unserved"));
             string byState = run.Client.Create<Jobs>(jobs => jobs.Say(run.Key, "state"), new EnqueuedState("unserved"));
             object? served = await run.RunAsync(jobs => jobs.Critical(run.Key));
             return $"{run.Detail(byAttribute, "Queue")} {run.Detail(byState, "Queue")} {served}";
-        }),
-        new("scheduled into a queue", "Enqueued unserved overdue", async run =>
+        });
+        yield return new("scheduled into a queue", "Enqueued unserved overdue", async run =>
         {
             string byAttribute = run.Client.Schedule<Jobs>(
                 jobs => jobs.Routed(run.Key, "unserved"),
@@ -53,97 +66,116 @@ internal static class JobScenarios
             string byArgument = run.Client.Schedule<Jobs>("b", jobs => jobs.Say(run.Key, "overdue"), Noon.AddYears(-10));
             return $"{await run.OneOfAsync(byAttribute, "Enqueued")} {run.Detail(byAttribute, "Queue")} "
                 + await run.AfterAsync(byArgument);
-        }),
-        new("Reschedule", "Scheduled True 2100 True parent", async run =>
+        });
+    }
+
+    private static IEnumerable<Scenario> StateChanges()
+    {
+        yield return new("Reschedule", "Scheduled True 2100 True parent", async run =>
         {
             string id = run.Waiting();
             string before =
                 $"{run.App.StateOf(id)} {run.Client.Reschedule(id, new DateTimeOffset(2100, 6, 1, 0, 0, 0, default))}";
             int year = JobHelper.DeserializeDateTime(run.Detail(id, "EnqueueAt")).Year;
             return $"{before} {year} {run.Client.Requeue(id)} {await run.AfterAsync(id)}";
-        }),
-        new("Delete with an expected state", "False True Deleted False", async run =>
+        });
+        yield return new("Delete with an expected state", "False True Deleted False", async run =>
         {
             string id = run.Waiting();
             return $"{run.Client.Delete(id, "Enqueued")} {run.Client.Delete(id, "Scheduled")} "
                 + $"{await run.OneOfAsync(id, "Deleted")} {run.Client.Delete("12345")}";
-        }),
-        new("Requeue of a deleted and a succeeded job", "parent, parent", async run =>
+        });
+        yield return new("Requeue of a deleted and a succeeded job", "parent, parent", async run =>
         {
             string id = run.Waiting();
             Assert.True(run.Client.Delete(id) && run.Client.Requeue(id));
             await run.AfterAsync(id);
             Assert.True(run.Client.Requeue(id));
             return await run.AfterAsync(id);
-        }),
-        new("Delete cancels the CancellationToken", "started 0/0, cancelled", async run =>
+        });
+        yield return new("Delete cancels the CancellationToken", "started 0/0, cancelled", async run =>
         {
             string id = await run.RunningAsync();
             Assert.True(run.Client.Delete(id));
             await run.Trace.WaitForAsync(2);
             return await run.AfterAsync(id, "Deleted");
-        }),
-        new("Delete cancels the IJobCancellationToken", "started, cancelled", async run =>
+        });
+        yield return new("Delete cancels the IJobCancellationToken", "started, cancelled", async run =>
         {
             string id = run.Client.Enqueue<Jobs>(jobs => jobs.Poll(run.Key, JobCancellationToken.Null));
             await run.Trace.WaitForAsync(1);
             Assert.True(run.Client.Delete(id));
             await run.Trace.WaitForAsync(2);
             return await run.AfterAsync(id, "Deleted");
-        }),
-        new("a job deletes itself", "True", async run =>
+        });
+        yield return new("a job deletes itself", "True", async run =>
         {
             string id = run.Client.Enqueue<Jobs>(jobs => jobs.DeleteItself(run.Key, null!));
             await run.Trace.WaitForAsync(1);
             return await run.AfterAsync(id, "Deleted");
-        }),
-        new("retry until success", "retry 0, retry 1, retry 2", run => run.RunAsync(jobs => jobs.Fail(run.Key, 2, null!))),
-        new("Requeue after the last retry", "retry 0, retry 1, retry 2, retry 2", async run =>
+        });
+    }
+
+    private static IEnumerable<Scenario> Retries()
+    {
+        yield return new("retry until success", "retry 0, retry 1, retry 2", run =>
+            run.RunAsync(jobs => jobs.Fail(run.Key, 2, null!))
+        );
+        yield return new("Requeue after the last retry", "retry 0, retry 1, retry 2, retry 2", async run =>
         {
             string id = run.Client.Enqueue<Jobs>(jobs => jobs.Fail(run.Key, 100, null!));
             await run.AfterAsync(id, "Failed");
             Assert.True(run.Client.Requeue(id));
             return await run.AfterAsync(id, "Failed");
-        }),
-        new("parameters survive retries", "0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12", run =>
+        });
+        yield return new("parameters survive retries", "0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12", run =>
             run.RunAsync(jobs => jobs.Resume(run.Key, null!), "Failed")
-        ),
-        new("retry delay", "1", async run =>
+        );
+        yield return new("retry delay", "1", async run =>
         {
             string id = run.Client.Enqueue<Jobs>(jobs => jobs.FailForAnHour(run.Key));
             await run.AfterAsync(id, "Scheduled");
             return Math.Round((JobHelper.DeserializeDateTime(run.Detail(id, "EnqueueAt")) - DateTime.UtcNow) / Hour);
-        }),
-        new("OnlyOn", "ran: System.InvalidOperationException Out of stock.", async run =>
+        });
+        yield return new("OnlyOn", "ran: System.InvalidOperationException Out of stock.", async run =>
         {
             string id = await run.FailedAsync();
             return $"{run.Trace}: {run.Detail(id, "ExceptionType")} {run.Detail(id, "ExceptionMessage")}";
-        }),
-        new("OnAttemptsExceeded = Delete", "", run => run.RunAsync(jobs => jobs.FailAndDelete(run.Key), "Deleted")),
-        new("LatencyTimeout", "", run => run.RunAsync(jobs => jobs.TooLate(run.Key), "Deleted")),
-        new("DisableConcurrentExecution across queues", "1, 1, 1, 1, 1, 1", async run =>
+        });
+        yield return new("OnAttemptsExceeded = Delete", "", run => run.RunAsync(jobs => jobs.FailAndDelete(run.Key), "Deleted"));
+    }
+
+    private static IEnumerable<Scenario> Attributes()
+    {
+        yield return new("LatencyTimeout", "", run => run.RunAsync(jobs => jobs.TooLate(run.Key), "Deleted"));
+        yield return new("DisableConcurrentExecution across queues", "1, 1, 1, 1, 1, 1", async run =>
         {
             string[] queues = ["default", "critical", "a", "b", "c", "d"];
             string[] ids = [.. queues.Select(queue => run.Client.Enqueue<Jobs>(queue, jobs => jobs.AloneAsync(run.Key)))];
             await Task.WhenAll(ids.Select(id => run.AfterAsync(id)));
             return run.Trace;
-        }),
-        new("continuation", "Awaiting parent, critical, late", async run =>
+        });
+    }
+
+    private static IEnumerable<Scenario> Continuations()
+    {
+        yield return new("continuation", "Awaiting parent, critical, late", async run =>
         {
             string parent = run.Waiting();
             string child = run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Critical(run.Key));
             string state = run.App.StateOf(child);
             run.Client.Requeue(parent);
             await run.AfterAsync(child);
-            return $"{state} {await run.AfterAsync(run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Say(run.Key, "late")))}";
-        }),
-        new("continuation with FromResult", "True", async run =>
+            string late = run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Say(run.Key, "late"));
+            return $"{state} {await run.AfterAsync(late)}";
+        });
+        yield return new("continuation with FromResult", "True", async run =>
         {
             string parent = run.Client.Enqueue<Jobs>(jobs => jobs.TotalAsync(run.Key, Order, Noon, default, null, 0));
             object? trace = await run.AfterAsync(run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Receive(run.Key, 0)));
             return $"{trace}".EndsWith("received 42", StringComparison.Ordinal);
-        }),
-        new("continuation of a failed parent", "Awaiting ran, ran, child", async run =>
+        });
+        yield return new("continuation of a failed parent", "Awaiting ran, ran, child", async run =>
         {
             string parent = await run.FailedAsync();
             string child = run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Say(run.Key, "child"));
@@ -151,8 +183,8 @@ internal static class JobScenarios
             run.Trace.Gate.SetResult();
             run.Client.Requeue(parent);
             return $"{state} {await run.AfterAsync(child)}";
-        }),
-        new("continuations of a deleted parent", "System.OperationCanceledException", async run =>
+        });
+        yield return new("continuations of a deleted parent", "System.OperationCanceledException", async run =>
         {
             string parent = run.Waiting();
             string onSuccess = run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Say(run.Key, "success"));
@@ -164,13 +196,13 @@ internal static class JobScenarios
             run.Client.Delete(parent);
             await run.AfterAsync(onSuccess, "Deleted");
             return await run.AfterAsync(onAny);
-        }),
-        new("continuation of a parent that is deleted after it failed", "ran", async run =>
+        });
+        yield return new("continuation of a parent that is deleted after it failed", "ran", async run =>
         {
             string parent = await run.FailedAsync();
             string child = run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Say(run.Key, "child"));
             run.Client.Delete(parent);
             return await run.AfterAsync(child, "Deleted");
-        }),
-    ];
+        });
+    }
 }

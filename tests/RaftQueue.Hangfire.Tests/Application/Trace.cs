@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace RaftQueue.Hangfire.Tests;
 
-/// <summary>What the jobs and filters of one scenario did. Each job receives the key of its trace as its first argument.</summary>
+/// <summary>
+/// What the jobs and filters of one scenario did. Each job receives the key of its trace as its first argument.
+/// </summary>
 public sealed class Trace
 {
     private static readonly ConcurrentDictionary<string, Trace> All = new();

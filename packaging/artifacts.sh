@@ -46,6 +46,16 @@ pack() { # pack PROJECT
   dotnet pack "src/$1" -c Release --no-build -v q -nologo -o "$out" -p:PublishDir="$work/$1/" -p:ThirdPartyNotices="$notices"
 }
 
+pack_npm() { # builds in a copy, so that no stale output is packed. The file's usual name is that of the Helm chart.
+  local source=clients/typescript found
+  found="$(jq -r .version "$source/package.json")"
+  [ "$found" = "$version" ] || die "version in $source/package.json is '$found', but the program's version is $version"
+  mkdir "$work/npm"
+  tar -C "$source" --exclude node_modules --exclude dist -c . | tar -C "$work/npm" -x
+  (cd "$work/npm" && npm ci --no-audit --no-fund --ignore-scripts --prefer-offline && npm pack --loglevel warn) >&2
+  mv "$work/npm/raftqueue-$version.tgz" "$out/raftqueue-$version-npm.tgz"
+}
+
 compress() { # compress DIRECTORY-IN-WORK
   case "$1" in
     *-win-*) (cd "$work" && zip -qrX "$out/$1.zip" "$1") ;;

@@ -12,6 +12,7 @@ cd "$(dirname "$0")/.."
 need() { command -v "$1" >/dev/null || { echo "release: '$1' is not on the PATH; install ${2:-$1}" >&2 && exit 1; }; }
 need dotnet "the .NET 10 SDK"
 need helm "Helm, for example conda-forge's kubernetes-helm"
+need npm "Node.js 20.16 or later with npm"
 for tool in git jq docker; do need "$tool"; done
 command -v clang >/dev/null || need gcc "gcc or clang"
 [[ "${systems[*]}" != *win-* ]] || need zip
@@ -80,6 +81,8 @@ for project in $(grep -l '<IsPackable>true' src/*/*.csproj | cut -d/ -f2); do
   dotnet build "src/$project" -c Release -v q -nologo
   pack "$project"
 done
+echo "== npm package"
+pack_npm
 echo "== SBOMs"
 embedded="$(embedded_components)"
 sbom RaftQueue raftqueue "$embedded"

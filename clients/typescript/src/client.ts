@@ -70,8 +70,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   }
 
   /**
-   * Waits until a job has succeeded and returns its result, which is not checked against `Result`. A job that an operator moves
-   * to another queue is followed there.
+   * Waits until a job has succeeded and returns its result, which is not checked against `Result`.
    *
    * @throws `JobDeadError`, `JobCancelledError` or `WaitTimeoutError`; `RequestFailedError` if the job does not exist
    * (`job_not_found`), the token may not read its result (`forbidden`), or the cluster is unavailable.
@@ -140,9 +139,8 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     for (;;) {
       const waitMs = Math.max(0, Math.min(POLL_MS, Math.ceil(deadline - performance.now())));
       const job = await this.#transport.send<Job>({ method: "GET", path: `${jobPath(id)}?waitMs=${waitMs}`, waitMs, signal });
-      if (job.movedTo && job.state === "cancelled" && !hasDied(job)) id = job.movedTo.id;
-      else if (["succeeded", "dead", "cancelled"].includes(job.state)) return decodePayload(job);
-      else if (performance.now() >= deadline) return undefined;
+      if (["succeeded", "dead", "cancelled"].includes(job.state)) return decodePayload(job);
+      if (performance.now() >= deadline) return undefined;
     }
   }
 
@@ -176,9 +174,12 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 const jobPath = (id: string) => `v1/jobs/${segment(id)}`;
 const schedulePath = (name: string) => `v1/schedules/${segment(name)}`;
 
-/** A job that went to a dead letter queue is `cancelled` in its own queue, but keeps the reason for its death. */
+/**
+ * A job that went to a dead letter queue is `cancelled` in its own queue, but keeps the reason for its death. `movedTo` cannot
+ * identify such a job, because it is absent while the dead letter is on its way to another shard.
+ */
 function hasDied(job: Job): boolean {
-  return job.state === "dead" || (job.state === "cancelled" && job.movedTo !== undefined && job.reason !== undefined);
+  return job.state === "dead" || (job.state === "cancelled" && ["expired", "attempts", "nacked"].includes(job.reason ?? ""));
 }
 
 function decodeSchedule(schedule: Schedule): Schedule {

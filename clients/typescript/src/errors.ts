@@ -46,7 +46,7 @@ export class OutcomeUnknownError extends RequestError {
   override name = "OutcomeUnknownError";
 }
 
-/** The awaited job failed permanently. If it went to a dead letter queue, `job.movedTo` names the dead letter. */
+/** The awaited job failed permanently. It may have gone to a dead letter queue. */
 export class JobDeadError extends RaftQueueError {
   override name = "JobDeadError";
 
@@ -55,7 +55,7 @@ export class JobDeadError extends RaftQueueError {
   }
 }
 
-/** The awaited job was cancelled. */
+/** The awaited job was cancelled, which includes the original of a job that was moved to another queue. */
 export class JobCancelledError extends RaftQueueError {
   override name = "JobCancelledError";
 

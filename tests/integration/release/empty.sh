@@ -80,3 +80,12 @@ check_test_queue() {
   check "a new project references the test queue" create_tested_application
   check "the test queue runs a scheduled job, and prints nothing itself" prints_only Succeeded "dotnet built/tested.dll"
 }
+
+# Needs the executable that check_archive has installed.
+check_npm_package() {
+  ln -sf "$(command -v node)" "$(command -v npm)" "$home/.local/bin"
+  cp tests/integration/release/first-job.mjs "$home"
+  check "the npm package is installed as the guide describes" install_by_guide offline "Install the npm package"
+  check "the npm package has the license" cmp LICENSE "$home/node_modules/raftqueue/LICENSE"
+  check "the npm package enqueues and handles the first job" runs_first_job "node first-job.mjs"
+}

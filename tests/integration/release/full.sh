@@ -2,8 +2,8 @@
 # Runs `make release` for this machine's system, installs each artifact into an empty environment as docs/operations/installing.md
 # describes, and runs the README's first job on it. The release compiles everything, so only `make soak` runs this suite.
 #
-# Needs root, make, gcc, curl, jq, unzip, docker, debootstrap if there is no base image, and helm or micromamba. Removes the image
-# that it builds. Ends with "N passed, N failed".
+# Needs root, make, gcc, curl, jq, unzip, npm, docker, debootstrap if there is no base image, and helm or micromamba. Removes the
+# image that it builds. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/integration/release/empty.sh
@@ -126,6 +126,7 @@ check "a new project references the libraries as the guide describes" create_app
 check "the project enqueues and handles the first job" runs_first_job "dotnet built/app.dll"
 check "the libraries embed their symbols and sources, without this machine's paths" libraries_embed_their_sources
 check_test_queue
+check_npm_package
 check_tool
 check "the Kafka tool is installed" install_by_guide offline "Install the Kafka tool"
 check "the Kafka tool starts" offline "raftqueue-kafka --help"

@@ -58,7 +58,21 @@ worker_handles_jobs() { # worker_handles_jobs NAME COMMAND…
   unset 'running[-1]'
 }
 check "the Python worker handles jobs" worker_handles_jobs python python3 samples/python/worker.py
-check "the Node.js worker handles jobs" worker_handles_jobs node node samples/node/worker.mjs
+
+thumbnail_is_made() {
+  local url="http://127.0.0.1:$((port + 4))" location
+  tests/scripts/typescript-client.sh "$scratch/node" >"$scratch/output" 2>&1 && cp samples/node/*.mjs "$scratch/node" || return 1
+  start node-web env RAFTQUEUE_SERVER="$servers" PORT=$((port + 4)) node "$scratch/node/server.mjs"
+  prints Listening cat "$scratch/node-web.log" || return 1
+  [ "$(curl -sS -o "$scratch/output" -w '%{http_code}' -X POST "$url/thumbnails")" = 400 ] || return 1
+  prints "HTTP/1.1 202" curl -isS -X POST "$url/thumbnails?file=cat.png" || return 1
+  location="$(sed -n 's/^Location: \(.*\)\r$/\1/p' "$scratch/output")"
+  prints '"state":"ready"' curl -fsS "$url$location" || return 1
+  start node-worker env RAFTQUEUE_SERVER="$servers" node "$scratch/node/worker.mjs"
+  prints '"file":"cat-small.png"' curl -fsS "$url$location" || return 1
+  kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]'
+}
+check "the Node.js endpoint returns a status URL, and its worker makes the thumbnail" thumbnail_is_made
 
 export_runs() {
   start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --RaftQueueServers "$servers"

@@ -45,7 +45,7 @@ export interface RunningJob<Payload = any, Jobs = AnyJobs> extends Omit<Job<Payl
   /** Adds a line to the job's log. New lines are sent about once per second. The default level is `info`. */
   readonly log: (message: string, level?: "debug" | "info" | "warning" | "error") => void;
   /** Enqueues a job atomically with the success of this run (`then` in the HTTP API). It is dropped if the attempt fails. */
-  readonly followUp: (queue: string, job: NewJob<Jobs>) => void;
+  followUp(this: void, queue: string, job: NewJob<Jobs>): void;
   /** Makes the same job run again later if this run succeeds. Such a run has no result, so the handler must return nothing. */
   readonly reschedule: (next: NextRun<Payload>) => void;
 }

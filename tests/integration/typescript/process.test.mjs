@@ -1,0 +1,92 @@
+// Runs the client in processes of its own. run.sh has saved and compiled the guide's examples in this directory.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:https";
+import { describe, test } from "node:test";
+import { client, jobWhere, startNode, startProxy, uniqueName, until } from "./support.mjs";
+
+const startScript = (t, script, env) =>
+  startNode(t, ["--input-type=module", "-e", `import { RaftQueue } from "raftqueue"; ${script}`], env);
+
+async function assertExits(run, output) {
+  assert.deepEqual([await run.exited, run.output], [0, output]);
+}
+
+describe("a process", { concurrency: true }, () => {
+  test("runs the guide's first job in JavaScript", async (t) => {
+    const worker = startNode(t, ["worker.js"]);
+    await assertExits(startNode(t, ["greet.js"]), "Hello, Ada!\n");
+    worker.child.kill("SIGINT");
+    assert.equal(await worker.exited, 0);
+  });
+
+  test("runs the guide's first job in TypeScript", async (t) => {
+    const worker = startNode(t, ["images.js"]);
+    await until(() => worker.output.includes("Resizing cat.png to 320 pixels"));
+    worker.child.kill("SIGTERM");
+    assert.equal(await worker.exited, 0);
+  });
+
+  test("trusts a private certificate authority only as the guide describes", async (t) => {
+    const tls = { cert: readFileSync("ca.pem"), key: readFileSync("key.pem") };
+    const node = createServer(tls, (_, response) => response.end('{"id":"7"}'));
+    await once(node.listen(0, "127.0.0.1"), "listening");
+    t.after(() => node.close());
+    const script = `const { client } = await import("./private-ca.js");
+      for (const each of [client, new RaftQueue({ retryForMs: 0 })])
+        console.log(await each.enqueue("q", {}).then((job) => job.id, (e) => e.name));`;
+    const env = { RAFTQUEUE_SERVER: `https://127.0.0.1:${node.address().port}` };
+    await assertExits(startScript(t, script, env), "7\nRequestFailedError\n");
+  });
+
+  test("finishes running jobs after one signal, releases them after a second, and exits", async (t) => {
+    const queue = uniqueName();
+    const [quick, slow] = await client.enqueueMany(queue, [{ type: "quick" }, { type: "slow" }]);
+    const script = `import { once } from "node:events"; import { setTimeout } from "node:timers/promises";
+      const terminated = once(process, "SIGTERM");
+      const quick = () => (console.log("started"), terminated.then(() => {}));
+      const slow = ({ signal }) => (console.log("started"), setTimeout(1e9, null, { signal }));
+      await new RaftQueue().work({ queues: ["${queue}"], gracePeriodMs: 1e9, handlers: { quick, slow } });`;
+    const worker = startScript(t, script);
+    await until(() => worker.output === "started\nstarted\n");
+    worker.child.kill("SIGTERM");
+    await jobWhere(quick.id, ({ state }) => state === "succeeded");
+    assert.equal((await client.getJob(slow.id)).state, "leased");
+    worker.child.kill("SIGTERM");
+    assert.equal(await worker.exited, 0);
+    const { state, attempt } = await client.getJob(slow.id);
+    assert.deepEqual([state, attempt], ["ready", 0]);
+  });
+
+  test("exits without warnings after many calls to a frozen node were aborted", async (t) => {
+    const frozen = await startProxy(t, () => new Promise(() => {}));
+    const script = `const controller = new AbortController(), { signal } = controller;
+      process.once("SIGTERM", () => controller.abort());
+      const client = new RaftQueue({ requestTimeoutMs: 1e9 });
+      const calls = Array.from({ length: 20 }, () => client.enqueue("q", {}, { signal }));
+      await Promise.allSettled([...calls, client.waitForResult("1", { timeoutMs: 1e9, signal })]);`;
+    const run = startScript(t, script, { RAFTQUEUE_SERVER: frozen.url });
+    await until(() => frozen.requests.length === 2);
+    run.child.kill("SIGTERM");
+    await assertExits(run, "");
+  });
+
+  test("reads a list of servers and a token file from the environment", async (t) => {
+    writeFileSync("token", `${process.env.RAFTQUEUE_TOKEN}\n`);
+    const servers = `http://127.0.0.1:2, ${process.env.RAFTQUEUE_SERVER}/`;
+    const env = { RAFTQUEUE_SERVER: servers, RAFTQUEUE_TOKEN: "", RAFTQUEUE_TOKEN_FILE: "token" };
+    await assertExits(
+      startScript(t, `console.log((await new RaftQueue().enqueue("${uniqueName()}", {})).state)`, env),
+      "ready\n",
+    );
+  });
+});
+
+test("the package imports nothing but its own files", () => {
+  const dist = "node_modules/raftqueue/dist";
+  const files = readdirSync(dist, { recursive: true }).filter((file) => file.endsWith(".js"));
+  const imports = files.flatMap((file) => [...readFileSync(`${dist}/${file}`, "utf8").matchAll(/(?:from|import) ?\(?"(.+?)"/g)]);
+  assert.ok(imports.length > 0);
+  for (const [, specifier] of imports) assert.match(specifier, /^\.\.?\//);
+});

@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# Builds the TypeScript client, checks its format and the examples in its documentation, and runs the *.test.mjs files against a
+# node that has two shards and requires a token.
+#
+# Usage: run.sh. Needs node, npm, curl and openssl. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+port="${RAFTQUEUE_TYPESCRIPT_PORT:-19511}"
+package="$PWD/clients/typescript"
+app="$scratch/app"
+node_pid=""
+unset RAFTQUEUE_TOKEN_FILE
+export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN="admin-token-of-the-typescript-suite"
+
+clean_up() { [ -z "$node_pid" ] || stop_process "$node_pid"; }
+
+on_failure() { tail -n 40 "$scratch/output"; }
+
+in_app() { env -C "$app" "$@" >"$scratch/output" 2>&1; }
+
+publish "$scratch/bin"
+cat >"$scratch/node.json" <<JSON
+{ "RaftQueue": {
+    "ClusterId": "typescript", "NodeId": 1, "DataDirectory": "$scratch/data", "Shards": 2, "AdminToken": "$RAFTQUEUE_TOKEN",
+    "Http": "$RAFTQUEUE_SERVER", "Peer": "127.0.0.1:$((port + 1))",
+    "Members": [ { "Id": 1, "Peer": "127.0.0.1:$((port + 1))", "Http": "$RAFTQUEUE_SERVER" } ] } }
+JSON
+"$scratch/bin/raftqueue" serve --config "$scratch/node.json" >"$scratch/node.log" 2>&1 &
+node_pid=$!
+
+tests/scripts/typescript-client.sh "$app" >"$scratch/output" 2>&1 || abort "the package builds" "$scratch/output"
+cp tests/integration/typescript/*.{mjs,ts} "$app"
+ln -s "$package"/node_modules/{@types,undici} "$app/node_modules"
+echo '{ "type": "module" }' >"$app/package.json"
+in_app openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1 \
+  -keyout key.pem -out ca.pem || abort "a certificate is created" "$scratch/output"
+
+examples_compile() {
+  in_app node extract-examples.mjs "$PWD"/docs/{README.md,guides/typescript.md} "$package/README.md" &&
+    in_app "$package/node_modules/.bin/tsc" --strict --module nodenext --types node "$app"/*.ts
+}
+
+has_the_version_of_the_program() {
+  in_app grep -F "<Version>$(node -p "require('$package/package.json').version")</Version>" "$PWD/Directory.Build.props"
+}
+
+check "the code is formatted (npm run format)" in_app npm run --silent --prefix "$package" lint
+check "the package has the version of the program" has_the_version_of_the_program
+check "the examples compile, and wrong payloads do not" examples_compile
+await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
+
+# The timeout also ends a file whose tests have passed, but whose process a timer or a socket keeps alive.
+in_app node --test --test-concurrency=4 --test-timeout=240000 --test-reporter=spec "$app"/*.test.mjs
+status=$?
+cat "$scratch/output"
+passed=$((passed + $(awk '$2 == "pass" && NF == 3 { count = $3 } END { print count + 0 }' "$scratch/output")))
+[ "$status" -eq 0 ] || abort "all tests pass"
+finish

@@ -1,0 +1,42 @@
+// Compiled but not run. The compiler fails if a line after @ts-expect-error is accepted.
+import { RaftQueue, type RunningJob } from "raftqueue";
+
+interface Jobs {
+  resize: { file: string };
+  count: number;
+  cleanup: null;
+}
+
+const client = new RaftQueue<Jobs>();
+await client.enqueue("q", { type: "cleanup" });
+// @ts-expect-error: the type is not declared
+await client.enqueue("q", { type: "other" });
+// @ts-expect-error: the payload belongs to another type
+await client.enqueue("q", { type: "resize", payload: 1 });
+// @ts-expect-error: the payload is missing
+await client.enqueueMany("q", [{ type: "count" }]);
+// @ts-expect-error: the option is misspelled
+await client.enqueue("q", { type: "cleanup", delay: 1 });
+// @ts-expect-error: a schedule has either a cron expression or an interval
+await client.putSchedule("s", { cron: "@daily", everyMs: 1000, queue: "q", job: { type: "cleanup" } });
+// @ts-expect-error: the type is not declared
+await client.work({ queues: ["q"], handlers: { other() {} } });
+
+await client.work({
+  queues: ["q"],
+  handlers: {
+    resize: (job: RunningJob<Jobs["resize"]>) => job.payload.file,
+    count(job) {
+      // @ts-expect-error: the payload is a number
+      job.payload.file;
+      // @ts-expect-error: the payload belongs to another type
+      job.followUp("q", { type: "resize", payload: 1 });
+      // @ts-expect-error: a rescheduled job keeps its type
+      job.reschedule({ delayMs: 1, payload: "text" });
+    },
+  },
+});
+
+const untyped = new RaftQueue();
+await untyped.enqueue("q", { payload: [1] });
+await untyped.work({ queues: ["q"], handlers: { any: (job) => job.payload.anything } });

@@ -1,7 +1,7 @@
 // A web endpoint that responds immediately with 202 and a status URL, while worker.mjs does the work. With a cluster running
 // (`raftqueue dev`, or set RAFTQUEUE_SERVER), run these commands in this directory:
 //
-//   npm ci --prefix ../../clients/typescript && npm install
+//   (cd ../../clients/typescript && npm ci && npm run build) && npm install
 //   node server.mjs & node worker.mjs &
 //   curl -i -X POST 'http://127.0.0.1:3000/thumbnails?file=cat.png'
 //   curl http://127.0.0.1:3000/thumbnails/ID    # the Location of the previous response

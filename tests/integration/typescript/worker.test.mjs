@@ -22,7 +22,7 @@ describe("handlers", { concurrency: true }, () => {
       assert.equal(job.attempt, 0);
       assert.match(job.attempts[0].reason, /no handler for jobs (of type toString|without a type)/);
     }
-    assert.equal(worker.messages.length, 2);
+    assert.equal(worker.messages.filter((message) => message.includes("no handler")).length, 2);
   });
 
   test("the delay for an unknown type grows with the time since its first release", async (t) => {

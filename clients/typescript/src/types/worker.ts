@@ -32,10 +32,10 @@ export interface Logger {
 export type Handlers<Jobs = AnyJobs> = { [Type in keyof Jobs]?: Handler<Jobs[Type], Jobs> };
 
 /** Runs a job. The value that it returns or resolves to is stored as the job's result, and an exception fails the attempt. */
-export type Handler<Payload = any, Jobs = AnyJobs> = (job: RunningJob<Payload, Jobs>) => unknown;
+export type Handler<Payload = any, Jobs = any> = (job: RunningJob<Payload, Jobs>) => unknown;
 
 /** The job that a handler is running. Its functions can be destructured. */
-export interface RunningJob<Payload = any, Jobs = AnyJobs> extends Omit<Job<Payload>, "lease"> {
+export interface RunningJob<Payload = any, Jobs = any> extends Omit<Job<Payload>, "lease"> {
   /** The fencing token, which increases with every lease. Other systems can use it to reject a worker that lost its lease. */
   readonly fence: number;
   /** Aborted with a `JobAbortedError` when the job is cancelled, its lease is lost, or the grace period of a shutdown ends. */
@@ -45,7 +45,7 @@ export interface RunningJob<Payload = any, Jobs = AnyJobs> extends Omit<Job<Payl
   /** Adds a line to the job's log. New lines are sent about once per second. The default level is `info`. */
   readonly log: (message: string, level?: "debug" | "info" | "warning" | "error") => void;
   /** Enqueues a job atomically with the success of this run (`then` in the HTTP API). It is dropped if the attempt fails. */
-  followUp(this: void, queue: string, job: NewJob<Jobs>): void;
+  readonly followUp: (queue: string, job: NewJob<Jobs>) => void;
   /** Makes the same job run again later if this run succeeds. Such a run has no result, so the handler must return nothing. */
   readonly reschedule: (next: NextRun<Payload>) => void;
 }

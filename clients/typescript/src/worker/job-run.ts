@@ -109,7 +109,8 @@ export class JobRun {
     if (result.status === "invalid" && result.code !== "unauthorized" && outcome.verb !== "release") {
       result = await this.#send(this.#failure(`The cluster rejected the job's ${outcome.verb}: ${result.detail ?? result.code}`));
     }
-    if (result.status === "ok") return;
+    // A released job is meant to run again, so it does not matter if it has already been leased again.
+    if (result.status === "ok" || (result.status === "lease_lost" && outcome.verb === "release")) return;
     const reason = result.detail ?? result.status;
     this.#worker.logger.warn(`${this.#name} may run again, because its ${outcome.verb} was not confirmed: ${reason}`);
   }

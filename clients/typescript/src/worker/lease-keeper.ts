@@ -10,7 +10,7 @@ const REPORT_INTERVAL_MS = 1_000;
 const EXPIRED_RETRY_MS = 500;
 
 /** Long enough for a request to move on from a node that does not respond. */
-const CALL_TIMEOUT_MS = 7_000;
+const CALL_TIMEOUT_MS = 8_000;
 
 /**
  * Extends a job's lease while its handler runs, and sends its progress and log lines. Extensions continue after the lease has

@@ -4,9 +4,9 @@ import type { Job } from "../types/jobs.js";
 
 /**
  * The timeout of one attempt at an extension or a release. These requests are small and urgent, so they move on to another node
- * sooner than others do.
+ * sooner than others do. A node without a leader still has time to respond, which shows that it is alive.
  */
-export const URGENT_TIMEOUT_MS = 3_000;
+export const URGENT_TIMEOUT_MS = 5_000;
 
 export type Verb = "ack" | "nack" | "reschedule" | "release" | "extend";
 

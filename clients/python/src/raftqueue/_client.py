@@ -1,0 +1,247 @@
+"""The asyncio client. The synchronous client runs the same code on a background thread."""
+
+import asyncio
+import math
+import os
+import time
+from collections.abc import Iterable, Sequence
+from typing import Any, Literal, Unpack
+from urllib.parse import quote
+
+from ._batcher import Batcher
+from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, RaftQueueError, ResultTimeoutError
+from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse_enqueued, parse_log, parse_schedule
+from ._options import Duration, JobOptions, NewJob, encode, encode_list, job_json, milliseconds, seconds, without_none
+from ._transport import DEFAULT_TIMEOUT_SECONDS, Cluster, Transport, new_key, path_of
+
+_FULL_QUEUE_WAIT_SECONDS = 10.0
+_RESULT_POLL_SECONDS = 20.0
+
+
+class _Session:
+    """The part of a client that belongs to one event loop."""
+
+    def __init__(self, transport: Transport) -> None:
+        self.transport = transport
+        self.enqueues = Batcher(self._send_batch)
+
+    async def enqueue(self, path: str, body: bytes, key: str | None, wait_seconds: float | None) -> Json:
+        query = "" if wait_seconds is None else f"?waitMs={milliseconds(wait_seconds)}"
+        key = new_key() if key is None else key
+        return await self.transport.request("POST", f"{path}/jobs{query}", body, key=key, wait_seconds=wait_seconds or 0)
+
+    async def _send_batch(self, path: str, jobs: list[bytes], elapsed_seconds: float) -> list[Json]:
+        # The parts of a rejected batch wait for room in a full queue only for the rest of the default time.
+        wait_seconds = None if elapsed_seconds < 1 else max(0, _FULL_QUEUE_WAIT_SECONDS - elapsed_seconds)
+        if len(jobs) == 1:
+            return [await self.enqueue(path, jobs[0], None, wait_seconds)]
+        return list((await self.enqueue(path, encode_list("jobs", jobs), None, wait_seconds))["jobs"])
+
+
+class AsyncClient:
+    """A client for asyncio. Share one instance, so that concurrent enqueues are batched.
+
+    Every method raises `RequestFailedError` if nothing was applied, and `OutcomeUnknownError` if something may have been.
+
+    Args:
+        servers: The URLs of the nodes, as a list or separated by commas. The default is `RAFTQUEUE_SERVER`, or else
+            `http://127.0.0.1:8001`.
+        token: The access token. The default is `RAFTQUEUE_TOKEN`, or the content of the file `RAFTQUEUE_TOKEN_FILE`.
+        ca_file: A PEM file with the certificate authorities to trust instead of the system's. The default is
+            `RAFTQUEUE_CA`.
+        request_timeout: How long to wait for one node's response.
+        retry_for: How long to retry after a request's first failure. Every node is tried at least once.
+    """
+
+    def __init__(
+        self,
+        servers: str | Sequence[str] | None = None,
+        *,
+        token: str | None = None,
+        ca_file: str | os.PathLike[str] | None = None,
+        request_timeout: Duration = DEFAULT_TIMEOUT_SECONDS,
+        retry_for: Duration = 5,
+    ) -> None:
+        self._cluster = Cluster(servers, token, ca_file)
+        self._timeout_seconds = seconds(request_timeout)
+        self._retry_seconds = seconds(retry_for)
+        if self._timeout_seconds <= 0 or self._retry_seconds < 0:
+            raise ValueError("request_timeout must be positive, and retry_for must not be negative.")
+        self._sessions: dict[asyncio.AbstractEventLoop, _Session] = {}
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.aclose()
+
+    async def aclose(self) -> None:
+        """Waits for the batches in flight and closes the connections. A later call opens new ones."""
+        if session := self._sessions.pop(asyncio.get_running_loop(), None):
+            await session.enqueues.join()
+            await session.transport.aclose()
+
+    async def enqueue(
+        self,
+        queue: str,
+        payload: Any = None,
+        *,
+        idempotency_key: str | None = None,
+        wait_if_full: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> EnqueuedJob:
+        """Enqueues a job, and returns when a majority of the nodes has stored it.
+
+        Args:
+            queue: The queue, which is created if it does not exist.
+            payload: Any value that `json.dumps` accepts, or `bytes`.
+            idempotency_key: Repeating the call with the same key and arguments, from any process, returns the first result.
+                The cluster retains the key for an hour by default.
+            wait_if_full: How long to wait for room in a queue with `onFull: wait`. The default is 10 seconds.
+            options: See `JobOptions`.
+        """
+        session, path, job = self._session(), path_of("queues", queue), job_json(payload, options)
+        # In a shared request, a reference could link the jobs of unrelated callers.
+        uses_refs = "ref" in job or any(name.startswith("#") for name in job.get("dependsOn", ()))
+        if idempotency_key is None and wait_if_full is None and not uses_refs:
+            return parse_enqueued(await session.enqueues.submit(path, encode(job)))
+        wait_seconds = None if wait_if_full is None else seconds(wait_if_full)
+        return parse_enqueued(await session.enqueue(path, encode(job), idempotency_key, wait_seconds))
+
+    async def enqueue_many(
+        self, queue: str, jobs: Iterable[NewJob], *, idempotency_key: str | None = None, wait_if_full: Duration | None = None
+    ) -> list[EnqueuedJob]:
+        """Enqueues all of the jobs or none, and returns their results in order. The limits are 1,000 jobs and 8 MiB."""
+        encoded = [job._encoded for job in jobs]
+        if not encoded:
+            return []
+        wait_seconds = None if wait_if_full is None else seconds(wait_if_full)
+        body = encode_list("jobs", encoded)
+        reply = await self._session().enqueue(path_of("queues", queue), body, idempotency_key, wait_seconds)
+        return [parse_enqueued(job) for job in reply["jobs"]]
+
+    async def get_job(self, job_id: str) -> Job:
+        """Returns a job. Raises `NotFoundError` if it does not exist or is no longer retained."""
+        return Job(**job_fields(await self._request("GET", path_of("jobs", job_id))))
+
+    async def get_job_log(self, job_id: str) -> JobLog:
+        """Returns what the job's attempts have logged."""
+        return parse_log(await self._request("GET", path_of("jobs", job_id) + "/logs"))
+
+    async def cancel_job(self, job_id: str) -> Job:
+        """Cancels a job. A running job stays `leased`, with `cancel_requested`, until its handler stops.
+
+        Fails with the code `wrong_state` if the job has already succeeded or died.
+        """
+        return Job(**job_fields(await self._request("DELETE", path_of("jobs", job_id))))
+
+    async def wait_for_result(self, job_id: str, timeout: Duration | None = None) -> Any:
+        """Waits until a job has succeeded, and returns its result. Without `timeout`, there is no time limit.
+
+        Raises:
+            JobDeadError: The job failed permanently. It may have moved to a dead letter queue.
+            JobCancelledError: The job was cancelled.
+            ResultTimeoutError: The job had not finished when the timeout elapsed.
+        """
+        deadline = math.inf if timeout is None else time.monotonic() + seconds(timeout)
+        while True:
+            wait_seconds = min(max(0, deadline - time.monotonic()), _RESULT_POLL_SECONDS)
+            path = f"{path_of('jobs', job_id)}?waitMs={math.ceil(wait_seconds * 1000)}"
+            job = Job(**job_fields(await self._session().transport.request("GET", path, wait_seconds=wait_seconds)))
+            if job.state in ("succeeded", "dead", "cancelled"):
+                return _result_of(job)
+            if time.monotonic() >= deadline:
+                raise ResultTimeoutError(f"Job {job_id} is still {job.state}.", job_id=job_id)
+
+    async def put_schedule(
+        self,
+        name: str,
+        queue: str,
+        payload: Any = None,
+        *,
+        cron: str | None = None,
+        every: Duration | None = None,
+        time_zone: str | None = None,
+        day_match: Literal["either", "both"] | None = None,
+        missed: Literal["one", "skip", "all"] | None = None,
+        overlap: Literal["allow", "skip"] | None = None,
+        **options: Unpack[JobOptions],
+    ) -> Schedule:
+        """Creates or replaces a schedule that enqueues a job with this payload and these options.
+
+        Args:
+            cron: A cron expression. Either `cron` or `every` is required.
+            every: A fixed interval of at least a second.
+            time_zone: The time zone of `cron`, such as `Europe/Berlin`. The default is UTC.
+            day_match: Whether a day must match `either` (the default) or `both` of the day of month and the day of week.
+            missed: Which of the runs that are more than a minute late are enqueued. The default is `one`.
+            overlap: `skip` omits a run while an earlier job of the schedule is unfinished.
+        """
+        timing: Json = {"cron": cron, "everyMs": milliseconds(every), "timeZone": time_zone, "dayMatch": day_match}
+        spec: Json = {**timing, "missed": missed, "overlap": overlap, "queue": queue, "job": job_json(payload, options)}
+        return parse_schedule(await self._request("PUT", path_of("schedules", name), encode(without_none(spec))))
+
+    async def get_schedule(self, name: str) -> Schedule:
+        """Returns a schedule. Raises `NotFoundError` if it does not exist."""
+        return parse_schedule(await self._request("GET", path_of("schedules", name)))
+
+    async def list_schedules(self) -> list[Schedule]:
+        """Returns all schedules."""
+        return [parse_schedule(item) for item in await read_pages(self._session().transport, "/v1/schedules", "schedules")]
+
+    async def pause_schedule(self, name: str) -> Schedule:
+        """Stops a schedule from enqueuing jobs until it is resumed."""
+        return parse_schedule(await self._request("POST", path_of("schedules", name) + "/pause"))
+
+    async def resume_schedule(self, name: str) -> Schedule:
+        """Resumes a paused schedule."""
+        return parse_schedule(await self._request("POST", path_of("schedules", name) + "/resume"))
+
+    async def run_schedule(self, name: str) -> EnqueuedJob:
+        """Enqueues a schedule's job now, in addition to its regular runs."""
+        return parse_enqueued(await self._request("POST", path_of("schedules", name) + "/run"))
+
+    async def delete_schedule(self, name: str) -> None:
+        """Deletes a schedule if it exists. The jobs that it has enqueued remain."""
+        try:
+            await self._request("DELETE", path_of("schedules", name))
+        except RaftQueueError as error:
+            if error.code != "schedule_not_found":
+                raise
+
+    async def _request(self, method: str, path: str, body: bytes | None = None) -> Json:
+        return await self._session().transport.request(method, path, body, key=new_key() if method == "POST" else None)
+
+    def _session(self) -> _Session:
+        # Connections cannot move between event loops, but a module-level client may see several: one per asyncio.run(),
+        # per thread or per forked process.
+        loop = asyncio.get_running_loop()
+        if loop not in self._sessions:
+            for known in list(self._sessions):
+                if known.is_closed():
+                    self._sessions.pop(known, None)
+            transport = Transport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
+            self._sessions[loop] = _Session(transport)
+        return self._sessions[loop]
+
+
+async def read_pages(transport: Transport, path: str, name: str) -> list[Json]:
+    page = await transport.request("GET", f"{path}?limit=1000")
+    items: list[Json] = page[name]
+    while "next" in page:
+        page = await transport.request("GET", f"{path}?limit=1000&cursor={quote(page['next'])}")
+        items += page[name]
+    return items
+
+
+def _result_of(job: Job) -> Any:
+    # A job that moves to a dead letter queue leaves a cancelled original, which keeps the reason for its death.
+    moved_to = job.raw.get("movedTo")
+    if job.state == "dead" or (job.state == "cancelled" and moved_to and job.reason):
+        raise JobDeadError(f"Job {job.id} is dead: {job.error or job.reason}", job)
+    if job.state == "cancelled":
+        what = f"was moved to the queue {moved_to['queue']} as job {moved_to['id']}" if moved_to else "was cancelled"
+        raise JobCancelledError(f"Job {job.id} {what}.", job)
+    if job.raw.get("payloadHidden"):
+        raise AccessDeniedError(f"Job {job.id} succeeded, but the token may not read results.", code="forbidden", job_id=job.id)
+    return job.result

@@ -1,0 +1,75 @@
+"""The exceptions that the clients and the worker raise."""
+
+from collections.abc import Sequence
+
+from ._models import Job
+
+
+class RaftQueueError(Exception):
+    """The base class of all errors that a request or a job's result can cause.
+
+    Attributes:
+        code: The API's error code, such as `queue_full`, or `unreachable` if no node responded.
+        status: The HTTP status of the last response, or 0 if there was none.
+        job_id: The job that the error is about, if any.
+        pointers: The JSON pointers of the request's invalid fields.
+    """
+
+    def __init__(
+        self, message: str, *, code: str = "", status: int = 0, job_id: str | None = None, pointers: Sequence[str] = ()
+    ) -> None:
+        super().__init__(message)
+        self.code = code
+        self.status = status
+        self.job_id = job_id
+        self.pointers = pointers
+
+
+class RequestFailedError(RaftQueueError):
+    """The request failed, and nothing was applied."""
+
+
+class AccessDeniedError(RequestFailedError):
+    """The token is missing, expired or revoked (`unauthorized`), or lacks a role or a queue (`forbidden`)."""
+
+
+class NotFoundError(RequestFailedError):
+    """The job or schedule does not exist, or is no longer retained."""
+
+
+class QueueFullError(RequestFailedError):
+    """The queue has reached its `maxJobs` setting."""
+
+
+class UniqueConflictError(RequestFailedError):
+    """The job `job_id` holds the unique key, and `on_conflict` was `reject`."""
+
+
+class OutcomeUnknownError(RaftQueueError):
+    """The request may have been applied. A repeated enqueue is safe only with an idempotency key or a unique key."""
+
+
+class _FinishedJobError(RaftQueueError):
+    def __init__(self, message: str, job: Job) -> None:
+        super().__init__(message, job_id=job.id)
+        self.job = job
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (str(self), self.job)
+
+
+class JobDeadError(_FinishedJobError):
+    """The awaited job failed permanently. `job.error` and `job.reason` say why."""
+
+
+class JobCancelledError(_FinishedJobError):
+    """The awaited job was cancelled."""
+
+
+class ResultTimeoutError(RaftQueueError, TimeoutError):
+    """The awaited job did not finish in time. The job itself is not affected."""
+
+
+def is_rejection(error: RaftQueueError) -> bool:
+    """Returns whether a node refused the request for a reason that does not pass with time."""
+    return 400 <= error.status < 500 and error.status != 429 and error.code != "invalid_response"

@@ -1,0 +1,215 @@
+"""The worker's side of the lease protocol."""
+
+import asyncio
+import math
+import time
+from datetime import datetime
+
+from ._batcher import Batcher
+from ._errors import OutcomeUnknownError, RaftQueueError, is_rejection
+from ._logs import logger
+from ._models import Json
+from ._options import encode, encode_list
+from ._running_job import RunningJob
+from ._transport import Transport, backoff_seconds, new_key
+
+_POLL_MS = 20_000
+_UNKEYED_POLL_MS = 1_000
+_PROGRESS_INTERVAL_SECONDS = 1.0
+_WARNING_INTERVAL_SECONDS = 30.0
+
+# Extensions and releases are small and urgent, so they leave a frozen node sooner than other requests. The timeout is still
+# long enough for the response of a node that has no leader, which shows that the node is alive.
+_URGENT_TIMEOUT_SECONDS = 5.0
+
+
+class LeaseApi:
+    """Leases jobs, and batches the calls that extend or end their leases."""
+
+    def __init__(self, transport: Transport, request: Json) -> None:
+        self.transport = transport
+        self._request = request
+        self._batcher = Batcher(self._send_batch)
+        self._keyed = True
+        self._unanswered: tuple[Json, str] | None = None
+        self._warned_at = -math.inf
+
+    @property
+    def can_interrupt(self) -> bool:
+        """Whether `recover` can find out what an interrupted `lease` call was granted."""
+        return self._keyed
+
+    async def aclose(self) -> None:
+        await self._batcher.abort()
+        await self.transport.aclose()
+
+    async def lease(self, max_jobs: int) -> list[Json]:
+        """Waits for jobs. After a failure, the next call repeats the request and its key, so that no grant is lost."""
+        request, key = self._unanswered or ({**self._request, "maxJobs": min(max_jobs, 1000)}, new_key())
+        if not self._keyed:
+            return await self._poll(request, None, _UNKEYED_POLL_MS)
+        self._unanswered = request, key
+        try:
+            jobs = await self._poll(request, key, _POLL_MS)
+        except RaftQueueError as error:
+            if "/queues" not in error.pointers:
+                raise
+            # A request for queues of several shards cannot have a key. Such polls are short, because a stopping worker has to
+            # wait for their responses.
+            self._keyed, jobs = False, []
+        self._unanswered = None
+        return jobs
+
+    async def recover(self) -> list[Json]:
+        """Returns the jobs that were granted to a request whose response did not arrive."""
+        while self._unanswered:
+            try:
+                return await self._poll(*self._unanswered, 0)
+            except RaftQueueError as error:
+                if is_rejection(error) or (error.status == 0 and not isinstance(error, OutcomeUnknownError)):
+                    raise  # Waiting helps during an election, but not if no node is reachable.
+                await asyncio.sleep(backoff_seconds(3))
+        return []
+
+    async def send(self, verb: str, item: Json) -> Json:
+        """Sends an ack, nack, reschedule, release or extend, and returns its result. Repeating any of them is safe."""
+        encoded = encode(item)
+        result = await self._batcher.submit(verb, encoded)
+        if result.get("code") == "forbidden":  # The cause may be another item of the batch.
+            [result] = await self._send_batch(verb, [encoded], 0)
+        return result
+
+    def warn(self, error: Exception) -> None:
+        """Logs a failed request, but not for every job and every retry of an outage."""
+        if time.monotonic() - self._warned_at >= _WARNING_INTERVAL_SECONDS:
+            self._warned_at = time.monotonic()
+            logger.warning("A request failed and will be retried: %s", str(error) or "No node responded in time.")
+
+    async def _poll(self, request: Json, key: str | None, wait_ms: int) -> list[Json]:
+        body, timeout = encode({**request, "waitMs": wait_ms}), None if wait_ms else _URGENT_TIMEOUT_SECONDS
+        reply = await self.transport.request(
+            "POST", "/v1/leases", body, key=key, wait_seconds=wait_ms / 1000, timeout_seconds=timeout
+        )
+        return list(reply["jobs"])
+
+    async def _send_batch(self, verb: str, items: list[bytes], elapsed_seconds: float) -> list[Json]:
+        timeout = _URGENT_TIMEOUT_SECONDS if verb in ("extend", "release") else None
+        reply = await self.transport.request(
+            "POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout_seconds=timeout
+        )
+        return list(reply["results"])
+
+
+class Lease:
+    """The lease of one job. Calls continue after it expires, because they succeed unless the job was leased again."""
+
+    def __init__(self, api: LeaseApi, job: RunningJob) -> None:
+        lease = job.raw["lease"]
+        self.denied: RaftQueueError | None = None
+        self._api = api
+        self._job = job
+        self._token: str = lease["token"]
+        self._sent_progress = job._progress
+        self._expires_at: float = time.monotonic() + lease["remainingMs"] / 1000
+        # The remaining time is not the duration if the grant arrived late, in the response to a repeated request.
+        granted = datetime.fromisoformat(lease["expiresAt"]) - datetime.fromisoformat(job.raw["attempts"][-1]["startedAt"])
+        self._duration_seconds = min(max(granted.total_seconds(), 0.1), 12 * 3600)
+        self._schedule_extension()
+
+    @property
+    def has_unsent_progress(self) -> bool:
+        return self._job._progress is not self._sent_progress
+
+    @property
+    def _is_abandoned(self) -> bool:
+        """Whether the lease has expired and no node has responded for a further lease duration."""
+        return time.monotonic() >= max(self._expires_at, self._api.transport.last_response_at) + self._duration_seconds
+
+    async def maintain(self) -> bool:
+        """Waits a moment, and extends the lease if that is due or there is something to report. Returns False if it is lost."""
+        await asyncio.sleep(min(self._extend_at - time.monotonic(), _PROGRESS_INTERVAL_SECONDS))
+        if time.monotonic() < self._extend_at and not self.has_unsent_progress and not self._job._logs:
+            return True
+        held = await self.extend()
+        self._schedule_extension()
+        return held
+
+    async def extend(self, *, final: bool = False) -> bool:
+        """Extends the lease, and sends the job's progress and log lines. Returns False if the lease is lost."""
+        job, progress, sent_at = self._job, self._job._progress, time.monotonic()
+        item = {"token": self._token, "leaseMs": round(self._duration_seconds * 1000)}
+        report = dict(progress) if self.has_unsent_progress else {}
+        if logs := job._logs.batch(final=final):
+            report["logs"] = logs
+        try:
+            async with asyncio.timeout(max(1.5 * _URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3)):
+                result = await self._send("extend", item | report)
+                if result["status"] == "invalid" and "progress" in report:
+                    logger.warning("The progress of job %s was rejected: %s", job.id, result.get("detail"))
+                    del report["progress"]
+                    result = await self._send("extend", item | report)
+        except (RaftQueueError, TimeoutError) as error:
+            self._api.warn(error)
+            if not (isinstance(error, RaftQueueError) and error.code in ("unauthorized", "forbidden")):
+                return not self._is_abandoned
+            # A cluster that rejects this token still serves other workers, which can lease the job once the lease expires.
+            if time.monotonic() >= self._expires_at:
+                self.denied = error
+            return self.denied is None
+        if result["status"] == "ok":
+            job._logs.confirm()
+            job.cancel_requested = result.get("cancelRequested", False)
+            self._sent_progress = progress
+            self._expires_at = sent_at + result["remainingMs"] / 1000
+        return result["status"] != "lease_lost" or await self._accepts_late_ack()
+
+    async def finish(self, verb: str, fields: Json) -> Json:
+        """Ends the lease, and returns the last result. Giving up wastes finished work, so it is retried until it is abandoned."""
+        item: Json = {"token": self._token, **fields}
+        if verb != "release" and (logs := self._job._logs.batch(final=True)):
+            item["logs"] = logs
+        failures = 0
+        while True:
+            try:
+                result = await self._send(verb, item)
+            except RaftQueueError as error:
+                if error.code in ("unauthorized", "forbidden"):
+                    is_follow_up = error.code == "forbidden" and "then" in item
+                    return {"status": "invalid" if is_follow_up else error.code, "detail": str(error)}
+                self._api.warn(error)
+                result = {"status": "unknown", "detail": str(error)}
+            if result["status"] not in ("not_applied", "unknown") or self._is_abandoned:
+                return result
+            failures += 1
+            await asyncio.sleep(backoff_seconds(failures))
+
+    async def _send(self, verb: str, item: Json) -> Json:
+        """Sends an item, and turns a request that was rejected for its content into the result `invalid`."""
+        try:
+            return await self._api.send(verb, item)
+        except RaftQueueError as error:
+            if not is_rejection(error) or error.status not in (400, 413):
+                raise
+            if error.status == 413 or any(pointer.endswith(("/logs", "/reason")) for pointer in error.pointers):
+                # Diagnostics must not keep a job from finishing, if they are too large or an older node does not know them.
+                plain = {name: value for name, value in item.items() if name not in ("logs", "reason")}
+                if len(plain) < len(item):
+                    return await self._send(verb, plain)
+            if isinstance(error, OutcomeUnknownError):  # The rejected batch was not split, so another item may be the cause.
+                raise
+            return {"status": "invalid", "detail": str(error)}
+
+    async def _accepts_late_ack(self) -> bool:
+        """Returns whether the job died because its last lease expired. No other worker runs it then, and an ack still counts."""
+        if self._job.attempt < self._job.max_attempts:
+            return False
+        try:
+            job = await self._api.transport.request("GET", f"/v1/jobs/{self._job.id}", timeout_seconds=_URGENT_TIMEOUT_SECONDS)
+        except RaftQueueError as error:
+            return not is_rejection(error)
+        return (job["state"], job.get("error")) == ("dead", "lease expired")
+
+    def _schedule_extension(self) -> None:
+        now = time.monotonic()
+        remaining = self._expires_at - now
+        self._extend_at = now + (max(0.02, min(remaining / 2, self._duration_seconds / 3)) if remaining > 0 else 0.5)

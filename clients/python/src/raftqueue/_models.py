@@ -1,0 +1,155 @@
+"""What the cluster returns. Unknown fields and enumeration values are tolerated, because a newer node may send them."""
+
+import base64
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from typing import Any
+
+Json = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class EnqueuedJob:
+    """The result of an enqueue. If `duplicate` is true, `id` is the job that already holds the unique key."""
+
+    id: str
+    state: str
+    duplicate: bool
+    replaced: bool
+
+
+@dataclass(frozen=True)
+class Dependency:
+    """A job that another job waits for. `client.get_job` sets `result_omitted` if the results exceed 8 MiB in total."""
+
+    id: str
+    state: str | None
+    result: Any
+    result_omitted: bool
+
+
+@dataclass(kw_only=True)
+class Job:
+    """A snapshot of a job.
+
+    Attributes:
+        state: `scheduled`, `ready`, `blocked`, `leased`, `succeeded`, `dead` or `cancelled`.
+        payload: The decoded JSON value, or `bytes` for a binary payload.
+        attempt: The number of the current or last attempt, which is 0 before the first.
+        runs: How often the job has been rescheduled.
+        raw: The job as the HTTP API returned it, including the fields that have no attribute.
+    """
+
+    id: str
+    queue: str
+    type: str | None
+    state: str
+    payload: Any
+    content_type: str | None
+    result: Any
+    progress: Any
+    error: str | None
+    reason: str | None
+    priority: int
+    attempt: int
+    max_attempts: int
+    runs: int
+    created_at: datetime
+    run_at: datetime
+    finished_at: datetime | None
+    scheduled_for: datetime | None
+    group: str | None
+    unique_key: str | None
+    tags: list[str]
+    headers: dict[str, str]
+    parent: str | None
+    dependencies: list[Dependency]
+    cancel_requested: bool
+    raw: Json = field(repr=False)
+
+
+@dataclass(frozen=True)
+class LogLine:
+    """A line of a job's log."""
+
+    attempt: int
+    at: datetime
+    level: str
+    message: str
+
+
+@dataclass(frozen=True)
+class JobLog:
+    """A job's log, oldest line first. `dropped` is the number of earlier lines that the log no longer holds."""
+
+    lines: list[LogLine]
+    dropped: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Schedule:
+    """A recurring schedule. `raw` is the schedule as the HTTP API returned it, including its `job` and `lastError`."""
+
+    name: str
+    queue: str
+    cron: str | None
+    every: timedelta | None
+    time_zone: str | None
+    day_match: str
+    missed: str
+    overlap: str
+    paused: bool
+    next_runs: list[datetime]
+    raw: Json = field(repr=False)
+
+
+def parse_enqueued(data: Json) -> EnqueuedJob:
+    return EnqueuedJob(data["id"], data["state"], data.get("duplicate", False), data.get("replaced", False))
+
+
+def parse_dependency(data: Json) -> Dependency:
+    return Dependency(data["id"], data.get("state"), data.get("result"), data.get("resultOmitted", False))
+
+
+def job_fields(data: Json) -> dict[str, Any]:
+    """Returns the constructor arguments of `Job`."""
+    return {
+        **{name: data[name] for name in ("id", "queue", "state", "priority", "attempt", "runs")},
+        **{name: data.get(name) for name in ("type", "result", "progress", "error", "reason", "group", "parent")},
+        "payload": base64.b64decode(data["payloadBase64"]) if "payloadBase64" in data else data.get("payload"),
+        "content_type": data.get("contentType"),
+        "max_attempts": data["maxAttempts"],
+        "created_at": datetime.fromisoformat(data["createdAt"]),
+        "run_at": datetime.fromisoformat(data["runAt"]),
+        "finished_at": datetime.fromisoformat(data["finishedAt"]) if "finishedAt" in data else None,
+        "scheduled_for": datetime.fromisoformat(data["scheduledFor"]) if "scheduledFor" in data else None,
+        "unique_key": data.get("uniqueKey"),
+        "tags": data.get("tags", []),
+        "headers": data.get("headers", {}),
+        "dependencies": [parse_dependency(item) for item in data.get("dependencies", ())],
+        "cancel_requested": data.get("cancelRequested", False),
+        "raw": data,
+    }
+
+
+def parse_log(data: Json) -> JobLog:
+    lines = [
+        LogLine(line["attempt"], datetime.fromisoformat(line["at"]), line["level"], line["message"]) for line in data["logs"]
+    ]
+    return JobLog(lines, data.get("dropped", 0))
+
+
+def parse_schedule(data: Json) -> Schedule:
+    return Schedule(
+        name=data["name"],
+        queue=data["queue"],
+        cron=data.get("cron"),
+        every=timedelta(milliseconds=data["everyMs"]) if "everyMs" in data else None,
+        time_zone=data.get("timeZone"),
+        day_match=data.get("dayMatch", "either"),
+        missed=data["missed"],
+        overlap=data["overlap"],
+        paused=data["paused"],
+        next_runs=[datetime.fromisoformat(time) for time in data["nextRuns"]],
+        raw=data,
+    )

@@ -1,0 +1,76 @@
+"""Threads that never keep the interpreter from exiting."""
+
+import asyncio
+import os
+import queue
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
+from typing import Any
+
+
+class DaemonExecutor(ThreadPoolExecutor):
+    """A pool of daemon threads.
+
+    The standard pool joins its threads at exit, and refuses work once the main thread has ended. This class derives from it
+    only because an event loop accepts no other type as its default executor.
+    """
+
+    def __init__(self, max_threads: int = 32) -> None:
+        super().__init__()
+        self._calls: queue.SimpleQueue[tuple[Future[Any], Callable[[], Any]] | None] = queue.SimpleQueue()
+        self._idle = threading.Semaphore(0)
+        self._unstarted = threading.Semaphore(max_threads)
+
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        future: Future[Any] = Future()
+        if not self._idle.acquire(blocking=False) and self._unstarted.acquire(blocking=False):
+            threading.Thread(target=self._work, name="raftqueue-pool", daemon=True).start()
+        self._calls.put((future, partial(fn, *args, **kwargs)))
+        return future
+
+    def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
+        """Ends each thread after its current call, without waiting for it."""
+        self._calls.put(None)
+
+    def _work(self) -> None:
+        while call := self._calls.get():
+            future, function = call
+            if future.set_running_or_notify_cancel():
+                try:
+                    future.set_result(function())
+                except BaseException as error:
+                    future.set_exception(error)
+            del call, future, function
+            self._idle.release()
+        self._calls.put(None)
+
+
+_lock = threading.Lock()
+_loop: asyncio.AbstractEventLoop | None = None
+_inherited_loops: list[asyncio.AbstractEventLoop | None] = []
+
+
+def background_loop() -> asyncio.AbstractEventLoop:
+    """Returns the event loop that all synchronous clients of this process share, and starts it on first use."""
+    global _loop
+    with _lock:
+        if _loop is None:
+            loop = asyncio.new_event_loop()
+            loop.set_default_executor(DaemonExecutor())
+            threading.Thread(target=loop.run_forever, name="raftqueue-client", daemon=True).start()
+            _loop = loop
+        return _loop
+
+
+def _reset_after_fork() -> None:
+    # The child has no thread for the parent's loop. That loop must not be finalized either, because closing it would
+    # unregister sockets from the selector that both processes share.
+    global _lock, _loop
+    _inherited_loops.append(_loop)
+    _lock, _loop = threading.Lock(), None
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_reset_after_fork)

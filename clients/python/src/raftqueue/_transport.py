@@ -1,0 +1,223 @@
+"""Sends requests to the nodes of a cluster, with failover."""
+
+import asyncio
+import itertools
+import json
+import os
+import random
+import re
+import ssl
+import time
+import uuid
+from collections.abc import Sequence
+from dataclasses import dataclass
+from decimal import Decimal
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+import httpx
+
+from ._errors import (
+    AccessDeniedError,
+    NotFoundError,
+    OutcomeUnknownError,
+    QueueFullError,
+    RaftQueueError,
+    RequestFailedError,
+    UniqueConflictError,
+)
+from ._models import Json
+
+DEFAULT_TIMEOUT_SECONDS = 15.0
+_CONNECT_TIMEOUT_SECONDS = 2.0
+_HEADER_VALUE = re.compile(r"[!-~]([ -~]*[!-~])?")
+_ERROR_TYPES = {
+    "unauthorized": AccessDeniedError,
+    "forbidden": AccessDeniedError,
+    "job_not_found": NotFoundError,
+    "schedule_not_found": NotFoundError,
+    "queue_full": QueueFullError,
+    "unique_conflict": UniqueConflictError,
+}
+
+
+class Cluster:
+    """The addresses and credentials of a cluster, from the arguments or else from the environment."""
+
+    def __init__(self, servers: str | Sequence[str] | None, token: str | None, ca_file: str | os.PathLike[str] | None) -> None:
+        if servers is None:
+            servers = os.environ.get("RAFTQUEUE_SERVER") or "http://127.0.0.1:8001"
+        if isinstance(servers, str):
+            servers = servers.split(",")
+        self.servers = [server.strip().rstrip("/") for server in servers if server.strip()]
+        if not self.servers or not all(re.match("https?://.", server) and httpx.URL(server).host for server in self.servers):
+            raise ValueError(f"The servers must be one or more http:// or https:// URLs, but are {self.servers}.")
+        if token is None:
+            token = _token_from_environment()
+        if token is not None and not _HEADER_VALUE.fullmatch(token):
+            raise ValueError("The token is empty, or has surrounding spaces or characters other than printable ASCII.")
+        self.headers = {} if token is None else {"Authorization": f"Bearer {token}"}
+        self.tls = ssl.create_default_context(cafile=ca_file or os.environ.get("RAFTQUEUE_CA") or None)
+
+
+def _token_from_environment() -> str | None:
+    token, file = os.environ.get("RAFTQUEUE_TOKEN"), os.environ.get("RAFTQUEUE_TOKEN_FILE")
+    if token and file:
+        raise ValueError("Set either RAFTQUEUE_TOKEN or RAFTQUEUE_TOKEN_FILE, but not both.")
+    return Path(file).read_text(encoding="utf-8-sig").strip() if file else token or None
+
+
+@dataclass
+class _Failure:
+    """A failed attempt. It is ambiguous if the request may have taken effect."""
+
+    error: RaftQueueError
+    ambiguous: bool
+    retry_after_seconds: float = 0
+
+
+class Transport:
+    """The connections of one event loop. Every request must be safe to repeat: a read, idempotent, or sent with a key."""
+
+    def __init__(self, cluster: Cluster, *, timeout_seconds: float, retry_seconds: float) -> None:
+        self.last_response_at = time.monotonic()
+        self._cluster = cluster
+        self._timeout_seconds = timeout_seconds
+        self._retry_seconds = retry_seconds
+        self._preferred = random.randrange(len(cluster.servers))
+        # Unlike httpx.AsyncClient, the bare transport has no redirects, cookies or proxies, and does not log every request.
+        self._http = httpx.AsyncHTTPTransport(
+            verify=cluster.tls, limits=httpx.Limits(max_connections=None, max_keepalive_connections=20)
+        )
+
+    async def aclose(self) -> None:
+        await self._http.aclose()
+
+    async def request(
+        self,
+        method: str,
+        path: str,
+        body: bytes | None = None,
+        *,
+        key: str | None = None,
+        wait_seconds: float = 0,
+        timeout_seconds: float | None = None,
+    ) -> Json:
+        """Tries the nodes in turn until one gives a final response, or all were tried and the retry period has elapsed.
+
+        `wait_seconds` is how long the node may hold the request, and is added to the timeout of each attempt.
+        """
+        headers = dict(self._cluster.headers)
+        if body is not None:
+            headers["Content-Type"] = "application/json"
+        if key is not None:
+            if len(key) > 128 or not _HEADER_VALUE.fullmatch(key):
+                raise ValueError("An idempotency key has 1 to 128 printable ASCII characters, and no surrounding spaces.")
+            headers["Idempotency-Key"] = key
+        servers, first = self._cluster.servers, self._preferred
+        deadline: float | None = None
+        ambiguous: RaftQueueError | None = None
+        for attempt in itertools.count():
+            index = (first + attempt) % len(servers)
+            request = httpx.Request(method, servers[index] + path, content=body, headers=headers)
+            reply = await self._attempt(request, servers[index], (timeout_seconds or self._timeout_seconds) + wait_seconds)
+            if not isinstance(reply, _Failure):
+                self._preferred = index
+                return reply
+            if reply.ambiguous and method != "GET":
+                ambiguous = reply.error
+            if 300 <= reply.error.status < 500 or reply.error.status == 501:
+                break
+            if self._preferred == index:
+                self._preferred = (index + 1) % len(servers)
+            # The period starts with the first failure, so that a long poll or a frozen node does not use it up.
+            deadline = deadline or time.monotonic() + self._retry_seconds
+            rounds, position = divmod(attempt + 1, len(servers))
+            pause = max(backoff_seconds(rounds) if position == 0 else 0, reply.retry_after_seconds)
+            if rounds > 0 and time.monotonic() + pause >= deadline:
+                break
+            await asyncio.sleep(pause)
+        assert isinstance(reply, _Failure)
+        raise reply.error if ambiguous is None else _unknown_outcome(ambiguous, reply.error)
+
+    async def _attempt(self, request: httpx.Request, server: str, timeout_seconds: float) -> Json | _Failure:
+        # The exchange has its own task because httpx cancels the current task internally. That can swallow a cancellation
+        # from outside, and with older versions it confuses the caller's asyncio.timeout().
+        request.extensions = {"timeout": {"connect": min(_CONNECT_TIMEOUT_SECONDS, timeout_seconds / 2)}}
+        exchange = asyncio.create_task(self._exchange(request, server))
+        try:
+            await asyncio.wait([exchange], timeout=timeout_seconds)
+        finally:
+            timed_out = not exchange.done()
+            while not exchange.done():
+                exchange.cancel()
+                await asyncio.wait([exchange], timeout=0.25)
+        if timed_out:
+            return _Failure(RequestFailedError(f"{server} did not respond in time.", code="unreachable"), ambiguous=True)
+        return exchange.result()
+
+    async def _exchange(self, request: httpx.Request, server: str) -> Json | _Failure:
+        try:
+            response = await self._http.handle_async_request(request)
+            try:
+                await response.aread()
+            finally:
+                await response.aclose()
+        except Exception as cause:  # Depending on its version, httpx also lets the exceptions of ssl and anyio through.
+            error = RequestFailedError(f"No response from {server}: {cause!r}.", code="unreachable")
+            error.__cause__ = cause
+            unsent = isinstance(cause, httpx.ConnectError | httpx.ConnectTimeout | ssl.SSLCertVerificationError)
+            return _Failure(error, ambiguous=not unsent)
+        status = response.status_code
+        data = {} if status == 204 else _decode(response.content)
+        if data is None or (status >= 300 and not isinstance(data.get("code"), str)):
+            message = f"{server} responded with status {status}, but not as a RaftQueue node does."
+            return _Failure(RequestFailedError(message, code="invalid_response", status=status), ambiguous=True)
+        self.last_response_at = time.monotonic()
+        return data if status < 300 else _problem(status, data)
+
+
+def _decode(content: bytes) -> Json | None:
+    # Python refuses to convert very long integers, and one such payload must not make a whole response unreadable.
+    for parse_int in (None, lambda text: int(text) if len(text) <= 640 else Decimal(text)):
+        try:
+            data: Any = json.loads(content, parse_int=parse_int)
+        except ValueError:
+            continue
+        return data if isinstance(data, dict) else None
+    return None
+
+
+def _problem(status: int, problem: Json) -> _Failure:
+    code, detail, errors = problem["code"], problem.get("detail", ""), problem.get("errors", [])
+    details = (f"{error['pointer']}: {error['detail']}" for error in errors)
+    error = _ERROR_TYPES.get(code, RequestFailedError)(
+        " ".join([f"{code}: {detail}", *(text for text in details if text not in detail)]),
+        code=code,
+        status=status,
+        job_id=problem.get("jobId"),
+        pointers=[error["pointer"] for error in errors],
+    )
+    retry_after_seconds = problem.get("retryAfterMs", 0) / 1000 if code == "overloaded" else 0
+    return _Failure(error, status >= 500 and status not in (501, 503), retry_after_seconds)
+
+
+def _unknown_outcome(ambiguous: RaftQueueError, last: RaftQueueError) -> OutcomeUnknownError:
+    later = "" if last is ambiguous else f" A later attempt failed too: {last}"
+    message = f"The request may have been applied. {ambiguous}{later}"
+    return OutcomeUnknownError(message, code=last.code, status=last.status, job_id=last.job_id, pointers=last.pointers)
+
+
+def backoff_seconds(failures: int) -> float:
+    return min(2.0, 0.05 * 2.0 ** min(failures, 10)) * random.uniform(0.5, 1)
+
+
+def new_key() -> str:
+    return uuid.uuid4().hex
+
+
+def path_of(collection: str, name: str) -> str:
+    if name in ("", ".", ".."):  # These would address a different resource.
+        raise ValueError(f"{name!r} is not a valid name or id.")
+    return f"/v1/{collection}/{quote(name, safe='')}"

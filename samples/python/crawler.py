@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+"""Crawls websites, and revisits every page daily. Each page is one job, so any number of crawlers can share the work.
+
+Usage: crawler.py [URL…]. Needs the package in clients/python, and RAFTQUEUE_SERVER unless `raftqueue dev` is running.
+REVISIT_SECONDS changes the interval. The crawler ignores robots.txt, so use it only on your own sites.
+"""
+
+import hashlib
+import logging
+import os
+import sys
+from html.parser import HTMLParser
+from urllib.parse import urldefrag, urljoin, urlsplit
+
+import httpx
+import raftqueue
+
+REVISIT_SECONDS = float(os.environ.get("REVISIT_SECONDS", 24 * 3600))
+
+worker = raftqueue.Worker("pages", concurrency=20)
+web = httpx.AsyncClient(timeout=30)
+
+
+class Links(HTMLParser):
+    def __init__(self, html: str) -> None:
+        super().__init__()
+        self.targets: list[str] = []
+        self.feed(html)
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        self.targets += [value for name, value in attrs if tag == "a" and name == "href" and value]
+
+
+def options_for(url: str) -> raftqueue.JobOptions:
+    # A rescheduled job keeps its unique key, so a page has one job however many pages link to it. The jobs of a group run
+    # one at a time, so a host gets one request at a time from all crawlers together.
+    return {"type": "page", "unique": hashlib.sha256(url.encode()).hexdigest(), "group": urlsplit(url).netloc, "max_attempts": 3}
+
+
+@worker.handler("page")
+async def visit(job: raftqueue.RunningJob) -> raftqueue.Reschedule:
+    url = job.payload
+    response = await web.get(url)
+    if response.status_code in (404, 410):
+        raise raftqueue.PermanentError("The page does not exist.")
+    if response.is_error:
+        response.raise_for_status()
+
+    targets = [response.headers["location"]] if response.has_redirect_location else Links(response.text).targets
+    links = {urldefrag(urljoin(url, target)).url for target in targets}
+    on_site = sorted(link for link in links if urlsplit(link).netloc == urlsplit(url).netloc)
+    for link in on_site[:1000]:  # These jobs are enqueued in the same step as the reschedule, so a crash loses no link.
+        job.then("pages", link, **options_for(link))
+    logging.info("%s links to %d pages", url, len(on_site))
+    return raftqueue.Reschedule(REVISIT_SECONDS)
+
+
+if __name__ == "__main__":
+    with raftqueue.Client() as client:
+        for seed in sys.argv[1:]:
+            client.enqueue("pages", seed, **options_for(seed))
+    worker.run()

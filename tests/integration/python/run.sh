@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# Type-checks the Python client, and runs its tests and the examples in its documentation against a node with four shards.
+#
+# Usage: run.sh [MODULE…]. Needs the Debian packages python3-httpx and mypy. PYTHON names another interpreter that has httpx.
+# Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+suite=tests/integration/python
+port="${RAFTQUEUE_PYTHON_PORT:-19451}"
+export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN=python-suite-admin-token-0123456789
+export PYTHONPATH="$PWD/clients/python/src:$PWD/$suite" PYTHONDONTWRITEBYTECODE=1
+unset RAFTQUEUE_TOKEN_FILE
+declare -A running=()
+
+clean_up() {
+  [ "${#running[@]}" -eq 0 ] || kill "${running[@]}" 2>/dev/null
+  wait
+}
+
+start() { # start NAME COMMAND…
+  "${@:2}" >"$scratch/$1.log" 2>&1 &
+  running[$1]=$!
+}
+
+succeeds() { # succeeds NAME PATTERN: waits for the command, whose output must match the pattern
+  wait "${running[$1]}" && grep -E "$2" "$scratch/$1.log"
+  local code=$?
+  unset "running[$1]"
+  [ "$code" -eq 0 ] || tail -n 60 "$scratch/$1.log"
+  return "$code"
+}
+
+# Debian's mypy still treats typed keyword arguments (PEP 692) as experimental.
+[ $# -gt 0 ] || start mypy /usr/bin/mypy --config-file clients/python/pyproject.toml --cache-dir /dev/null \
+  --enable-incomplete-feature Unpack clients/python/src samples/python "$suite/typed_usage.py"
+
+publish "$scratch/bin"
+export PATH="$scratch/bin:$PATH"
+cat >"$scratch/node.json" <<JSON
+{ "RaftQueue": {
+    "ClusterId": "python", "NodeId": 1, "DataDirectory": "$scratch/data", "Shards": 4, "AdminToken": "$RAFTQUEUE_TOKEN",
+    "Http": "$RAFTQUEUE_SERVER", "Peer": "127.0.0.1:$((port + 1))",
+    "Members": [ { "Id": 1, "Peer": "127.0.0.1:$((port + 1))", "Http": "$RAFTQUEUE_SERVER" } ] } }
+JSON
+start node raftqueue serve --config "$scratch/node.json"
+await 120 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
+
+# The tests mostly wait, and each uses its own queues, so the modules run concurrently.
+[ $# -gt 0 ] || set -- $(basename -s .py "$suite"/test_*.py)
+for module in "$@"; do start "$module" timeout 600 "${PYTHON:-/usr/bin/python3}" -m unittest "$module"; done
+for module in "$@"; do check "$module" succeeds "$module" '^Ran [1-9]'; done
+[ -z "${running[mypy]:-}" ] || check "mypy --strict" succeeds mypy '^Success'
+finish

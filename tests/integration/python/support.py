@@ -1,0 +1,195 @@
+"""The base class of the tests, and a proxy that injects faults."""
+
+import asyncio
+import contextlib
+import inspect
+import json
+import os
+import re
+import sys
+import time
+import unittest
+import uuid
+from dataclasses import dataclass
+
+import httpx
+
+import raftqueue
+
+SERVER = os.environ["RAFTQUEUE_SERVER"]
+DEAD_SERVER = "http://127.0.0.1:1"
+PATIENCE_SECONDS = 120
+NEVER_AGAIN = raftqueue.Backoff("fixed", base=3600)
+
+_admin = httpx.Client(
+    base_url=SERVER,
+    headers={"Authorization": f"Bearer {os.environ['RAFTQUEUE_TOKEN']}"},
+    timeout=PATIENCE_SECONDS,
+    trust_env=False,
+)
+
+
+def api(method, path, body=None):
+    """Calls the HTTP API without the client under test."""
+    response = _admin.request(method, "/v1/" + path, json=body)
+    assert response.is_success, response.text
+    return response.json() if response.content else None
+
+
+def new_name():
+    return "python-" + uuid.uuid4().hex
+
+
+async def until(condition):
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while not (value := condition()):
+        assert time.monotonic() < deadline, f"Timed out: {inspect.getsource(condition)}"
+        await asyncio.sleep(0.05)
+    return value
+
+
+@dataclass
+class Request:
+    path: str
+    key: str | None
+    body: dict | None
+
+
+class Proxy:
+    """Forwards each request to the node, unless `fault` returns another action for it.
+
+    The actions are `lose` (forward, but close the connection instead of responding), `hold` (forward, but never respond),
+    `freeze` (neither forward nor respond), and a pair of a status and a JSON body to respond with.
+    """
+
+    def __init__(self, fault):
+        self.requests = []
+        self.held = []
+        self._fault = fault
+        self._connections = set()
+
+    async def start(self):
+        self._server = await asyncio.start_server(self._accept, "127.0.0.1", 0)
+        self.url = f"http://127.0.0.1:{self._server.sockets[0].getsockname()[1]}"
+
+    async def stop(self):
+        self._server.close()
+        for connection in self._connections:
+            connection.cancel()
+
+    def sent_to(self, suffix):
+        return [request for request in self.requests if request.path.endswith(suffix)]
+
+    def _accept(self, reader, writer):
+        self._connections.add(asyncio.create_task(self._serve(reader, writer)))
+
+    async def _serve(self, reader, writer):
+        with contextlib.closing(writer), contextlib.suppress(asyncio.IncompleteReadError, ConnectionError):
+            head = await reader.readuntil(b"\r\n\r\n")
+            length, key = (re.search(rf"(?im)^{name}: (.*)\r", head.decode()) for name in ("content-length", "idempotency-key"))
+            body = await reader.readexactly(int(length[1]) if length else 0)
+            request = Request(head.split()[1].decode().split("?")[0], key and key[1], json.loads(body) if body else None)
+            self.requests.append(request)
+            action = self._fault(request)
+            if isinstance(action, tuple):
+                content = json.dumps(action[1]).encode()
+                writer.write(
+                    b"HTTP/1.1 %d X\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%b" % (action[0], len(content), content)
+                )
+            elif action == "freeze":
+                await reader.read()
+            else:
+                response = await self._forward(head[:-2] + b"Connection: close\r\n\r\n" + body, reader)
+                if action == "hold":
+                    self.held.append(response)
+                    await reader.read()
+                elif action != "lose":
+                    writer.write(response)
+            await writer.drain()
+
+    async def _forward(self, request, client):
+        reader, writer = await asyncio.open_connection("127.0.0.1", httpx.URL(SERVER).port)
+        with contextlib.closing(writer):
+            writer.write(request.replace(b"Connection: keep-alive\r\n", b""))
+            response, hang_up = asyncio.create_task(reader.read()), asyncio.create_task(client.read())
+            try:
+                await asyncio.wait([response, hang_up], return_when=asyncio.FIRST_COMPLETED)
+                return response.result() if response.done() else b""
+            finally:
+                response.cancel()
+                hang_up.cancel()
+                await asyncio.gather(response, hang_up, return_exceptions=True)
+
+
+def first(suffix, *actions):
+    """Returns a fault that applies the actions to the first requests whose path has this suffix."""
+    remaining = list(actions)
+    return lambda request: remaining.pop(0) if remaining and request.path.endswith(suffix) else None
+
+
+class Case(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        self.queue = new_name()
+        self.client = self.connect(SERVER)
+
+    def connect(self, servers, **options):
+        client = raftqueue.AsyncClient(servers, **{"request_timeout": PATIENCE_SECONDS, "retry_for": PATIENCE_SECONDS, **options})
+        self.addAsyncCleanup(client.aclose)
+        return client
+
+    async def proxy(self, fault=lambda request: None):
+        proxy = Proxy(fault)
+        await proxy.start()
+        self.addAsyncCleanup(proxy.stop)
+        return proxy
+
+    def start(self, handler, queues=None, job_type=None, **options):
+        """Runs a worker with one handler until the test ends. The worker's task is `self.running`."""
+        worker = raftqueue.Worker(queues or self.queue, **options)
+        worker.handler(job_type)(handler)
+        return self.run_worker(worker)
+
+    def run_worker(self, worker):
+        running = self.running = asyncio.create_task(worker.run_async())
+
+        async def stop():
+            if running.cancel():
+                with contextlib.suppress(asyncio.CancelledError):
+                    await running
+
+        self.addAsyncCleanup(stop)
+        return worker
+
+    async def python(self, *arguments, **options):
+        process = await asyncio.create_subprocess_exec(sys.executable, *arguments, **options)
+
+        async def stop():
+            if process.returncode is None:
+                process.kill()
+                await process.wait()
+
+        self.addAsyncCleanup(stop)
+        return process
+
+    async def exits(self, process):
+        output, _ = await asyncio.wait_for(process.communicate(), PATIENCE_SECONDS)
+        self.assertEqual(0, process.returncode, output)
+        return output
+
+    async def enqueue(self, payload=None, **options):
+        return (await self.client.enqueue(self.queue, payload, **options)).id
+
+    async def result(self, job_id):
+        return await self.client.wait_for_result(job_id, PATIENCE_SECONDS)
+
+    async def death(self, job_id):
+        with self.assertRaises(raftqueue.JobDeadError) as caught:
+            await self.result(job_id)
+        return caught.exception.job
+
+    async def job_where(self, job_id, condition):
+        return await until(lambda: job if condition(job := api("GET", f"jobs/{job_id}")) else None)
+
+    def payloads(self, queue=None):
+        return [job.get("payload") for job in api("GET", f"jobs?queue={queue or self.queue}&limit=1000")["jobs"]]

@@ -1,0 +1,126 @@
+"""Failover, lost responses, and the difference between a failure and an unknown outcome."""
+
+import asyncio
+
+from support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, first, new_name, until
+
+import raftqueue
+
+NO_LEADER = 503, {"code": "no_leader", "detail": "There is no leader."}
+INVALID = 400, {"code": "invalid_request", "detail": "A job is invalid."}
+
+
+class ClientTests(Case):
+    async def test_dead_frozen_and_leaderless_nodes_are_skipped(self):
+        frozen, leaderless = await self.proxy(lambda _: "freeze"), await self.proxy(lambda _: NO_LEADER)
+        client = self.connect([DEAD_SERVER, frozen.url, leaderless.url, SERVER], request_timeout=1)
+        client._session().transport._preferred = 0
+        await client.enqueue(self.queue, 1)
+        self.assertEqual([1], self.payloads())
+        self.assertEqual(frozen.requests[0], leaderless.requests[0])
+
+    async def test_a_lost_response_is_retried_with_the_same_key_and_body(self):
+        proxy = await self.proxy(first("/jobs", "lose", (502, "Bad gateway"), NO_LEADER))
+        client = self.connect(proxy.url)
+        await asyncio.gather(client.enqueue(self.queue, 1), client.enqueue(self.queue, 2))
+        self.assertEqual([1, 2], self.payloads())
+        self.assertEqual([proxy.requests[0]] * 4, proxy.requests[:4])
+
+    async def test_a_request_that_no_node_accepted_has_failed(self):
+        leaderless = await self.proxy(lambda _: NO_LEADER)
+        with self.assertRaises(raftqueue.RequestFailedError):
+            await self.connect([DEAD_SERVER, leaderless.url], retry_for=0).enqueue(self.queue)
+
+    async def test_a_lost_response_stays_unknown_and_its_batch_is_not_split(self):
+        proxy = await self.proxy(first("/jobs", "lose", INVALID))
+        client = self.connect(proxy.url)
+        errors = await asyncio.gather(client.enqueue(self.queue, 1), client.enqueue(self.queue, 2), return_exceptions=True)
+        self.assertEqual([raftqueue.OutcomeUnknownError] * 2, [type(error) for error in errors])
+        self.assertEqual([1, 2], self.payloads())
+
+    async def test_a_failed_read_is_never_unknown(self):
+        proxy = await self.proxy(lambda _: "lose")
+        with self.assertRaises(raftqueue.RequestFailedError):
+            await self.connect(proxy.url, retry_for=0).get_job(await self.enqueue())
+
+
+class WorkerTests(Case):
+    async def test_lost_responses_cause_no_second_run_and_no_duplicates(self):
+        faults = [first(suffix, "lose", "lose") for suffix in ("/leases", "/extend", "/ack")]
+        proxy = await self.proxy(lambda request: next(filter(None, (fault(request) for fault in faults)), None))
+        follow_ups, runs = new_name(), []
+
+        async def handle(job):
+            runs.append(job.attempt)
+            job.log("first")
+            await until(lambda: len(proxy.sent_to("/extend")) >= 2)
+            job.log("second")
+            job.then(follow_ups, "next")
+
+        job_id = await self.enqueue()
+        worker = self.start(handle, servers=proxy.url, lease=600)
+        await until(lambda: len(proxy.sent_to("/ack")) >= 3)
+        worker.stop()
+        await self.running
+        await until(lambda: self.payloads(follow_ups))
+        self.assertEqual(([1], ["next"]), (runs, self.payloads(follow_ups)))
+        self.assertEqual(["first", "second"], [line.message for line in (await self.client.get_job_log(job_id)).lines])
+
+    async def test_unresolved_outcomes_are_repeated(self):
+        proxy = await self.proxy(first("/ack", *[(200, {"results": [{"status": name}]}) for name in ("not_applied", "unknown")]))
+        self.start(lambda job: job.attempt, servers=proxy.url, lease=600)
+        self.assertEqual(1, await self.result(await self.enqueue()))
+
+    async def test_a_grant_on_its_way_is_released_at_shutdown(self):
+        proxy = await self.proxy(lambda request: "hold" if request.body.get("waitMs") else None)
+        job_id, runs = await self.enqueue(), []
+        worker = self.start(runs.append, servers=proxy.url, lease=600)
+        await until(lambda: proxy.held)
+        worker.stop()
+        await self.running
+        job = await self.client.get_job(job_id)
+        self.assertEqual(("ready", 0, []), (job.state, job.attempt, runs))
+
+    async def test_a_lost_lease_cancels_the_handler(self):
+        started, cancelled = asyncio.Event(), asyncio.Event()
+
+        async def handle(job):
+            try:
+                started.set()
+                await asyncio.Event().wait()
+            finally:
+                cancelled.set()
+
+        await self.enqueue()
+        self.start(handle, lease=1, concurrency=1)
+        await started.wait()
+        api("DELETE", f"queues/{self.queue}?force=true")
+        await until(lambda: cancelled.is_set())
+
+    async def test_a_revoked_token_cancels_handlers_and_fails_the_worker(self):
+        name, jobs = new_name(), []
+        token = api("POST", "tokens", {"name": name, "roles": ["work"], "queues": [self.queue]})["token"]
+
+        async def handle(job):
+            jobs.append(job)
+            await asyncio.Event().wait()
+
+        await self.enqueue(retry=NEVER_AGAIN)
+        self.start(handle, token=token, lease=1, concurrency=1)
+        await until(lambda: jobs)
+        api("DELETE", f"tokens/{name}")
+        with self.assertRaises(raftqueue.AccessDeniedError):
+            await asyncio.wait_for(self.running, PATIENCE_SECONDS)
+        self.assertTrue(jobs[0].cancelled)
+
+    async def test_a_forbidden_follow_up_fails_only_its_own_job(self):
+        token = api("POST", "tokens", {"name": new_name(), "roles": ["work"], "queues": [self.queue]})["token"]
+
+        async def handle(job):
+            if job.payload:
+                job.then(job.payload)
+
+        good, bad = await self.enqueue(), await self.enqueue("forbidden-queue", max_attempts=1)
+        self.start(handle, token=token, lease=600)
+        await self.result(good)
+        self.assertIn("follow-up jobs were rejected", (await self.death(bad)).error)

@@ -1,0 +1,108 @@
+"""Threads, forks, signals and interpreter exit."""
+
+import asyncio
+import os
+import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from subprocess import PIPE, STDOUT
+
+from support import DEAD_SERVER, PATIENCE_SECONDS, SERVER, Case, api, until
+
+import raftqueue
+
+FORKING_PRODUCER = """
+import atexit, os, sys, threading, raftqueue
+queue, client = sys.argv[1], raftqueue.Client(retry_for=120)
+job = client.enqueue(queue, "parent")
+threading.Thread(target=client.wait_for_result, args=[job.id], daemon=True).start()
+if (child := os.fork()) == 0:
+    client.enqueue(queue, "child")
+    sys.exit()
+assert os.waitpid(child, 0)[1] == 0
+client.enqueue(queue, "parent again")
+atexit.register(client.enqueue, queue, "at exit")
+"""
+
+STUBBORN_WORKER = """
+import asyncio, logging, sys, time, raftqueue
+worker = raftqueue.Worker(sys.argv[1], grace_period=float(sys.argv[2]), lease=600)
+
+@worker.handler("blocked")
+def blocked(job):
+    logging.info("started")
+    time.sleep(3600)
+
+@worker.handler("returns early")
+def returns_early(job):
+    logging.info("started")
+    while not job.cancelled:
+        time.sleep(0.02)
+
+@worker.handler("ignores cancellation")
+async def ignores_cancellation(job):
+    logging.info("started")
+    while True:
+        try:
+            await asyncio.to_thread(time.sleep, 3600)
+        except asyncio.CancelledError:
+            pass
+
+worker.run()
+"""
+
+
+class SyncClientTests(Case):
+    async def test_threads_share_requests(self):
+        proxy, barrier = await self.proxy(), threading.Barrier(20)
+        client = raftqueue.Client(proxy.url, retry_for=PATIENCE_SECONDS)
+
+        def produce(numbers):
+            barrier.wait()
+            return [client.enqueue(self.queue, number).id for number in numbers]
+
+        with client, ThreadPoolExecutor(20) as threads:
+            ids = await asyncio.gather(*(asyncio.wrap_future(threads.submit(produce, range(i, i + 5))) for i in range(0, 100, 5)))
+        payloads = {job["id"]: job["payload"] for job in api("GET", f"jobs?queue={self.queue}&limit=1000")["jobs"]}
+        self.assertEqual(list(range(100)), [payloads[job_id] for part in ids for job_id in part])
+        self.assertLess(len(proxy.requests), 100)
+
+    async def test_the_clients_have_the_same_methods(self):
+        methods = [{name for name in vars(client) if name[0] != "_"} for client in (raftqueue.Client, raftqueue.AsyncClient)]
+        self.assertEqual({"close", "aclose"}, methods[0] ^ methods[1])
+
+    async def test_a_client_survives_a_fork_and_does_not_block_exit(self):
+        with tempfile.NamedTemporaryFile("w") as token_file:
+            print(os.environ["RAFTQUEUE_TOKEN"], file=token_file, flush=True)
+            settings = {
+                "RAFTQUEUE_TOKEN": "",
+                "RAFTQUEUE_TOKEN_FILE": token_file.name,
+                "RAFTQUEUE_SERVER": f"{DEAD_SERVER}, {SERVER}",
+            }
+            await self.exits(await self.python("-c", FORKING_PRODUCER, self.queue, env=os.environ | settings))
+        self.assertEqual(["parent", "child", "parent again", "at exit"], self.payloads())
+
+
+class SignalTests(Case):
+    async def start_stubborn_jobs(self, grace_seconds):
+        ids = [await self.enqueue(type=name) for name in ("blocked", "returns early", "ignores cancellation")]
+        process = await self.python("-c", STUBBORN_WORKER, self.queue, str(grace_seconds), stdout=PIPE, stderr=STDOUT)
+        await until(lambda: all(api("GET", f"jobs/{job_id}/logs")["logs"] for job_id in ids))
+        return process
+
+    async def assert_released(self, process):
+        await self.exits(process)
+        jobs = api("GET", f"jobs?queue={self.queue}")["jobs"]
+        self.assertEqual([("ready", 0)] * 3, [(job["state"], job["attempt"]) for job in jobs])
+
+    async def test_no_handler_outlives_the_grace_period(self):
+        process = await self.start_stubborn_jobs(0.1)
+        process.terminate()
+        await self.assert_released(process)
+
+    async def test_a_second_signal_ends_the_grace_period(self):
+        process = await self.start_stubborn_jobs(3600)
+        process.send_signal(2)
+        await asyncio.wait_for(process.stdout.readuntil(b"Stopping."), PATIENCE_SECONDS)
+        process.terminate()
+        await self.assert_released(process)

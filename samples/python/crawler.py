@@ -31,6 +31,16 @@ class Links(HTMLParser):
         self.targets += [value for name, value in attrs if tag == "a" and name == "href" and value]
 
 
+def links_on_site(page: str, targets: list[str]) -> list[str]:
+    links = set()
+    for target in targets:
+        try:
+            links.add(urldefrag(urljoin(page, target)).url)
+        except ValueError:
+            logging.warning("%s has the invalid link %r", page, target)
+    return sorted(link for link in links if urlsplit(link).netloc == urlsplit(page).netloc)
+
+
 def options_for(url: str) -> raftqueue.JobOptions:
     # A rescheduled job keeps its unique key, so a page has one job however many pages link to it. The jobs of a group run
     # one at a time, so a host gets one request at a time from all crawlers together.
@@ -47,8 +57,7 @@ async def visit(job: raftqueue.RunningJob) -> raftqueue.Reschedule:
         response.raise_for_status()
 
     targets = [response.headers["location"]] if response.has_redirect_location else Links(response.text).targets
-    links = {urldefrag(urljoin(url, target)).url for target in targets}
-    on_site = sorted(link for link in links if urlsplit(link).netloc == urlsplit(url).netloc)
+    on_site = links_on_site(url, targets)
     for link in on_site[:1000]:  # These jobs are enqueued in the same step as the reschedule, so a crash loses no link.
         job.then("pages", link, **options_for(link))
     logging.info("%s links to %d pages", url, len(on_site))

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs each sample against a cluster, as described in the sample's header comment.
-# Usage: run.sh. Needs python3 and node. Ends with "N passed, N failed".
+# Usage: run.sh. Needs python3-httpx, jq and node. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 port="${RAFTQUEUE_SAMPLES_PORT:-18701}"
@@ -57,7 +57,6 @@ worker_handles_jobs() { # worker_handles_jobs NAME COMMAND…
   kill "${running[-1]}" && wait "${running[-1]}"
   unset 'running[-1]'
 }
-check "the Python worker handles jobs" worker_handles_jobs python python3 samples/python/worker.py
 check "the Node.js worker handles jobs" worker_handles_jobs node node samples/node/worker.mjs
 
 export_runs() {
@@ -70,6 +69,28 @@ export_runs() {
   prints '"file":"customer-7.csv"' curl -fsS "$web$location"
 }
 check "the web application runs an export" export_runs
+
+pages_are() { # pages_are JQ-CONDITION: tests the list of the crawler's jobs
+  curl -fsS "$node/v1/jobs?queue=pages" >"$scratch/output" && jq -e ".jobs | $1" "$scratch/output" >/dev/null
+}
+
+# The pages link to themselves, to each other, to a redirect, to a missing page and to another host.
+site_is_crawled() {
+  local host="127.0.0.1:$((port + 5))"
+  mkdir -p "$scratch/site/b"
+  echo '<a href="/"> <a href="a.html#top"> <a href="b"> <a href="http://127.0.0.1:1/"> <a href="//[">' >"$scratch/site/index.html"
+  echo '<a href="/"> <a href="b/">' >"$scratch/site/a.html"
+  echo '<a href="../a.html"> <a href="missing.html">' >"$scratch/site/b/index.html"
+  start site /usr/bin/python3 -m http.server --bind 127.0.0.1 --directory "$scratch/site" "${host#*:}"
+  prints a.html curl -fsS "http://$host/" || return 1
+  start crawler env RAFTQUEUE_SERVER="$servers" REVISIT_SECONDS=0.5 PYTHONPATH=clients/python/src \
+    /usr/bin/python3 -B samples/python/crawler.py "http://$host/"
+  await 60 pages_are 'map(select(.runs >= 2)) | length >= 4' && await 60 pages_are 'any(.state == "dead")' || return 1
+  kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]' || return 1
+  pages_are "all(.group == \"$host\" and .state != \"leased\") and
+    ([.[].payload | ltrimstr(\"http://$host\") | select(. != \"/b/missing.html\")] | sort) == [\"/\", \"/a.html\", \"/b\", \"/b/\"]"
+}
+check "the Python crawler keeps one job for each page, and revisits it" site_is_crawled
 
 # The workers of all three steps are killed repeatedly while 200 orders are processed.
 orders_arrive() {

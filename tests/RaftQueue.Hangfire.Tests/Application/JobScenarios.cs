@@ -147,7 +147,9 @@ internal static class JobScenarios
 
     private static IEnumerable<Scenario> Attributes()
     {
-        yield return new("LatencyTimeout", "", run => run.RunAsync(jobs => jobs.TooLate(run.Key), "Deleted"));
+        yield return new("LatencyTimeout", "", run =>
+            run.AfterAsync(run.Client.Schedule<Jobs>(jobs => jobs.TooLate(run.Key), TimeSpan.FromMilliseconds(300)), "Deleted")
+        );
         yield return new("DisableConcurrentExecution across queues", "1, 1, 1, 1, 1, 1", async run =>
         {
             string[] queues = ["default", "critical", "a", "b", "c", "d"];

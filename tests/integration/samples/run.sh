@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs each sample against a cluster, as described in the sample's header comment.
-# Usage: run.sh. Needs python3 and node. Ends with "N passed, N failed".
+# Usage: run.sh. Needs python3-httpx, jq, node and npm. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 port="${RAFTQUEUE_SAMPLES_PORT:-18701}"
@@ -38,27 +38,20 @@ publish "$scratch/bin"
 start dev "$scratch/bin/raftqueue" dev --port "$port" --data "$scratch/data"
 await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
 
-# The worker must stop a cancelled job, complete a valid one and report why an invalid one failed. Its first server is down.
-worker_handles_jobs() { # worker_handles_jobs NAME COMMAND…
-  local name="$1" good bad long
-  shift
-  start "$name" "$@" http://127.0.0.1:1 "$node"
-  long="$("$scratch/bin/raftqueue" enqueue thumbnails '{"file":"long.gif","frames":9000}' --server "$node" --json |
-    grep -o '"id":"[^"]*' | cut -d'"' -f4)"
-  prints '"state":"leased"' curl -fsS "$node/v1/jobs/$long" &&
-    curl -fsS -X DELETE "$node/v1/jobs/$long" >"$scratch/output" || return 1
-  good="$("$scratch/bin/raftqueue" enqueue thumbnails '{"file":"a.png"}' --server "$node" --json |
-    grep -o '"id":"[^"]*' | cut -d'"' -f4)"
-  prints a-small.png curl -fsS "$node/v1/jobs/$good" || return 1
-  bad="$(curl -fsS "$node/v1/queues/thumbnails/jobs" -H 'Content-Type: application/json' \
-    -d '{"payload":{},"maxAttempts":1}' | grep -o '"id":"[^"]*' | cut -d'"' -f4)"
-  prints '"state":"dead"' curl -fsS "$node/v1/jobs/$bad" || return 1
-  grep -q "\"worker\":\"$name\"" "$scratch/output" || return 1
-  kill "${running[-1]}" && wait "${running[-1]}"
-  unset 'running[-1]'
+thumbnail_is_made() {
+  local url="http://127.0.0.1:$((port + 4))" location
+  tests/scripts/typescript-client.sh "$scratch/node" >"$scratch/output" 2>&1 && cp samples/node/*.mjs "$scratch/node" || return 1
+  start node-web env RAFTQUEUE_SERVER="$servers" PORT=$((port + 4)) node "$scratch/node/server.mjs"
+  prints Listening cat "$scratch/node-web.log" || return 1
+  [ "$(curl -sS -o "$scratch/output" -w '%{http_code}' -X POST "$url/thumbnails")" = 400 ] || return 1
+  prints "HTTP/1.1 202" curl -isS -X POST "$url/thumbnails?file=cat.png" || return 1
+  location="$(sed -n 's/^Location: \(.*\)\r$/\1/p' "$scratch/output")"
+  prints '"state":"ready"' curl -fsS "$url$location" || return 1
+  start node-worker env RAFTQUEUE_SERVER="$servers" node "$scratch/node/worker.mjs"
+  prints '"file":"cat-small.png"' curl -fsS "$url$location" || return 1
+  kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]'
 }
-check "the Python worker handles jobs" worker_handles_jobs python python3 samples/python/worker.py
-check "the Node.js worker handles jobs" worker_handles_jobs node node samples/node/worker.mjs
+check "the Node.js endpoint returns a status URL, and its worker makes the thumbnail" thumbnail_is_made
 
 export_runs() {
   start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --RaftQueueServers "$servers"
@@ -70,6 +63,28 @@ export_runs() {
   prints '"file":"customer-7.csv"' curl -fsS "$web$location"
 }
 check "the web application runs an export" export_runs
+
+pages_are() { # pages_are JQ-CONDITION: tests the list of the crawler's jobs
+  curl -fsS "$node/v1/jobs?queue=pages" >"$scratch/output" && jq -e ".jobs | $1" "$scratch/output" >/dev/null
+}
+
+# The pages link to themselves, to each other, to a redirect, to a missing page and to another host.
+site_is_crawled() {
+  local host="127.0.0.1:$((port + 5))"
+  mkdir -p "$scratch/site/b"
+  echo '<a href="/"> <a href="a.html#top"> <a href="b"> <a href="http://127.0.0.1:1/"> <a href="//[">' >"$scratch/site/index.html"
+  echo '<a href="/"> <a href="b/">' >"$scratch/site/a.html"
+  echo '<a href="../a.html"> <a href="missing.html">' >"$scratch/site/b/index.html"
+  start site /usr/bin/python3 -m http.server --bind 127.0.0.1 --directory "$scratch/site" "${host#*:}"
+  prints a.html curl -fsS "http://$host/" || return 1
+  start crawler env RAFTQUEUE_SERVER="$servers" REVISIT_SECONDS=0.5 PYTHONPATH=clients/python/src \
+    /usr/bin/python3 -B samples/python/crawler.py "http://$host/"
+  await 60 pages_are 'map(select(.runs >= 2)) | length >= 4' && await 60 pages_are 'any(.state == "dead")' || return 1
+  kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]' || return 1
+  pages_are "all(.group == \"$host\" and .state != \"leased\") and
+    ([.[].payload | ltrimstr(\"http://$host\") | select(. != \"/b/missing.html\")] | sort) == [\"/\", \"/a.html\", \"/b\", \"/b/\"]"
+}
+check "the Python crawler keeps one job for each page, and revisits it" site_is_crawled
 
 # The workers of all three steps are killed repeatedly while 200 orders are processed.
 orders_arrive() {

@@ -13,8 +13,6 @@ export interface BatchProtocol<Result> {
   send(items: string[], signal: AbortSignal, elapsedMs: number | undefined): Promise<Result[]>;
   /** Whether one item may have caused this error, and the items can safely be sent again in smaller requests. */
   canSplit(error: unknown): boolean;
-  /** Whether another item of the request may have caused this result. */
-  isSharedRejection?(result: Result): boolean;
   /** Called when no call is waiting any more. */
   onIdle?(): void;
 }
@@ -81,22 +79,15 @@ export class Batcher<Result> {
     calls = calls.filter((call) => !call.signal?.aborted);
     if (calls.length === 0) return;
     const now = performance.now();
-    const shared = calls.length > 1;
-    let rejected: Call<Result>[] = [];
     try {
       const results = await this.#request(calls, batchSentAt === undefined ? undefined : now - batchSentAt);
-      for (const [i, call] of calls.entries()) {
-        if (shared && this.#protocol.isSharedRejection?.(results[i]!)) rejected.push(call);
-        else call.resolve(results[i]!);
-      }
+      calls.forEach((call, i) => call.resolve(results[i]!));
     } catch (error) {
-      if (shared && this.#protocol.canSplit(error)) rejected = calls;
-      else for (const call of calls) call.reject(error);
+      if (calls.length === 1 || !this.#protocol.canSplit(error)) return calls.forEach((call) => call.reject(error));
+      const half = Math.ceil(calls.length / 2);
+      await this.#send(calls.slice(0, half), batchSentAt ?? now);
+      await this.#send(calls.slice(half), batchSentAt ?? now);
     }
-
-    const half = Math.ceil(rejected.length / 2);
-    await this.#send(rejected.slice(0, half), batchSentAt ?? now);
-    await this.#send(rejected.slice(half), batchSentAt ?? now);
   }
 
   /** The request is aborted when all of its callers have given up, because it would otherwise keep the process alive. */

@@ -54,8 +54,6 @@ export class LeaseOperations {
         return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, timeoutMs, signal })).results;
       },
       canSplit: (error) => isRejection(error) && error.status !== 401,
-      // A shard rejects all of its items if the token lacks a permission for one of them.
-      isSharedRejection: (result) => result.code === "forbidden",
     });
   }
 }

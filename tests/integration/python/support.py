@@ -68,9 +68,9 @@ class Proxy:
         self._fault = fault
         self._connections = set()
 
-    async def start(self):
-        self._server = await asyncio.start_server(self._accept, "127.0.0.1", 0)
-        self.url = f"http://127.0.0.1:{self._server.sockets[0].getsockname()[1]}"
+    async def start(self, tls):
+        self._server = await asyncio.start_server(self._accept, "127.0.0.1", 0, ssl=tls)
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self._server.sockets[0].getsockname()[1]}"
 
     async def stop(self):
         self._server.close()
@@ -138,9 +138,9 @@ class Case(unittest.IsolatedAsyncioTestCase):
         self.addAsyncCleanup(client.aclose)
         return client
 
-    async def proxy(self, fault=lambda request: None):
+    async def proxy(self, fault=lambda request: None, tls=None):
         proxy = Proxy(fault)
-        await proxy.start()
+        await proxy.start(tls)
         self.addAsyncCleanup(proxy.stop)
         return proxy
 

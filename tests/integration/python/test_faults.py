@@ -1,6 +1,9 @@
 """Failover, lost responses, and the difference between a failure and an unknown outcome."""
 
 import asyncio
+import ssl
+import subprocess
+import tempfile
 
 from support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, first, new_name, until
 
@@ -37,6 +40,20 @@ class ClientTests(Case):
         errors = await asyncio.gather(client.enqueue(self.queue, 1), client.enqueue(self.queue, 2), return_exceptions=True)
         self.assertEqual([raftqueue.OutcomeUnknownError] * 2, [type(error) for error in errors])
         self.assertEqual([1, 2], self.payloads())
+
+    async def test_a_private_certificate_authority_is_trusted_only_if_it_is_configured(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        command = (
+            "openssl req -x509 -newkey ed25519 -nodes -keyout key -out ca -subj /CN=test -addext subjectAltName=IP:127.0.0.1"
+        )
+        subprocess.run(command.split(), cwd=directory, check=True, capture_output=True)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(f"{directory}/ca", f"{directory}/key")
+        proxy = await self.proxy(tls=tls)
+        with self.assertRaises(raftqueue.RequestFailedError):
+            await self.connect(proxy.url, retry_for=0).enqueue(self.queue, "untrusted")
+        await self.connect(proxy.url, ca_file=f"{directory}/ca").enqueue(self.queue, "trusted")
+        self.assertEqual(["trusted"], self.payloads())
 
     async def test_a_failed_read_is_never_unknown(self):
         proxy = await self.proxy(lambda _: "lose")

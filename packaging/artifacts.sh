@@ -53,6 +53,16 @@ compress() { # compress DIRECTORY-IN-WORK
   esac
 }
 
+python="${PYTHON:-/usr/bin/python3}"
+wheel="raftqueue-$(sed -E 's/-rc\./rc/' <<<"$version")-py3-none-any.whl" # Python spells 1.0.0-rc.1 as 1.0.0rc1
+
+pack_wheel() { # builds in a copy, because setuptools leaves files in the source tree and would pack stale ones
+  mkdir "$work/python"
+  cp -r clients/python/{LICENSE,README.md,pyproject.toml,src} "$work/python"
+  "$python" -m pip wheel -q --no-deps --no-index --no-build-isolation --ignore-requires-python -w "$out" "$work/python"
+  [ -e "$out/$wheel" ] || die "version in clients/python/pyproject.toml differs from the program's version, $version"
+}
+
 archive() { # archive SYSTEM: archives the program that was published to $work/raftqueue-$version-SYSTEM
   local name="raftqueue-$version-$1"
   if [ -e "$work/$name/raftqueue.dbg" ]; then

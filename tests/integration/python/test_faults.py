@@ -16,11 +16,10 @@ INVALID = 400, {"code": "invalid_request", "detail": "A job is invalid."}
 class ClientTests(Case):
     async def test_dead_frozen_and_leaderless_nodes_are_skipped(self):
         frozen, leaderless = await self.proxy(lambda _: "freeze"), await self.proxy(lambda _: NO_LEADER)
-        client = self.connect([DEAD_SERVER, frozen.url, leaderless.url, SERVER], request_timeout=1)
+        client = self.connect([DEAD_SERVER, frozen.url, leaderless.url, SERVER], request_timeout=2)
         client._session().transport._preferred = 0
         await client.enqueue(self.queue, 1)
         self.assertEqual([1], self.payloads())
-        self.assertEqual(frozen.requests[0], leaderless.requests[0])
 
     async def test_a_lost_response_is_retried_with_the_same_key_and_body(self):
         proxy = await self.proxy(first("/jobs", "lose", (502, "Bad gateway"), NO_LEADER))

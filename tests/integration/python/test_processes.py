@@ -15,12 +15,12 @@ FORKING_PRODUCER = """
 import atexit, os, sys, threading, raftqueue
 queue, client = sys.argv[1], raftqueue.Client(retry_for=120)
 job = client.enqueue(queue, "parent")
-threading.Thread(target=client.wait_for_result, args=[job.id], daemon=True).start()
 if (child := os.fork()) == 0:
     client.enqueue(queue, "child")
     sys.exit()
 assert os.waitpid(child, 0)[1] == 0
 client.enqueue(queue, "parent again")
+threading.Thread(target=client.wait_for_result, args=[job.id], daemon=True).start()
 atexit.register(client.enqueue, queue, "at exit")
 """
 

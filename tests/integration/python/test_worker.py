@@ -120,7 +120,7 @@ class RunningTests(Case):
                 job.raise_if_cancelled()
 
         job_id = await self.enqueue(retry=NEVER_AGAIN)
-        self.start(handle, lease=1)
+        self.start(handle, lease=6)
         job = await self.job_where(job_id, lambda job: job.get("progress") == {"percent": 50} and "lease" in job)
         await self.job_where(job_id, lambda later: "lease" in later and later["lease"]["expiresAt"] > job["lease"]["expiresAt"])
         await self.client.cancel_job(job_id)

@@ -55,6 +55,18 @@ check_archive() {
   check "the executable runs the README's first job" runs_first_job
 }
 
+# Needs the executable that check_archive has installed. The virtual environment gets pip and httpx from Debian's packages.
+check_wheel() {
+  local commands activate=". venv/bin/activate"
+  commands="$(shell_blocks docs/operations/installing.md "Install the Python package")"
+  check "the wheel is installed as the guide describes" \
+    offline "python3 -m venv --without-pip --system-site-packages venv; $activate; ${commands:-false}"
+  check "the wheel has the license and is marked as typed" \
+    offline "ls venv/lib/*/site-packages/raftqueue/py.typed; find venv -path '*/raftqueue-*/LICENSE' | grep ."
+  cp tests/integration/release/first_job.py "$home"
+  check "the wheel enqueues and handles the first job" runs_first_job "$activate; python3 first_job.py"
+}
+
 check_tool() {
   new_home
   check "the .NET tool is installed as the guide describes" install_by_guide offline "Install the .NET tool"

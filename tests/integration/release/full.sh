@@ -122,6 +122,7 @@ check "the Kafka tool has its own SBOM" sbom_lists raftqueue-kafka Confluent.Kaf
 check "the chart deploys the image of the release" chart_uses_image
 
 check_archive
+check_wheel
 check "a new project references the libraries as the guide describes" create_application
 check "the project enqueues and handles the first job" runs_first_job "dotnet built/app.dll"
 check "the libraries embed their symbols and sources, without this machine's paths" libraries_embed_their_sources

@@ -1,0 +1,64 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace RaftQueue.Conformance;
+
+/// <summary>The payload, which tells the handler what to do.</summary>
+internal sealed record Script(
+    string Name,
+    JsonElement? Progress = null,
+    string? Log = null,
+    string? Gate = null,
+    bool IgnoreCancellation = false,
+    string[]? Then = null,
+    string? Outcome = null,
+    long DelayMs = 0
+);
+
+internal sealed class TaskHandler(ILogger<TaskHandler> logger) : ScriptHandler("task", logger);
+
+internal sealed class NewerHandler(ILogger<NewerHandler> logger) : ScriptHandler("newer", logger);
+
+internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler<Script>
+{
+    public async Task HandleAsync(Script job, JobContext context, CancellationToken cancellationToken)
+    {
+        Events.Print(
+            new
+            {
+                Event = "started",
+                context.Job.Id,
+                Handler = name,
+                context.Fence,
+            }
+        );
+        if (job.Progress is { } progress)
+            context.Progress = JsonText.From(progress);
+        if (job.Log is not null)
+            logger.LogInformation("{Line}", job.Log);
+        try
+        {
+            while (job.Gate is not null && !File.Exists(job.Gate))
+                await Task.Delay(50, cancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            Events.Print(new { Event = "cancelled", context.Job.Id });
+            if (!job.IgnoreCancellation)
+                throw;
+        }
+
+        foreach (string queue in job.Then ?? [])
+            context.Then(queue, new { job.Name, context.Fence });
+        context.Outcome = job.Outcome switch
+        {
+            "throw" => throw new InvalidOperationException("failed on purpose"),
+            "dead" => JobOutcome.Dead("failed on purpose"),
+            "retry" => JobOutcome.Failed("failed on purpose", TimeSpan.FromMilliseconds(job.DelayMs)),
+            "reschedule" => JobOutcome.Reschedule(TimeSpan.FromMilliseconds(job.DelayMs)),
+            _ => JobOutcome.Done(JsonText.From(new { context.Fence })),
+        };
+    }
+}

@@ -1,0 +1,58 @@
+// The .NET program of the conformance suite. ../README.md describes its command line and its events.
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using RaftQueue.Client;
+using RaftQueue.Conformance;
+
+var options = new RaftQueueClientOptions
+{
+    Servers = [.. Environment.GetEnvironmentVariable("RAFTQUEUE_SERVER")!.Split(',').Select(server => new Uri(server))],
+    Token = Environment.GetEnvironmentVariable("RAFTQUEUE_TOKEN"),
+};
+switch (args)
+{
+    case ["produce", var retryMs]:
+        await Producer.RunAsync(options with { RetryFor = Milliseconds(retryMs) });
+        break;
+    case ["work", var queues, var types, var concurrency, var leaseMs, var graceMs]:
+        await WorkAsync(
+            queues.Split(','),
+            types.Split(','),
+            int.Parse(concurrency),
+            Milliseconds(leaseMs),
+            Milliseconds(graceMs)
+        );
+        break;
+    default:
+        throw new ArgumentException("Usage: produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS");
+}
+
+async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan lease, TimeSpan grace)
+{
+    HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
+    builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
+
+    // Handlers are cancelled three seconds before the shutdown timeout.
+    builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = grace + TimeSpan.FromSeconds(3));
+    builder.Services.AddRaftQueue(_ => options);
+    foreach (string queue in queues)
+    {
+        if (types.Contains("task"))
+            builder.Services.AddJobHandler<Script, TaskHandler>(queue, Configure, ["task"]);
+        if (types.Contains("newer"))
+            builder.Services.AddJobHandler<Script, NewerHandler>(queue, Configure, ["newer"]);
+    }
+
+    await builder.Build().RunAsync();
+
+    WorkerOptions Configure(WorkerOptions worker) =>
+        worker with
+        {
+            Concurrency = concurrency,
+            Lease = lease,
+            OnError = error => Events.Print(new { Event = "error", error.Code }),
+        };
+}
+
+static TimeSpan Milliseconds(string text) => TimeSpan.FromMilliseconds(long.Parse(text));

@@ -1,0 +1,97 @@
+"""What the author of a handler is promised."""
+
+from trial import HOUR_MS, SHORT_LEASE_MS, milliseconds
+from waiting import expect, require, until
+
+
+def unknown_type(t):
+    unknown = t.enqueue(job_type="newer")
+    known, untyped = t.enqueue(), t.enqueue(job_type=None)
+    old = t.worker(types=["task"])
+    t.expect_one_attempt(known)
+    t.expect_one_attempt(untyped)
+    job = t.await_job(unknown, "the job is released with a delay", lambda job: job["state"] == "scheduled")
+    require("the reason for the release names the type", "newer" in job["attempts"][-1].get("reason", ""))
+    old.stop()
+    expect("the runs of the unknown type", old.events("started", id=unknown), [])
+    job = t.cluster.job(unknown)
+    expect("the used attempts and history", (job["attempt"], t.outcomes(job)), (0, ["released"]))
+
+    new = t.worker(types=["task", "newer"])
+    expect("the handler", t.hand_over(unknown, new)["handler"], "newer")
+    t.expect_one_attempt(unknown)
+
+
+def cancel(t):
+    job_id = t.enqueue(gated=True)
+    worker = t.worker(lease_ms=SHORT_LEASE_MS)
+    worker.await_event("started", id=job_id)
+    t.cluster.call("DELETE", f"/v1/jobs/{job_id}")
+    worker.await_event("cancelled", id=job_id)
+    t.await_state(job_id, "cancelled")
+    t.await_state(t.enqueue(), "succeeded")
+
+
+def progress_and_logs(t):
+    """The lease is long, so neither can wait for a regular extension."""
+
+    def logs(job_id):
+        return [line["message"] for line in t.cluster.call("GET", f"/v1/jobs/{job_id}/logs")["logs"]]
+
+    running = t.enqueue(gated=True, progress={"done": 3, "of": 20}, log="Größe: 3 €")
+    t.worker()
+    t.await_job(running, "the progress is visible", lambda job: job.get("progress") == {"done": 3, "of": 20})
+    until("the running job has a log", lambda: logs(running))
+    t.open_gate()
+    t.expect_one_attempt(running)
+    expect("the log", logs(running), ["Größe: 3 €"])
+
+    short = t.enqueue(log="sent with the outcome")
+    t.expect_one_attempt(short)
+    expect("the log of a short job", logs(short), ["sent with the outcome"])
+
+
+def outcomes(t):
+    def hours_until_due(job):
+        return (milliseconds(job["runAt"]) - milliseconds(job["createdAt"])) // HOUR_MS
+
+    follow_ups = t.new_queue("then", shard=0)
+    thrown = t.enqueue(outcome="throw", then=[follow_ups])
+    dead = t.enqueue(outcome="dead", then=[follow_ups])
+    retried = t.enqueue(outcome="retry", delayMs=5 * HOUR_MS, then=[follow_ups])
+    rescheduled = t.enqueue(outcome="reschedule", delayMs=7 * HOUR_MS, then=[follow_ups])
+    rejected = t.enqueue(then=[follow_ups, "another-team"])
+    t.worker(concurrency=5)
+
+    job = t.await_outcome(thrown, "failed")
+    expect("a handler that throws", (job["state"], hours_until_due(job), "on purpose" in job["error"]), ("scheduled", 1, True))
+    job = t.await_state(dead, "dead")
+    expect("a permanent failure", (job["attempt"], "on purpose" in job["error"]), (1, True))
+    job = t.await_outcome(retried, "failed")
+    expect("a retry after a delay", (job["state"], job["attempt"], hours_until_due(job)), ("scheduled", 1, 5))
+    job = t.await_outcome(rescheduled, "rescheduled")
+    expect("a reschedule", (job["state"], job["runs"], job["attempt"], hours_until_due(job)), ("scheduled", 1, 0, 7))
+    job = t.await_outcome(rejected, "failed")
+    require(f"the error names the forbidden follow-up ({job['error']})", "another-team" in job["error"])
+    expect("the parents of the follow-ups", [job["parent"] for job in t.cluster.jobs(follow_ups)], [rescheduled])
+
+
+def concurrency(t):
+    jobs = [t.enqueue(gated=True) for _ in range(5)]
+    worker = t.worker(concurrency=3)
+    worker.await_events(3, "started")
+    expect("the states", sorted(job["state"] for job in t.cluster.jobs(t.queue)), ["leased"] * 3 + ["ready"] * 2)
+    t.open_gate()
+    for job_id in jobs:
+        t.expect_one_attempt(job_id)
+
+
+def queues_in_two_shards(t):
+    queues = [t.queue, t.new_queue("other", shard=1)]
+    worker = t.worker(queues=queues, concurrency=2)
+    for queue in queues * 2:
+        t.expect_one_attempt(t.enqueue(queue=queue))
+    worker.stop()
+
+
+SCENARIOS = [unknown_type, cancel, progress_and_logs, outcomes, concurrency, queues_in_two_shards]

@@ -1,0 +1,86 @@
+"""Runs the scenarios and prints one line for each, "ok" or "FAILED". Use run.sh, which builds the programs first."""
+
+import argparse
+import itertools
+import os
+import signal
+import sys
+import traceback
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
+
+import handler_scenarios
+import producer_scenarios
+import worker_scenarios
+from cluster import Cluster
+from failover_scenario import LeaderKiller, leader_killed
+from processes import kill_all
+from trial import Trial
+from waiting import Failure
+
+SUITE = Path(__file__).resolve().parent.parent
+SCENARIOS = producer_scenarios.SCENARIOS + worker_scenarios.SCENARIOS + handler_scenarios.SCENARIOS
+
+# Scenarios mostly wait, but each starts processes, so a higher number would overload two cores.
+CONCURRENT_TRIALS = 8
+
+
+def commands(scratch):
+    """Returns the command that starts each language's program."""
+    return {
+        "dotnet": ["dotnet", SUITE / "dotnet/bin/Release/net10.0/RaftQueue.Conformance.dll"],
+    }
+
+
+def parse_arguments():
+    parser = argparse.ArgumentParser(prog="run.sh")
+    parser.add_argument("--scratch", type=Path, required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--port", type=int, required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--language", action="append", choices=list(commands(Path())))
+    parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in [*SCENARIOS, leader_killed]])
+    return parser.parse_args()
+
+
+def run_all(arguments):
+    programs = commands(arguments.scratch)
+    languages = arguments.language or list(programs)
+    cluster = Cluster(arguments.scratch / "bin/raftqueue", arguments.scratch, arguments.port)
+    ports = itertools.count(arguments.port + 6)
+
+    def run(scenario, language, *extra):
+        title = f"{language}: {scenario.__name__}"
+        trial = Trial(f"{language}.{scenario.__name__}", programs[language], cluster, arguments.scratch, ports)
+        try:
+            scenario(trial, *extra)
+            return f"ok      {title}"
+        except Exception as error:
+            reason = [str(error)] if isinstance(error, Failure) else traceback.format_exc().splitlines()
+            return "\n        ".join([f"FAILED  {title}", *reason, *trial.diagnostics()])
+        finally:
+            trial.close()
+
+    def run_concurrently(scenarios, threads, *extra):
+        selected = [scenario for scenario in scenarios if not arguments.scenario or scenario.__name__ in arguments.scenario]
+        pool = ThreadPoolExecutor(threads)
+        for report in as_completed([pool.submit(run, s, language, *extra) for s in selected for language in languages]):
+            print(report.result(), flush=True)
+
+    run_concurrently(SCENARIOS, CONCURRENT_TRIALS)
+    run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))
+
+
+def main():
+    arguments = parse_arguments()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    exit_code = 0
+    try:
+        run_all(arguments)
+    except (Exception, KeyboardInterrupt):
+        traceback.print_exc()
+        exit_code = 1
+    kill_all()
+    sys.stdout.flush()
+    os._exit(exit_code)  # A normal exit would wait for the scenarios that an interruption left running.
+
+
+main()

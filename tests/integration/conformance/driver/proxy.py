@@ -1,0 +1,139 @@
+"""An HTTP proxy in front of one node, which records requests and loses those that a scenario selects."""
+
+import http.client
+import http.server
+import json
+import select
+import socket
+import threading
+from dataclasses import dataclass
+
+# What a rule can return. It can also return None to let the exchange proceed, and `before` can return a (status, body) response.
+DROP = "close the connection"
+HOLD = "stay silent until the client closes the connection"
+
+
+@dataclass
+class Exchange:
+    path: str
+    request: dict
+    status: int = 0
+    response: dict | None = None
+
+    @property
+    def acks(self):
+        """The acks of the request, which a worker may send separately or with its next lease request."""
+        return self.request.get("finish", self.request).get("acks") or []
+
+    @property
+    def granted(self):
+        """The ids of the jobs that the response leases to the worker."""
+        return [job["id"] for job in self.response.get("jobs", [])] if self.path == "/v1/leases" else []
+
+
+class Once:
+    """A rule that applies an action to the first matching exchange, and remembers that exchange."""
+
+    def __init__(self, matches, action):
+        self._matches = matches
+        self._action = action
+        self.exchange = None
+
+    def __call__(self, exchange):
+        if self.exchange or not self._matches(exchange):
+            return None
+        self.exchange = exchange
+        return self._action(exchange) if callable(self._action) else self._action
+
+
+class Proxy:
+    """Refuses connections until it is opened. The rules run one at a time.
+
+    The rule `before` sees a request before the node does, and the rule `after` sees the node's response before the client does.
+    """
+
+    def __init__(self, port, node_port):
+        self.url = f"http://127.0.0.1:{port}"
+        self.port = port
+        self.node_port = node_port
+        self.before = self.after = lambda exchange: None
+        self.exchanges = []
+        self.lock = threading.Lock()
+        self._listener = None
+
+    def open(self):
+        self._listener = socket.create_server(("127.0.0.1", self.port), backlog=128)
+        threading.Thread(target=self._accept, args=[self._listener], daemon=True).start()
+        return self
+
+    def close(self):
+        """Refuses new connections."""
+        listener, self._listener = self._listener, None
+        if listener:
+            listener.shutdown(socket.SHUT_RDWR)
+
+    def _accept(self, listener):
+        with listener:
+            while True:
+                try:
+                    connection, address = listener.accept()
+                except OSError:
+                    if self._listener is listener:
+                        raise
+                    return
+                threading.Thread(target=self._serve, args=[connection, address], daemon=True).start()
+
+    def _serve(self, connection, address):
+        with connection:
+            try:
+                _Handler(connection, address, self)
+            except ConnectionError:
+                pass  # Clients abandon long polls, and scenarios kill clients and nodes.
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_POST(self):
+        proxy = self.server
+        length = int(self.headers.get("Content-Length", 0))
+        body = self.rfile.read(length)
+        if len(body) < length:
+            raise ConnectionAbortedError
+        exchange = Exchange(self.path.partition("?")[0], json.loads(body or "{}"))
+        with proxy.lock:
+            action = proxy.before(exchange)
+        if action is None:
+            self._forward(exchange, body)
+            with proxy.lock:
+                proxy.exchanges.append(exchange)
+                action = proxy.after(exchange) or (exchange.status, exchange.response)
+        if action == HOLD:
+            self.rfile.read()
+        if action in (DROP, HOLD):
+            self.close_connection = True
+        else:
+            self._respond(*action)
+
+    do_GET = do_POST
+
+    def _forward(self, exchange, body):
+        node = http.client.HTTPConnection("127.0.0.1", self.server.node_port)
+        try:
+            node.request(self.command, self.path, body, dict(self.headers) | {"Accept-Encoding": "identity"})
+            # A client that closes its connection must end its long poll on the node too.
+            if node.sock not in select.select([node.sock, self.connection], [], [])[0]:
+                raise ConnectionAbortedError
+            response = node.getresponse()
+            exchange.status, exchange.response = response.status, json.loads(response.read())
+        finally:
+            node.close()
+
+    def _respond(self, status, body):
+        content = json.dumps(body).encode()
+        self.send_response_only(status)
+        self.send_header("Content-Type", "application/json" if status < 400 else "application/problem+json")
+        self.send_header("Content-Length", str(len(content)))
+        self.end_headers()
+        self.wfile.write(content)

@@ -1,0 +1,128 @@
+"""One scenario in one language, with its own queues, token, programs and proxies."""
+
+import json
+import uuid
+from datetime import datetime
+
+from processes import Producer, Program
+from proxy import Proxy
+from waiting import expect, until
+
+HOUR_MS = 3_600_000
+
+# A scenario that does not test expiry uses leases and grace periods that outlast it. Jobs that fail are retried after an hour.
+# A job that a client loses, or an attempt that it wastes, therefore cannot be hidden by a second delivery.
+LONG_MS = HOUR_MS
+SHORT_LEASE_MS = 2000
+
+
+def milliseconds(timestamp):
+    return round(datetime.fromisoformat(timestamp).timestamp() * 1000)
+
+
+class Trial:
+    def __init__(self, name, command, cluster, directory, ports):
+        self.cluster = cluster
+        self._name = name
+        self._command = command
+        self._directory = directory / name
+        self._directory.mkdir()
+        self._ports = ports
+        self._programs = []
+        self._proxies = []
+        self._jobs = []
+        self.queue = self.new_queue("jobs", shard=0)
+        self.token = self.new_token()
+
+    def new_queue(self, name, shard):
+        queue = self.cluster.name_in_shard(f"{self._name}.{name}", shard)
+        self.cluster.call("PUT", f"/v1/queues/{queue}", {"defaults": {"retry": {"backoff": "fixed", "baseMs": HOUR_MS}}})
+        return queue
+
+    def new_token(self):
+        """Returns the name and secret of a token that may only enqueue and work, and only in this trial's queues."""
+        token = {"name": uuid.uuid4().hex, "roles": ["enqueue", "work"], "queues": [f"{self._name}.*"]}
+        return token["name"], self.cluster.call("POST", "/v1/tokens", token)["token"]
+
+    def proxy(self, node=-1):
+        self._proxies.append(Proxy(next(self._ports), self.cluster.ports[node]))
+        return self._proxies[-1]
+
+    def worker(self, *, queues=None, types=("task",), concurrency=1, lease_ms=LONG_MS, grace_ms=LONG_MS, **connection):
+        arguments = ["work", ",".join(queues or [self.queue]), ",".join(types), concurrency, lease_ms, grace_ms]
+        return self._start(Program, arguments, **connection)
+
+    def producer(self, *, retry_ms=LONG_MS, **connection):
+        return self._start(Producer, ["produce", retry_ms], **connection)
+
+    def _start(self, kind, arguments, servers=None, token=None):
+        log_path = self._directory / f"{len(self._programs) + 1}-{arguments[0]}.log"
+        _, secret = token or self.token
+        self._programs.append(kind([*self._command, *map(str, arguments)], servers or self.cluster.urls, secret, log_path))
+        return self._programs[-1]
+
+    def call(self, name, payload=None, **options):
+        """Returns the description of an enqueue call for a producer."""
+        return {"name": name, "queue": self.queue, "payload": {"name": name} | (payload or {})} | options
+
+    def enqueue(self, *, queue=None, job_type="task", gated=False, **payload):
+        """Enqueues a job without the client under test. The handler of a gated job runs until `open_gate` is called."""
+        payload |= {"name": f"job{len(self._jobs)}"} | ({"gate": str(self._directory / "gate")} if gated else {})
+        job = {"payload": payload} | ({"type": job_type} if job_type else {})
+        self._jobs.append(self.cluster.enqueue(queue or self.queue, job))
+        return self._jobs[-1]
+
+    def open_gate(self):
+        (self._directory / "gate").touch()
+
+    def await_job(self, job_id, claim, holds):
+        return until(claim, lambda: holds(job := self.cluster.job(job_id)) and job)
+
+    def await_state(self, job_id, state):
+        return self.await_job(job_id, f"job {job_id} is {state}", lambda job: job["state"] == state)
+
+    def await_outcome(self, job_id, outcome):
+        """Waits until the job's latest attempt has this outcome."""
+        claim = f"an attempt of job {job_id} ends as {outcome}"
+        return self.await_job(job_id, claim, lambda job: self.outcomes(job)[-1:] == [outcome])
+
+    def expect_one_attempt(self, job_id):
+        """Waits until the job has succeeded, and checks that it did so in its first attempt."""
+        job = self.await_state(job_id, "succeeded")
+        expect("the attempts that the job used", job["attempt"], 1)
+        return job
+
+    def expect_released(self, job_id):
+        job = self.cluster.job(job_id)
+        found = job["state"], job["attempt"], self.outcomes(job)
+        expect("the state, used attempts and history", found, ("ready", 0, ["released"]))
+
+    def hand_over(self, job_id, worker):
+        """Returns the event with which `worker` starts the job, skipping any backoff or delay that the job waits for."""
+
+        def started():
+            if self.cluster.job(job_id)["state"] == "scheduled":
+                self.cluster.call("PATCH", f"/v1/jobs/{job_id}", {"delayMs": 0}, allow=[409])
+            return worker.events("started", id=job_id)
+
+        return until("another worker starts the job", started)[0]
+
+    def names(self, queue):
+        """Returns the sorted `name` fields of the payloads in the queue."""
+        return sorted(job["payload"]["name"] for job in self.cluster.jobs(queue))
+
+    @staticmethod
+    def outcomes(job):
+        return [attempt["outcome"] for attempt in job.get("attempts", [])]
+
+    def diagnostics(self):
+        lines = [json.dumps(self.cluster.job(job_id)) for job_id in self._jobs]
+        for program in self._programs:
+            lines += [f"{program.log_path}:", *program.log_path.read_text().splitlines()[-10:]]
+        return lines
+
+    def close(self):
+        for program in self._programs:
+            program.kill()
+        for proxy in self._proxies:
+            proxy.close()

@@ -1,0 +1,162 @@
+"""What a worker is promised when the network, the process or its token fails."""
+
+import signal
+import time
+
+from proxy import DROP, HOLD, Once
+from trial import SHORT_LEASE_MS, milliseconds
+from waiting import expect, require, until
+
+
+def lease_response_lost(t):
+    job_id = t.enqueue()
+    proxy = t.proxy().open()
+    proxy.after = Once(lambda exchange: exchange.granted, DROP)
+    worker = t.worker(servers=[proxy.url])
+    t.expect_one_attempt(job_id)
+    worker.stop()
+    require("a response was dropped", proxy.after.exchange)
+    expect("the number of runs", len(worker.events("started")), 1)
+
+
+def _ack_is_disturbed(t, proxy, rule):
+    """The second job shows that the worker continues, and that it keeps a job that was leased together with the ack."""
+    follow_ups = t.new_queue("then", shard=0)
+    jobs = [t.enqueue(then=[follow_ups]), t.enqueue(then=[follow_ups])]
+    worker = t.worker(servers=[proxy.url])
+    for job_id in jobs:
+        t.expect_one_attempt(job_id)
+    worker.stop()
+    require("an ack was disturbed", rule.exchange)
+    expect("the runs", [event["id"] for event in worker.events("started")], jobs)
+    expect("the follow-up jobs", t.names(follow_ups), t.names(t.queue))
+
+
+def ack_response_lost(t):
+    proxy = t.proxy().open()
+    proxy.after = Once(lambda exchange: exchange.acks, DROP)
+    _ack_is_disturbed(t, proxy, proxy.after)
+
+
+def ack_request_lost(t):
+    proxy = t.proxy().open()
+    proxy.before = Once(lambda exchange: exchange.acks, DROP)
+    _ack_is_disturbed(t, proxy, proxy.before)
+
+
+def ack_not_applied(t):
+    def not_applied(exchange):
+        results = {"results": [{"token": ack["token"], "status": "not_applied"} for ack in exchange.acks]}
+        return 200, results | ({"jobs": []} if exchange.path == "/v1/leases" else {})
+
+    proxy = t.proxy().open()
+    proxy.before = Once(lambda exchange: exchange.acks, not_applied)
+    _ack_is_disturbed(t, proxy, proxy.before)
+
+
+def sigterm_finishes_short_job(t):
+    """The worker also has a long poll in flight, whose grant the proxy withholds."""
+    short = t.enqueue(gated=True)
+    proxy = t.proxy().open()
+    worker = t.worker(servers=[proxy.url], concurrency=2)
+    worker.await_event("started", id=short)
+    proxy.after = Once(lambda exchange: exchange.granted, HOLD)
+    granted = t.enqueue()
+    until("the second job is granted", lambda: proxy.after.exchange)
+
+    worker.signal(signal.SIGTERM)
+    t.await_outcome(granted, "released")
+    t.open_gate()
+    worker.await_exit()
+    t.expect_one_attempt(short)
+    t.expect_released(granted)
+    expect("the runs", [event["id"] for event in worker.events("started")], [short])
+    expect("the cancellations", worker.events("cancelled"), [])
+
+
+def sigterm_releases_long_job(t):
+    long = t.enqueue(gated=True)
+    worker = t.worker(concurrency=2, grace_ms=3000)
+    worker.await_event("started", id=long)
+    worker.stop()
+    expect("the cancellations", [event["id"] for event in worker.events("cancelled")], [long])
+    t.expect_released(long)
+
+
+def lease_extended(t):
+    """The handler reports nothing, so only the passing of time can cause an extension."""
+    job_id = t.enqueue(gated=True)
+    worker = t.worker(lease_ms=SHORT_LEASE_MS)
+    worker.await_event("started", id=job_id)
+
+    def await_expiry_after(claim, time_ms):
+        job = t.await_job(job_id, claim, lambda job: "lease" in job and milliseconds(job["lease"]["expiresAt"]) > time_ms)
+        return milliseconds(job["lease"]["expiresAt"])
+
+    granted_until = await_expiry_after("the job is leased", 0)
+    extended_until = await_expiry_after("the lease is extended", granted_until)
+    worker.signal(signal.SIGINT)
+    await_expiry_after("the stopping worker extends the lease", extended_until + SHORT_LEASE_MS)
+    t.open_gate()
+    worker.await_exit()
+    t.expect_one_attempt(job_id)
+
+
+def lease_lost(t):
+    follow_ups = t.new_queue("then", shard=0)
+    job_id = t.enqueue(gated=True, ignoreCancellation=True, then=[follow_ups])
+    frozen = t.worker(lease_ms=SHORT_LEASE_MS)
+    first = frozen.await_event("started", id=job_id)
+    frozen.signal(signal.SIGSTOP)
+    second = t.hand_over(job_id, t.worker())
+    require("the fence increases", second["fence"] > first["fence"])
+
+    frozen.signal(signal.SIGCONT)
+    frozen.await_event("cancelled", id=job_id)
+    t.expect_one_attempt(t.enqueue())  # The other worker is busy, so this shows that the resumed one continues.
+    frozen.stop()
+    job = t.cluster.job(job_id)
+    expect("the state and fence", (job["state"], job.get("lease", {}).get("fence")), ("leased", second["fence"]))
+
+    t.open_gate()
+    job = t.await_state(job_id, "succeeded")
+    expect("the history and result", (t.outcomes(job), job["result"]), (["expired", "succeeded"], {"fence": second["fence"]}))
+    expect("the fences of the follow-ups", [job["payload"]["fence"] for job in t.cluster.jobs(follow_ups)], [second["fence"]])
+
+
+def token_revoked(t):
+    name, _ = token = t.new_token()
+    running = t.enqueue(gated=True)
+    proxy = t.proxy().open()
+    revoked = t.worker(servers=[proxy.url], token=token, concurrency=2, lease_ms=SHORT_LEASE_MS)
+    revoked.await_event("started", id=running)
+
+    revoked_at = time.monotonic()
+    t.cluster.call("DELETE", f"/v1/tokens/{name}", allow=[404])
+    later = t.enqueue()
+    revoked.await_event("error", code="unauthorized")
+    revoked.await_event("cancelled", id=running)
+    expect("the history of a later job", t.outcomes(t.cluster.job(later)), [])
+
+    t.open_gate()
+    second = t.hand_over(running, t.worker())
+    expect("the result", t.await_state(running, "succeeded")["result"], {"fence": second["fence"]})
+    t.expect_one_attempt(later)
+    expect("the runs with the revoked token", [event["id"] for event in revoked.events("started")], [running])
+
+    # A slow machine only lowers this rate.
+    rejected = sum(exchange.status == 401 for exchange in proxy.exchanges)
+    require(f"the worker backs off ({rejected} rejected requests)", rejected <= 10 + 10 * (time.monotonic() - revoked_at))
+
+
+SCENARIOS = [
+    lease_lost,
+    token_revoked,
+    lease_extended,
+    sigterm_releases_long_job,
+    sigterm_finishes_short_job,
+    lease_response_lost,
+    ack_response_lost,
+    ack_request_lost,
+    ack_not_applied,
+]

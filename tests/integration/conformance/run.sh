@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Runs the same scenarios against the .NET, Python and TypeScript clients on a three-node cluster. README.md describes them.
+#
+# Options, which can be repeated: --language NAME and --scenario NAME. Uses 100 ports, starting at RAFTQUEUE_CONFORMANCE_PORT.
+# Needs node, npm and the Debian package python3-httpx. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+suite=tests/integration/conformance
+port="${RAFTQUEUE_CONFORMANCE_PORT:-19401}"
+export PYTHONDONTWRITEBYTECODE=1
+driver=""
+
+clean_up() { [ -z "$driver" ] || stop_process "$driver"; }
+
+dotnet build "$suite/dotnet" -c Release -v q -nologo >"$scratch/dotnet.log" || abort "the .NET program builds" "$scratch/dotnet.log"
+publish "$scratch/bin"
+
+touch "$scratch/report"
+/usr/bin/python3 "$suite/driver/main.py" --scratch "$scratch" --port "$port" "$@" >"$scratch/report" &
+driver=$!
+tail -n +1 -s 0.2 -f --pid "$driver" "$scratch/report" &
+wait "$driver"
+code=$?
+driver=""
+wait
+passed="$(grep -c '^ok ' "$scratch/report")"
+failed="$(grep -c '^FAILED ' "$scratch/report")"
+[ "$code" -eq 0 ] || abort "the driver runs all scenarios" "$scratch/node1.log"
+finish

@@ -7,12 +7,18 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 suite=tests/integration/conformance
 port="${RAFTQUEUE_CONFORMANCE_PORT:-19401}"
-export PYTHONDONTWRITEBYTECODE=1
+export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$scratch/python"
+unset RAFTQUEUE_TOKEN_FILE
 driver=""
 
 clean_up() { [ -z "$driver" ] || stop_process "$driver"; }
 
-dotnet build "$suite/dotnet" -c Release -v q -nologo >"$scratch/dotnet.log" || abort "the .NET program builds" "$scratch/dotnet.log"
+log="$scratch/build.log"
+dotnet build "$suite/dotnet" -c Release -v q -nologo >"$log" 2>&1 || abort "the .NET program builds" "$log"
+tests/scripts/typescript-client.sh "$scratch/typescript" >"$log" 2>&1 || abort "the TypeScript client builds" "$log"
+cp "$suite/typescript/program.mjs" "$scratch/typescript"
+cp -r clients/python/src "$scratch/python"
+/usr/bin/python3 -m compileall -q "$scratch/python" >"$log" 2>&1 || abort "the Python client compiles" "$log"
 publish "$scratch/bin"
 
 touch "$scratch/report"

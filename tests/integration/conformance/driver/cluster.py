@@ -4,6 +4,8 @@ import http.client
 import itertools
 import json
 import secrets
+import signal
+import time
 import uuid
 
 from processes import spawn
@@ -107,5 +109,8 @@ class Cluster:
         until("the first node leads all shards", leads)
 
     def kill_first_node(self):
+        """Suspends the node briefly before SIGKILL, so that even a fast client has requests in flight when it dies."""
+        self._nodes[0].send_signal(signal.SIGSTOP)
+        time.sleep(0.2)
         self._nodes[0].kill()
         self._nodes[0].wait()

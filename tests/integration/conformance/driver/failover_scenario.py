@@ -63,9 +63,9 @@ def leader_killed(t, killer):
 
     results = producer.await_events(len(names), "result")
     expect("the failed calls", [result for result in results if result["outcome"] != "enqueued"], [])
-    until("all jobs succeed", lambda: t.cluster.call("GET", f"/v1/queues/{t.queue}")["counts"]["succeeded"] >= len(names))
+    until("all jobs succeed", lambda: t.count(t.queue, "succeeded") >= len(names))
     worker.stop()
     expect("the jobs", t.names(t.queue), sorted(names))
     for queue in follow_ups:
-        until("the follow-ups arrive", lambda: t.cluster.call("GET", f"/v1/queues/{queue}")["enqueuedTotal"] >= len(names))
+        until("the follow-ups arrive", lambda: t.count(queue, "ready") >= len(names))
         expect(f"the follow-ups in {queue}", t.names(queue), sorted(names))

@@ -23,13 +23,15 @@ def unknown_type(t):
 
 
 def cancel(t):
-    job_id = t.enqueue(gated=True)
-    worker = t.worker(lease_ms=SHORT_LEASE_MS)
-    worker.await_event("started", id=job_id)
-    t.cluster.call("DELETE", f"/v1/jobs/{job_id}")
-    worker.await_event("cancelled", id=job_id)
-    t.await_state(job_id, "cancelled")
-    t.await_state(t.enqueue(), "succeeded")
+    """The second job also shows that a worker leases no more than it can run."""
+    running, waiting = t.enqueue(gated=True), t.enqueue()
+    worker = t.worker(lease_ms=SHORT_LEASE_MS, concurrency=1)
+    worker.await_event("started", id=running)
+    expect("the history of the waiting job", t.outcomes(t.cluster.job(waiting)), [])
+    t.cluster.call("DELETE", f"/v1/jobs/{running}")
+    worker.await_event("cancelled", id=running)
+    t.await_state(running, "cancelled")
+    t.await_state(waiting, "succeeded")
 
 
 def progress_and_logs(t):
@@ -76,17 +78,7 @@ def outcomes(t):
     expect("the parents of the follow-ups", [job["parent"] for job in t.cluster.jobs(follow_ups)], [rescheduled])
 
 
-def concurrency(t):
-    jobs = [t.enqueue(gated=True) for _ in range(5)]
-    worker = t.worker(concurrency=3)
-    worker.await_events(3, "started")
-    expect("the states", sorted(job["state"] for job in t.cluster.jobs(t.queue)), ["leased"] * 3 + ["ready"] * 2)
-    t.open_gate()
-    for job_id in jobs:
-        t.expect_one_attempt(job_id)
-
-
-def queues_in_two_shards(t):
+def two_shards(t):
     queues = [t.queue, t.new_queue("other", shard=1)]
     worker = t.worker(queues=queues, concurrency=2)
     for queue in queues * 2:
@@ -94,4 +86,4 @@ def queues_in_two_shards(t):
     worker.stop()
 
 
-SCENARIOS = [unknown_type, cancel, progress_and_logs, outcomes, concurrency, queues_in_two_shards]
+SCENARIOS = [unknown_type, cancel, progress_and_logs, outcomes, two_shards]

@@ -29,6 +29,9 @@ def commands(scratch):
     """Returns the command that starts each language's program."""
     return {
         "dotnet": ["dotnet", SUITE / "dotnet/bin/Release/net10.0/RaftQueue.Conformance.dll"],
+        "python-asyncio": [sys.executable, SUITE / "python/program.py", "asyncio"],
+        "python-threads": [sys.executable, SUITE / "python/program.py", "threads"],
+        "typescript": ["node", scratch / "typescript/program.mjs"],
     }
 
 

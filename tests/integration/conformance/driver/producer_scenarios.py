@@ -6,7 +6,7 @@ import json
 from proxy import DROP, Once
 from waiting import expect, until
 
-SHORT_RETRY_MS = 2000
+SHORT_RETRY_MS = 500
 NO_LEADER = 503, {"status": 503, "code": "no_leader", "title": "No leader", "detail": "The shard has no leader."}
 
 
@@ -41,21 +41,20 @@ def outcome_unknown(t):
     proxy.after = lambda exchange: DROP
     expect("the outcome if every response is lost", outcomes(producer.enqueue([t.call("a", idempotencyKey="a")])), ["unknown"])
 
+    proxy.after = lambda exchange: None
+    expect("the outcome of a repeat with that key", outcomes(producer.enqueue([t.call("a", idempotencyKey="a")])), ["enqueued"])
+
     # A definite failure of a retry says nothing about the first attempt.
     lost = proxy.after = Once(lambda exchange: True, DROP)
     proxy.before = lambda exchange: NO_LEADER if lost.exchange else None
     expect("the outcome if the retries are rejected", outcomes(producer.enqueue([t.call("b")])), ["unknown"])
 
-    def drop_and_close(exchange):
+    def close_and_drop(exchange):
         proxy.close()
         return DROP
 
-    proxy.before, proxy.after = lambda exchange: None, drop_and_close
-    producer = t.producer(servers=[proxy.url], retry_ms=SHORT_RETRY_MS)  # The first one may have an open connection.
+    proxy.before, proxy.after = lambda exchange: None, close_and_drop
     expect("the outcome if the retries cannot connect", outcomes(producer.enqueue([t.call("c")])), ["unknown"])
-
-    repeated = t.producer().enqueue([t.call("a", idempotencyKey="a")])
-    expect("the outcome of a repeat with the caller's key", outcomes(repeated), ["enqueued"])
     expect("the jobs", t.names(t.queue), ["a", "b", "c"])
 
 
@@ -69,7 +68,8 @@ def outcome_failed(t):
     [result] = producer.enqueue([t.call("b")])
     expect("the result without a leader", (result["outcome"], result["code"]), ("failed", "no_leader"))
 
-    [result] = t.producer().enqueue([t.call("c", queue="another-team")])
+    proxy.before = lambda exchange: None
+    [result] = producer.enqueue([t.call("c", queue="another-team")])
     expect("the result for a forbidden queue", (result["outcome"], result["code"]), ("failed", "forbidden"))
     expect("the jobs", t.names(t.queue), [])
 

@@ -1,5 +1,6 @@
 """An HTTP proxy in front of one node, which records requests and loses those that a scenario selects."""
 
+import contextlib
 import http.client
 import http.server
 import json
@@ -60,6 +61,7 @@ class Proxy:
         self.exchanges = []
         self.lock = threading.Lock()
         self._listener = None
+        self._connections = set()
 
     def open(self):
         self._listener = socket.create_server(("127.0.0.1", self.port), backlog=128)
@@ -67,10 +69,13 @@ class Proxy:
         return self
 
     def close(self):
-        """Refuses new connections."""
+        """Closes all connections and refuses new ones."""
         listener, self._listener = self._listener, None
         if listener:
             listener.shutdown(socket.SHUT_RDWR)
+        for connection in list(self._connections):
+            with contextlib.suppress(OSError):  # The connection may have just ended.
+                connection.shutdown(socket.SHUT_RDWR)
 
     def _accept(self, listener):
         with listener:
@@ -81,6 +86,7 @@ class Proxy:
                     if self._listener is listener:
                         raise
                     return
+                self._connections.add(connection)
                 threading.Thread(target=self._serve, args=[connection, address], daemon=True).start()
 
     def _serve(self, connection, address):
@@ -89,6 +95,8 @@ class Proxy:
                 _Handler(connection, address, self)
             except ConnectionError:
                 pass  # Clients abandon long polls, and scenarios kill clients and nodes.
+            finally:
+                self._connections.discard(connection)
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):

@@ -107,6 +107,9 @@ class Trial:
 
         return until("another worker starts the job", started)[0]
 
+    def count(self, queue, state):
+        return self.cluster.call("GET", f"/v1/queues/{queue}")["counts"][state]
+
     def names(self, queue):
         """Returns the sorted `name` fields of the payloads in the queue."""
         return sorted(job["payload"]["name"] for job in self.cluster.jobs(queue))

@@ -27,5 +27,5 @@ def until(claim, probe):
     while not (value := probe()):
         if time.monotonic() > deadline:
             raise Failure(f"timed out waiting until {claim}")
-        time.sleep(0.05)
+        time.sleep(0.1)
     return value

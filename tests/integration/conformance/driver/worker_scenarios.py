@@ -8,50 +8,30 @@ from trial import SHORT_LEASE_MS, milliseconds
 from waiting import expect, require, until
 
 
-def lease_response_lost(t):
-    job_id = t.enqueue()
-    proxy = t.proxy().open()
-    proxy.after = Once(lambda exchange: exchange.granted, DROP)
-    worker = t.worker(servers=[proxy.url])
-    t.expect_one_attempt(job_id)
-    worker.stop()
-    require("a response was dropped", proxy.after.exchange)
-    expect("the number of runs", len(worker.events("started")), 1)
-
-
-def _ack_is_disturbed(t, proxy, rule):
-    """The second job shows that the worker continues, and that it keeps a job that was leased together with the ack."""
-    follow_ups = t.new_queue("then", shard=0)
-    jobs = [t.enqueue(then=[follow_ups]), t.enqueue(then=[follow_ups])]
-    worker = t.worker(servers=[proxy.url])
-    for job_id in jobs:
-        t.expect_one_attempt(job_id)
-    worker.stop()
-    require("an ack was disturbed", rule.exchange)
-    expect("the runs", [event["id"] for event in worker.events("started")], jobs)
-    expect("the follow-up jobs", t.names(follow_ups), t.names(t.queue))
-
-
-def ack_response_lost(t):
-    proxy = t.proxy().open()
-    proxy.after = Once(lambda exchange: exchange.acks, DROP)
-    _ack_is_disturbed(t, proxy, proxy.after)
-
-
-def ack_request_lost(t):
-    proxy = t.proxy().open()
-    proxy.before = Once(lambda exchange: exchange.acks, DROP)
-    _ack_is_disturbed(t, proxy, proxy.before)
-
-
-def ack_not_applied(t):
+def lease_and_ack_lost(t):
     def not_applied(exchange):
         results = {"results": [{"token": ack["token"], "status": "not_applied"} for ack in exchange.acks]}
         return 200, results | ({"jobs": []} if exchange.path == "/v1/leases" else {})
 
+    faults = [
+        ("the response to a lease request is lost", "after", Once(lambda exchange: exchange.granted, DROP)),
+        ("the response to an ack is lost", "after", Once(lambda exchange: exchange.acks, DROP)),
+        ("an ack is lost", "before", Once(lambda exchange: exchange.acks, DROP)),
+        ("an ack is not applied", "before", Once(lambda exchange: exchange.acks, not_applied)),
+    ]
+    follow_ups = t.new_queue("then", shard=0)
     proxy = t.proxy().open()
-    proxy.before = Once(lambda exchange: exchange.acks, not_applied)
-    _ack_is_disturbed(t, proxy, proxy.before)
+    worker = t.worker(servers=[proxy.url])
+    jobs = []
+    for fault, stage, rule in faults:
+        setattr(proxy, stage, rule)
+        # The second job may be leased together with the ack of the first, and must not be lost with it.
+        jobs += [t.enqueue(then=[follow_ups]), t.enqueue(then=[follow_ups])]
+        until(f"the jobs succeed although {fault}", lambda: rule.exchange and t.count(t.queue, "succeeded") == len(jobs))
+    worker.stop()
+    expect("the attempts that the jobs used", [job["attempt"] for job in t.cluster.jobs(t.queue)], [1] * len(jobs))
+    expect("the runs", sorted(event["id"] for event in worker.events("started")), jobs)
+    expect("the follow-up jobs", t.names(follow_ups), t.names(t.queue))
 
 
 def sigterm_finishes_short_job(t):
@@ -155,8 +135,5 @@ SCENARIOS = [
     lease_extended,
     sigterm_releases_long_job,
     sigterm_finishes_short_job,
-    lease_response_lost,
-    ack_response_lost,
-    ack_request_lost,
-    ack_not_applied,
+    lease_and_ack_lost,
 ]

@@ -1,0 +1,137 @@
+"""The Python program of the conformance suite. ../README.md describes its command line and its events.
+
+The first argument is `asyncio` for AsyncClient and `async def` handlers, or `threads` for Client and plain handlers.
+"""
+
+import asyncio
+import json
+import os
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+
+import raftqueue
+
+_print_lock = threading.Lock()
+
+
+def emit(event, **fields):
+    with _print_lock:
+        print(json.dumps({"event": event, **fields}), flush=True)
+
+
+def enqueue_options(call):
+    unique = raftqueue.Unique(call["uniqueKey"], on_conflict="reject") if "uniqueKey" in call else None
+    return {"type": "task", "priority": call.get("priority"), "unique": unique, "idempotency_key": call.get("idempotencyKey")}
+
+
+@contextmanager
+def reporting_errors(call):
+    try:
+        yield
+    except raftqueue.OutcomeUnknownError as error:
+        emit("result", name=call["name"], outcome="unknown", code=error.code)
+    except raftqueue.RequestFailedError as error:
+        emit("result", name=call["name"], outcome="failed", code=error.code)
+
+
+async def produce_with_asyncio(retry_seconds):
+    async def enqueue(call):
+        with reporting_errors(call):
+            job = await client.enqueue(call["queue"], call["payload"], **enqueue_options(call))
+            emit("result", name=call["name"], outcome="enqueued", id=job.id)
+
+    async with raftqueue.AsyncClient(retry_for=retry_seconds) as client, asyncio.TaskGroup() as tasks:
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            for call in json.loads(line):
+                tasks.create_task(enqueue(call))
+
+
+def produce_with_threads(retry_seconds):
+    def enqueue(call):
+        with reporting_errors(call):
+            job = client.enqueue(call["queue"], call["payload"], **enqueue_options(call))
+            emit("result", name=call["name"], outcome="enqueued", id=job.id)
+
+    with raftqueue.Client(retry_for=retry_seconds) as client, ThreadPoolExecutor(20) as threads:
+        for future in [threads.submit(enqueue, call) for line in sys.stdin for call in json.loads(line)]:
+            future.result()
+
+
+@contextmanager
+def running(handler, job):
+    """Performs the steps before the gate, and reports a cancellation."""
+    emit("started", id=job.id, handler=handler, fence=job.fence)
+    if "progress" in job.payload:
+        job.set_progress(job.payload["progress"])
+    if "log" in job.payload:
+        job.log(job.payload["log"])
+    try:
+        yield
+    except asyncio.CancelledError:
+        emit("cancelled", id=job.id)
+        if not job.payload.get("ignoreCancellation"):
+            raise
+
+
+def is_gate_closed(job):
+    return "gate" in job.payload and not os.path.exists(job.payload["gate"])
+
+
+def finish(job):
+    for queue in job.payload.get("then", []):
+        job.then(queue, {"name": job.payload["name"], "fence": job.fence})
+    match job.payload.get("outcome"):
+        case "throw":
+            raise RuntimeError("failed on purpose")
+        case "dead":
+            raise raftqueue.PermanentError("failed on purpose")
+        case "retry":
+            raise raftqueue.RetryError("failed on purpose", delay=job.payload["delayMs"] / 1000)
+        case "reschedule":
+            return raftqueue.Reschedule(job.payload["delayMs"] / 1000)
+    return {"fence": job.fence}
+
+
+async def handle_with_asyncio(handler, job):
+    with running(handler, job):
+        while is_gate_closed(job):
+            await asyncio.sleep(0.05)
+    return finish(job)
+
+
+def handle_with_threads(handler, job):
+    with running(handler, job):
+        while is_gate_closed(job):
+            time.sleep(0.05)
+            job.raise_if_cancelled()
+    return finish(job)
+
+
+def work(handle, queues, types, concurrency, lease_ms, grace_ms):
+    worker = raftqueue.Worker(
+        queues.split(","), concurrency=int(concurrency), lease=int(lease_ms) / 1000, grace_period=int(grace_ms) / 1000
+    )
+    for job_type in types.split(","):
+        worker.handler(job_type)(partial(handle, job_type))
+    try:
+        worker.run()
+    except raftqueue.RaftQueueError as error:
+        emit("error", code=error.code)
+        raise
+
+
+match sys.argv[1:]:
+    case ["asyncio", "produce", retry_ms]:
+        asyncio.run(produce_with_asyncio(int(retry_ms) / 1000))
+    case ["threads", "produce", retry_ms]:
+        produce_with_threads(int(retry_ms) / 1000)
+    case ["asyncio", "work", *arguments]:
+        work(handle_with_asyncio, *arguments)
+    case ["threads", "work", *arguments]:
+        work(handle_with_threads, *arguments)
+    case _:
+        sys.exit("Usage: program.py asyncio|threads (produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS)")

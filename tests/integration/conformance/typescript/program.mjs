@@ -1,0 +1,73 @@
+// The program of the conformance suite for the TypeScript client. ../README.md describes its command line and its events.
+import { existsSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { OutcomeUnknownError, PermanentError, RaftQueue, RequestError, RetryAfterError } from "raftqueue";
+
+const emit = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
+
+async function enqueue(client, { name, queue, payload, priority, uniqueKey, idempotencyKey }) {
+  const unique = uniqueKey && { key: uniqueKey, onConflict: "reject" };
+  try {
+    const { id } = await client.enqueue(queue, { type: "task", payload, priority, unique }, { idempotencyKey });
+    emit("result", { name, outcome: "enqueued", id });
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    emit("result", { name, outcome: error instanceof OutcomeUnknownError ? "unknown" : "failed", code: error.code });
+  }
+}
+
+async function produce(retryMs) {
+  const client = new RaftQueue({ retryForMs: Number(retryMs) });
+  for await (const line of createInterface({ input: process.stdin })) {
+    for (const call of JSON.parse(line)) void enqueue(client, call);
+  }
+}
+
+async function handle(handler, job) {
+  const { id, fence, payload } = job;
+  emit("started", { id, handler, fence });
+  if (payload.progress) job.setProgress(payload.progress);
+  if (payload.log) job.log(payload.log);
+  try {
+    while (payload.gate && !existsSync(payload.gate)) await sleep(50, undefined, { signal: job.signal });
+  } catch (error) {
+    emit("cancelled", { id });
+    if (!payload.ignoreCancellation) throw error;
+  }
+
+  for (const queue of payload.then ?? []) job.followUp(queue, { payload: { name: payload.name, fence } });
+  switch (payload.outcome) {
+    case "throw":
+      throw new Error("failed on purpose");
+    case "dead":
+      throw new PermanentError("failed on purpose");
+    case "retry":
+      throw new RetryAfterError("failed on purpose", payload.delayMs);
+    case "reschedule":
+      return job.reschedule({ delayMs: payload.delayMs });
+    default:
+      return { fence };
+  }
+}
+
+async function work(queues, types, concurrency, leaseMs, graceMs) {
+  try {
+    await new RaftQueue().work({
+      queues: queues.split(","),
+      handlers: Object.fromEntries(types.split(",").map((type) => [type, (job) => handle(type, job)])),
+      concurrency: Number(concurrency),
+      leaseMs: Number(leaseMs),
+      gracePeriodMs: Number(graceMs),
+    });
+  } catch (error) {
+    emit("error", { code: error.code });
+    console.error(error);
+    process.exitCode = 1;
+  }
+}
+
+const [command, ...args] = process.argv.slice(2);
+if (command === "produce") await produce(...args);
+else if (command === "work") await work(...args);
+else throw new Error("Usage: produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS");

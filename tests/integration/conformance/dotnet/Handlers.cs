@@ -5,7 +5,7 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Conformance;
 
-/// <summary>The payload, which tells the handler what to do.</summary>
+/// <summary>A script is the payload of a job, and lists the steps that its handler performs.</summary>
 internal sealed record Script(
     string Name,
     JsonElement? Progress = null,

@@ -74,7 +74,9 @@ def run_all(arguments):
 
 def main():
     arguments = parse_arguments()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    # A shell's background job ignores SIGINT, and the programs would inherit that unless the driver installs a handler.
+    for number in signal.SIGTERM, signal.SIGINT:
+        signal.signal(number, signal.default_int_handler)
     exit_code = 0
     try:
         run_all(arguments)

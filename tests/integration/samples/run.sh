@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs each sample against a cluster, as described in the sample's header comment.
-# Usage: run.sh. Needs python3-httpx, jq and node. Ends with "N passed, N failed".
+# Usage: run.sh. Needs python3-httpx, jq, node and npm. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 port="${RAFTQUEUE_SAMPLES_PORT:-18701}"
@@ -38,26 +38,20 @@ publish "$scratch/bin"
 start dev "$scratch/bin/raftqueue" dev --port "$port" --data "$scratch/data"
 await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
 
-# The worker must stop a cancelled job, complete a valid one and report why an invalid one failed. Its first server is down.
-worker_handles_jobs() { # worker_handles_jobs NAME COMMAND…
-  local name="$1" good bad long
-  shift
-  start "$name" "$@" http://127.0.0.1:1 "$node"
-  long="$("$scratch/bin/raftqueue" enqueue thumbnails '{"file":"long.gif","frames":9000}' --server "$node" --json |
-    grep -o '"id":"[^"]*' | cut -d'"' -f4)"
-  prints '"state":"leased"' curl -fsS "$node/v1/jobs/$long" &&
-    curl -fsS -X DELETE "$node/v1/jobs/$long" >"$scratch/output" || return 1
-  good="$("$scratch/bin/raftqueue" enqueue thumbnails '{"file":"a.png"}' --server "$node" --json |
-    grep -o '"id":"[^"]*' | cut -d'"' -f4)"
-  prints a-small.png curl -fsS "$node/v1/jobs/$good" || return 1
-  bad="$(curl -fsS "$node/v1/queues/thumbnails/jobs" -H 'Content-Type: application/json' \
-    -d '{"payload":{},"maxAttempts":1}' | grep -o '"id":"[^"]*' | cut -d'"' -f4)"
-  prints '"state":"dead"' curl -fsS "$node/v1/jobs/$bad" || return 1
-  grep -q "\"worker\":\"$name\"" "$scratch/output" || return 1
-  kill "${running[-1]}" && wait "${running[-1]}"
-  unset 'running[-1]'
+thumbnail_is_made() {
+  local url="http://127.0.0.1:$((port + 4))" location
+  tests/scripts/typescript-client.sh "$scratch/node" >"$scratch/output" 2>&1 && cp samples/node/*.mjs "$scratch/node" || return 1
+  start node-web env RAFTQUEUE_SERVER="$servers" PORT=$((port + 4)) node "$scratch/node/server.mjs"
+  prints Listening cat "$scratch/node-web.log" || return 1
+  [ "$(curl -sS -o "$scratch/output" -w '%{http_code}' -X POST "$url/thumbnails")" = 400 ] || return 1
+  prints "HTTP/1.1 202" curl -isS -X POST "$url/thumbnails?file=cat.png" || return 1
+  location="$(sed -n 's/^Location: \(.*\)\r$/\1/p' "$scratch/output")"
+  prints '"state":"ready"' curl -fsS "$url$location" || return 1
+  start node-worker env RAFTQUEUE_SERVER="$servers" node "$scratch/node/worker.mjs"
+  prints '"file":"cat-small.png"' curl -fsS "$url$location" || return 1
+  kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]'
 }
-check "the Node.js worker handles jobs" worker_handles_jobs node node samples/node/worker.mjs
+check "the Node.js endpoint returns a status URL, and its worker makes the thumbnail" thumbnail_is_made
 
 export_runs() {
   start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --RaftQueueServers "$servers"

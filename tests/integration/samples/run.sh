@@ -82,7 +82,8 @@ site_is_crawled() {
   await 60 pages_are 'map(select(.runs >= 2)) | length >= 4' && await 60 pages_are 'any(.state == "dead")' || return 1
   kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]' || return 1
   pages_are "all(.group == \"$host\" and .state != \"leased\") and
-    ([.[].payload | ltrimstr(\"http://$host\") | select(. != \"/b/missing.html\")] | sort) == [\"/\", \"/a.html\", \"/b\", \"/b/\"]"
+    ([.[].payload | ltrimstr(\"http://$host\") | select(. != \"/b/missing.html\")] | sort) ==
+    [\"/\", \"/a.html\", \"/b\", \"/b/\"]"
 }
 check "the Python crawler keeps one job for each page, and revisits it" site_is_crawled
 

@@ -86,5 +86,5 @@ class RunningJob(Job):
 
 
 def _snapshot(value: object) -> Any:
-    """Copies a value, so that the handler can go on changing it, and gets the error if the value is not valid JSON."""
+    """Copies a value, so that later changes do not affect it. An invalid JSON value raises an error in the handler."""
     return json.loads(encode(value))

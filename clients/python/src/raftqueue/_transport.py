@@ -58,7 +58,10 @@ class Cluster:
         if token is not None and not _HEADER_VALUE.fullmatch(token):
             raise ValueError("The token is empty, or has surrounding spaces or characters other than printable ASCII.")
         self.headers = {} if token is None else {"Authorization": f"Bearer {token}"}
-        self.tls = ssl.create_default_context(cafile=ca_file or os.environ.get("RAFTQUEUE_CA") or None)
+        if ca_file or any(server.startswith("https:") for server in self.servers):
+            self.tls = ssl.create_default_context(cafile=ca_file or os.environ.get("RAFTQUEUE_CA") or None)
+        else:  # Loading the system's certificate authorities is slow.
+            self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
 
 def _token_from_environment() -> str | None:

@@ -3,6 +3,7 @@ using RaftQueue.Extensions.Hosting;
 
 namespace Exports;
 
+[JobOptions(Queue = "exports", MaxAttempts = 5, TimeoutSeconds = 600)]
 public sealed record Export(int Customer);
 
 public sealed record ExportResult(string File, int Rows);

@@ -1,19 +1,13 @@
 // A web application that responds immediately and does the work in the background, as a storage service does for long exports:
 //   POST /exports {"customer":7}  → 202 with the URL to poll
 //   GET /exports/ID               → the progress, and finally the result
+// The cluster's address is ConnectionStrings:queue in appsettings.json. The AppHost in samples/aspire sets it instead.
 using Exports;
 using RaftQueue.Client;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-builder.Services.AddRaftQueue(_ => new RaftQueueClientOptions
-{
-    Servers =
-    [
-        .. (builder.Configuration["RaftQueueServers"] ?? "http://127.0.0.1:8001").Split(',').Select(server => new Uri(server)),
-    ],
-});
-builder.Services.AddJobHandler<Export, ExportHandler>("exports", worker => worker with { Concurrency = 5 });
-builder.Services.AddHealthChecks().AddRaftQueue();
+builder.AddRaftQueueClient("queue");
+builder.Services.AddJobHandler<Export, ExportHandler>(configure: worker => worker with { Concurrency = 5 });
 WebApplication app = builder.Build();
 
 app.Use(
@@ -35,7 +29,7 @@ app.Use(
 
 app.MapPost("/exports", async (Export export, RaftQueueClient queue) =>
 {
-    EnqueuedJob job = await queue.EnqueueAsync("exports", export);
+    EnqueuedJob job = await queue.EnqueueAsync(export);
     return Results.Accepted($"/exports/{job.Id}", new { job.Id });
 });
 

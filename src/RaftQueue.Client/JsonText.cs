@@ -16,6 +16,9 @@ public readonly record struct JsonText
     internal const string NeedsReflection =
         "In trimmed or Native AOT applications, use the overload that accepts a JsonTypeInfo.";
 
+    private const string GuardedByFeatureSwitch =
+        "Trimmed and Native AOT applications disable reflection-based serialization, which removes the branch that uses it.";
+
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     // A string, a Utf8Text, or null for the default value.
@@ -77,12 +80,46 @@ public readonly record struct JsonText
     public static JsonText From<T>(T value, JsonTypeInfo<T> jsonTypeInfo) => new(JsonSerializer.Serialize(value, jsonTypeInfo));
 
     /// <summary>Serializes a job's payload with the properties of its runtime type.</summary>
-    [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     internal static JsonText FromPayload<T>(T payload, JsonSerializerOptions? options)
     {
-        options ??= DefaultOptions;
-        options.MakeReadOnly(populateMissingResolver: true);
-        return FromPayload(payload, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+        // A serializer context need not include the declared type, such as object, if the payload has another type.
+        Type type = JobTypes.TypeOf(payload);
+        return PayloadOptions(options).TryGetTypeInfo(typeof(T), out JsonTypeInfo? declared)
+            ? FromPayload(payload, (JsonTypeInfo<T>)declared)
+            : new JsonText(JsonSerializer.Serialize(payload, GetPayloadInfo(type, options)));
+    }
+
+    /// <summary>Returns the serializer's metadata for a payload type.</summary>
+    /// <exception cref="NotSupportedException">The options have no metadata for the type, and cannot use reflection.</exception>
+    internal static JsonTypeInfo GetPayloadInfo(Type type, JsonSerializerOptions? options) =>
+        PayloadOptions(options).TryGetTypeInfo(type, out JsonTypeInfo? info)
+            ? info
+            : throw new NotSupportedException(
+                $"The client's Json option has no metadata for {type}. Add [JsonSerializable(typeof({type.Name}))] to its "
+                    + "JsonSerializerContext."
+            );
+
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = GuardedByFeatureSwitch)]
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = GuardedByFeatureSwitch)]
+    private static JsonSerializerOptions PayloadOptions(JsonSerializerOptions? options)
+    {
+        if (JsonSerializer.IsReflectionEnabledByDefault)
+        {
+            options ??= DefaultOptions;
+            options.MakeReadOnly(populateMissingResolver: true);
+            return options;
+        }
+
+        if (options?.TypeInfoResolver is null)
+        {
+            throw new NotSupportedException(
+                "Reflection-based JSON serialization is disabled in this application. Set the client's Json option to the "
+                    + "Options of a JsonSerializerContext that includes the payload types."
+            );
+        }
+
+        options.MakeReadOnly();
+        return options;
     }
 
     /// <summary>Serializes a job's payload with the properties of its runtime type, using the given metadata.</summary>
@@ -149,11 +186,10 @@ public readonly record struct JsonText
             ? JsonSerializer.Deserialize(utf8.Bytes, jsonTypeInfo)
             : JsonSerializer.Deserialize(Text, jsonTypeInfo);
 
-    [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    internal object? To(Type type, JsonSerializerOptions? options) =>
+    internal object? ToObject(JsonTypeInfo jsonTypeInfo) =>
         _text is Utf8Text utf8
-            ? JsonSerializer.Deserialize(utf8.Bytes, type, options ?? DefaultOptions)
-            : JsonSerializer.Deserialize(Text, type, options ?? DefaultOptions);
+            ? JsonSerializer.Deserialize(utf8.Bytes, jsonTypeInfo)
+            : JsonSerializer.Deserialize(Text, jsonTypeInfo);
 
     public bool Equals(JsonText other) => string.Equals(Text, other.Text, StringComparison.Ordinal);
 

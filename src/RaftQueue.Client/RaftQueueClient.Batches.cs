@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json;
 
@@ -22,8 +21,9 @@ public sealed partial class RaftQueueClient
     /// <param name="queue">The queue name. The queue is created if it does not exist.</param>
     /// <param name="jobs">The jobs, which can run concurrently.</param>
     /// <param name="continuation">
-    /// The continuation. It uses the same queue unless its <see cref="NewJob.Queue"/> is set. If one of the jobs dies, the
-    /// continuation also dies, unless its <see cref="NewJob.OnDependencyFailure"/> specifies otherwise.
+    /// The continuation. It uses the same queue unless its <see cref="NewJob.Queue"/> is set or its payload's type declares a
+    /// queue. If one of the jobs dies, the continuation also dies, unless its <see cref="NewJob.OnDependencyFailure"/> specifies
+    /// otherwise.
     /// </param>
     /// <param name="idempotencyKey">
     /// An optional key of at most 120 characters. Repeating the call with the same key and jobs, even from another process,
@@ -51,7 +51,7 @@ public sealed partial class RaftQueueClient
         List<string> dependsOn = [.. continuation.DependsOn ?? []];
         if (dependsOn.Count + jobs.Count > MaxDependencies)
             throw new ArgumentException($"A job can depend on at most {MaxDependencies} other jobs.", nameof(jobs));
-        string lastQueue = continuation.Queue ?? queue;
+        string lastQueue = continuation.Queue ?? continuation.DeclaredQueue ?? queue;
         NewJob last = continuation with { Queue = null };
         if (jobs.Count == 0)
             return await EnqueueAsync(lastQueue, last, idempotencyKey, cancellationToken: cancellationToken)
@@ -103,36 +103,6 @@ public sealed partial class RaftQueueClient
             };
         }
     }
-
-    /// <summary>
-    /// Enqueues a job that starts after another job has succeeded: <c>await client.ContinueWithAsync(video.Id, "mail", new
-    /// Ready(video.Id))</c>. To wait for several jobs, or to also run after a failure, see <see cref="NewJob.DependsOn"/>.
-    /// </summary>
-    /// <param name="jobId">The id of the job to wait for, which can be in any queue.</param>
-    /// <param name="queue">The queue of the new job. The queue is created if it does not exist.</param>
-    /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
-    /// <param name="options">Additional settings for the new job.</param>
-    /// <param name="cancellationToken">Cancels the wait. The job may still be enqueued.</param>
-    /// <exception cref="RaftQueueException">
-    /// The server rejected the job, for example because <paramref name="jobId"/> does not exist, or could not be reached in time.
-    /// </exception>
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public Task<EnqueuedJob> ContinueWithAsync<T>(
-        string jobId,
-        string queue,
-        T payload,
-        NewJob? options = null,
-        CancellationToken cancellationToken = default
-    ) =>
-        EnqueueAsync(
-            queue,
-            payload,
-            (options ?? new NewJob()) with
-            {
-                DependsOn = [.. options?.DependsOn ?? [], jobId],
-            },
-            cancellationToken
-        );
 
     private static List<List<NewJob>> SplitIntoRequests(IReadOnlyList<NewJob> jobs)
     {

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
@@ -48,6 +46,12 @@ public sealed partial class RaftQueueClient
         _options.EnqueueFilter is null
             ? SendAsync(queue, job, idempotencyKey, wait, cancellationToken)
             : FilterAndSendAsync(queue, job, idempotencyKey, wait, cancellationToken);
+
+    /// <inheritdoc cref="EnqueueAsync(string, NewJob, string?, TimeSpan?, CancellationToken)"/>
+    // Without this overload, the call would compile with the queue's name as the payload and the job as its options.
+    [OverloadResolutionPriority(1)]
+    public Task<EnqueuedJob> EnqueueAsync(string queue, NewJob job, CancellationToken cancellationToken) =>
+        EnqueueAsync(queue, job, idempotencyKey: null, wait: null, cancellationToken);
 
     private async Task<EnqueuedJob> FilterAndSendAsync(
         string queue,
@@ -319,65 +323,6 @@ public sealed partial class RaftQueueClient
             )
             .ConfigureAwait(false);
         Telemetry.CountSent(queue, count);
-    }
-
-    /// <summary>
-    /// Enqueues an object as a JSON payload: <c>await client.EnqueueAsync("mail", new Mail("ada@example.org"))</c>. The job's
-    /// <see cref="JobSettings.Type"/> is the name of the object's runtime type; see <see cref="JobTypes.NameOf"/>.
-    /// </summary>
-    /// <param name="queue">The queue name. The queue is created if it does not exist.</param>
-    /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
-    /// <param name="options">Additional settings for the job.</param>
-    /// <param name="cancellationToken">Cancels the wait. The job may still be enqueued.</param>
-    /// <exception cref="RaftQueueException">The server rejected the job, or could not be reached in time.</exception>
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public Task<EnqueuedJob> EnqueueAsync<T>(
-        string queue,
-        T payload,
-        NewJob? options = null,
-        CancellationToken cancellationToken = default
-    ) => EnqueueAsync(queue, ToJob(payload, options), cancellationToken: cancellationToken);
-
-    /// <summary>Enqueues an object as a JSON payload, using source-generated serialization.</summary>
-    /// <exception cref="NotSupportedException">
-    /// The payload has a derived type that the serializer context does not include.
-    /// </exception>
-    public Task<EnqueuedJob> EnqueueAsync<T>(
-        string queue,
-        T payload,
-        JsonTypeInfo<T> jsonTypeInfo,
-        NewJob? options = null,
-        CancellationToken cancellationToken = default
-    ) =>
-        EnqueueAsync(
-            queue,
-            ToJob(JsonText.FromPayload(payload, jsonTypeInfo), JobTypes.TypeOf(payload), options),
-            cancellationToken: cancellationToken
-        );
-
-    /// <summary>
-    /// Deserializes the payload of a job that was enqueued with
-    /// <see cref="EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
-    /// </summary>
-    /// <exception cref="JsonException">The payload is missing or is not compatible with the type.</exception>
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public T ReadPayload<T>(Job job)
-    {
-        Type type = JobTypes.DerivedTypesOf(typeof(T)).GetValueOrDefault(job.Type ?? "", typeof(T));
-        return (T)(
-            (job.Payload ?? default).To(type, _options.Json)
-            ?? throw new JsonException($"Job {job.Id} of queue {job.Queue} has no payload; a {typeof(T).Name} was expected.")
-        );
-    }
-
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    internal NewJob ToJob<T>(T payload, NewJob? options) =>
-        ToJob(JsonText.FromPayload(payload, _options.Json), JobTypes.TypeOf(payload), options);
-
-    private static NewJob ToJob(JsonText payload, Type type, NewJob? options)
-    {
-        options ??= new NewJob();
-        return options with { Payload = payload, Type = options.Type ?? JobTypes.NameOf(type) };
     }
 
     private static ApiRequest EnqueueRequest<T>(

@@ -22,7 +22,8 @@ public sealed record RaftQueueClientOptions
 
     /// <summary>
     /// The options for serializing and deserializing payloads. By default, names are camelCase, and a payload that lacks a
-    /// required constructor parameter is an error.
+    /// required constructor parameter is an error. A trimmed or Native AOT application must set this to the <c>Options</c> of a
+    /// source-generated <c>JsonSerializerContext</c>.
     /// </summary>
     public JsonSerializerOptions? Json { get; init; }
 

@@ -1,13 +1,22 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>
-/// Reports healthy if a node responds and knows a leader, and the application's workers are able to lease jobs.
+/// Reports healthy if a node responds and knows a leader, the client's workers are able to lease jobs, and its schedules have
+/// not failed to be stored.
 /// </summary>
-internal sealed class ClusterHealthCheck(RaftQueueClient client, FailingQueues failingQueues) : IHealthCheck
+internal sealed class ClusterHealthCheck(IServiceProvider services, string? clientName) : IHealthCheck
 {
+    private readonly RaftQueueClient _client = ClientRegistry.Resolve(services, clientName);
+
+    public static string DefaultName(string? clientName) => clientName is null ? "raftqueue" : $"raftqueue_{clientName}";
+
+    public static HealthCheckRegistration Registration(string name, string? clientName, HealthStatus? failureStatus) =>
+        new(name, services => new ClusterHealthCheck(services, clientName), failureStatus, tags: null);
+
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context,
         CancellationToken cancellationToken = default
@@ -17,12 +26,18 @@ internal sealed class ClusterHealthCheck(RaftQueueClient client, FailingQueues f
         {
             if (await FindProblemAsync(cancellationToken).ConfigureAwait(false) is { } problem)
                 return new HealthCheckResult(context.Registration.FailureStatus, problem);
-            foreach ((string queue, Exception error) in failingQueues)
+            foreach ((string queue, Exception error) in services.GetKeyedService<FailingQueues>(clientName) ?? [])
                 return new HealthCheckResult(
                     context.Registration.FailureStatus,
                     $"Cannot lease jobs from queue {queue}: {error.Message}",
                     error
                 );
+            foreach (DeclaredSchedule schedule in DeclaredSchedule.Of(services, clientName))
+            {
+                if (schedule.Error is { } error)
+                    return new HealthCheckResult(context.Registration.FailureStatus, schedule.Describe(error), error);
+            }
+
             return HealthCheckResult.Healthy();
         }
         catch (RaftQueueException exception)
@@ -37,13 +52,13 @@ internal sealed class ClusterHealthCheck(RaftQueueClient client, FailingQueues f
     {
         try
         {
-            ClusterInfo cluster = await client.GetClusterAsync(cancellationToken).ConfigureAwait(false);
+            ClusterInfo cluster = await _client.GetClusterAsync(cancellationToken).ConfigureAwait(false);
             return cluster.Shards.Any(shard => shard.Leader is null) ? $"Node {cluster.NodeId} reports no leader." : null;
         }
         catch (RaftQueueException exception) when (exception.Code == "forbidden")
         {
             // The token is valid but lacks the read role, which producers and workers do not otherwise need.
-            await client.CheckReadyAsync(cancellationToken).ConfigureAwait(false);
+            await _client.CheckReadyAsync(cancellationToken).ConfigureAwait(false);
             return null;
         }
     }

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using Microsoft.Extensions.DependencyInjection;
+using System.Text.Json.Serialization.Metadata;
 using RaftQueue.Client;
 
 namespace RaftQueue.Extensions.Hosting;
@@ -10,9 +10,11 @@ namespace RaftQueue.Extensions.Hosting;
 public sealed class JobContext
 {
     private readonly JobRun _run;
+    private readonly string? _clientName;
 
-    internal JobContext(JobRun run, IServiceProvider services)
+    internal JobContext(JobRun run, IServiceProvider services, string? clientName = null)
     {
+        _clientName = clientName;
         _run = run;
         Services = services;
     }
@@ -22,6 +24,9 @@ public sealed class JobContext
     /// dependencies.
     /// </summary>
     public IServiceProvider Services { get; }
+
+    /// <summary>Gets the client that leased the job, which is a keyed client if the handler is bound to one.</summary>
+    public RaftQueueClient Client => field ??= ClientRegistry.Resolve(Services, _clientName);
 
     /// <summary>Gets the full job, including its id, tags, headers and previous attempts.</summary>
     public Job Job => _run.Job;
@@ -57,7 +62,15 @@ public sealed class JobContext
     /// The results exceed the 8 MiB that a lease carries. Read them with <see cref="RaftQueueClient.ListDependenciesAsync"/>.
     /// </exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public IReadOnlyList<T?> GetDependencyResults<T>(JsonSerializerOptions? options = null)
+    public IReadOnlyList<T?> GetDependencyResults<T>(JsonSerializerOptions? options = null) =>
+        [.. GetDependencyResults().Select(result => result.To<T>(options))];
+
+    /// <inheritdoc cref="GetDependencyResults{T}(JsonSerializerOptions?)"/>
+    [OverloadResolutionPriority(-1)] // keeps a null argument unambiguous
+    public IReadOnlyList<T?> GetDependencyResults<T>(JsonTypeInfo<T> jsonTypeInfo) =>
+        [.. GetDependencyResults().Select(result => result.To(jsonTypeInfo))];
+
+    private IEnumerable<JsonText> GetDependencyResults()
     {
         if (Job.Dependencies.Any(job => job.ResultOmitted))
         {
@@ -66,7 +79,7 @@ public sealed class JobContext
             );
         }
 
-        return [.. Job.Dependencies.Select(job => (job.Result ?? default).To<T>(options))];
+        return Job.Dependencies.Select(job => job.Result ?? default);
     }
 
     /// <inheritdoc cref="JobRun.Then"/>
@@ -78,9 +91,17 @@ public sealed class JobContext
     /// Enqueues a follow-up job if this run succeeds. The payload is serialized as in
     /// <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
     /// </summary>
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
-    public void Then<T>(string queue, T payload, NewJob? options = null) =>
-        _run.Then(queue, Services.GetRequiredService<RaftQueueClient>().ToJob(payload, options));
+    public void Then<T>(string queue, T payload, NewJob? options = null) => _run.Then(queue, Client.ToJob(payload, options));
+
+    /// <summary>
+    /// Enqueues a follow-up job if this run succeeds, in the queue that its type declares with <see cref="JobOptionsAttribute"/>.
+    /// </summary>
+    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
+    public void Then<T>(T payload, NewJob? options = null)
+    {
+        (string queue, NewJob job) = Client.Route(payload, options);
+        _run.Then(queue, job);
+    }
 
     /// <inheritdoc cref="JobRun.ThenIfDead"/>
     // Prefers this overload to the generic one, so that a NewJob is never serialized as a payload.
@@ -88,9 +109,16 @@ public sealed class JobContext
     public void ThenIfDead(string queue, NewJob job) => _run.ThenIfDead(queue, job);
 
     /// <inheritdoc cref="JobRun.ThenIfDead"/>
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public void ThenIfDead<T>(string queue, T payload, NewJob? options = null) =>
-        _run.ThenIfDead(queue, Services.GetRequiredService<RaftQueueClient>().ToJob(payload, options));
+        _run.ThenIfDead(queue, Client.ToJob(payload, options));
+
+    /// <inheritdoc cref="JobRun.ThenIfDead"/>
+    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
+    public void ThenIfDead<T>(T payload, NewJob? options = null)
+    {
+        (string queue, NewJob job) = Client.Route(payload, options);
+        _run.ThenIfDead(queue, job);
+    }
 
     /// <summary>
     /// Gets or sets what happens to the job when the handler returns. The default is success. Alternatives include

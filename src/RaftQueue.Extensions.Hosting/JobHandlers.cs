@@ -47,6 +47,12 @@ internal sealed class JobHandlers
         /// <summary>The handler's class, for error messages.</summary>
         public Type? Handler { get; init; }
 
+        /// <summary>The payload's type, which the client must be able to deserialize.</summary>
+        public Type? Payload { get; init; }
+
+        /// <summary>The key of the client that leases the jobs, or null for the default client.</summary>
+        public string? ClientName { get; init; }
+
         /// <summary>The names of the derived types that the payload type declares for JSON polymorphism.</summary>
         public IReadOnlyList<string> DerivedTypes { get; init; } = [];
     }
@@ -56,12 +62,22 @@ internal sealed class JobHandlers
     /// <summary>The job types that have a handler.</summary>
     public IEnumerable<string> Types => _byType.Keys;
 
-    public static IReadOnlyList<JobHandlers> Of(IEnumerable<Registration> registrations) =>
+    /// <summary>Groups the handlers of one client by queue.</summary>
+    public static IReadOnlyList<JobHandlers> Of(IEnumerable<Registration> registrations, string? clientName = null) =>
         [
             .. registrations
+                .Where(handler => handler.ClientName == clientName)
                 .GroupBy(handler => handler.Queue, StringComparer.Ordinal)
                 .Select(queue => new JobHandlers(queue.Key, [.. queue])),
         ];
+
+    /// <summary>Fails at startup if a payload type cannot be deserialized, before its jobs use up their attempts.</summary>
+    /// <exception cref="NotSupportedException">The client's serializer options lack a payload type.</exception>
+    public void CheckPayloadTypes(RaftQueueClient client)
+    {
+        foreach (Type payload in _registrations.Select(handler => handler.Payload).OfType<Type>())
+            client.GetPayloadInfo(payload);
+    }
 
     public WorkerOptions Configure(WorkerOptions options) =>
         _registrations.Aggregate(options, (changed, registration) => registration.Configure?.Invoke(changed) ?? changed);
@@ -84,7 +100,7 @@ internal sealed class JobHandlers
     {
         using IDisposable capture = JobLoggerProvider.BeginCapture(run);
         await using AsyncServiceScope scope = services.CreateAsyncScope();
-        var context = new JobContext(run, scope.ServiceProvider);
+        var context = new JobContext(run, scope.ServiceProvider, handler.ClientName);
         int? followUpsBefore = null;
         Func<Task> handle = BuildPipeline(
             services,

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -7,10 +8,8 @@ namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>Runs one worker for each queue that has handlers, for the lifetime of the application.</summary>
 internal sealed class JobWorkers(
-    RaftQueueClient client,
     IEnumerable<JobHandlers.Registration> registrations,
     IServiceProvider services,
-    FailingQueues failingQueues,
     IOptions<HostOptions> host,
     ILogger<JobWorkers> logger
 ) : IHostedService, IDisposable
@@ -24,13 +23,26 @@ internal sealed class JobWorkers(
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
+        // No worker starts unless all registrations are valid.
+        QueueWorker[] workers =
+        [
+            .. registrations.Select(handler => handler.ClientName).Distinct(StringComparer.Ordinal).SelectMany(CreateWorkers),
+        ];
         _workers = Task.WhenAll(
-            JobHandlers
-                .Of(registrations)
-                .Select(handlers => new QueueWorker(client, handlers, services, failingQueues, logger))
-                .Select(worker => Task.Run(() => worker.RunAsync(_stop.Token, _abort.Token), CancellationToken.None))
+            workers.Select(worker => Task.Run(() => worker.RunAsync(_stop.Token, _abort.Token), CancellationToken.None))
         );
         return Task.CompletedTask;
+    }
+
+    private IEnumerable<QueueWorker> CreateWorkers(string? clientName)
+    {
+        RaftQueueClient client = ClientRegistry.Resolve(services, clientName);
+        FailingQueues failingQueues = services.GetRequiredKeyedService<FailingQueues>(clientName);
+        foreach (JobHandlers handlers in JobHandlers.Of(registrations, clientName))
+        {
+            handlers.CheckPayloadTypes(client);
+            yield return new QueueWorker(client, handlers, services, failingQueues, logger);
+        }
     }
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using RaftQueue.Client;
 using RaftQueue.Outbox;
@@ -9,8 +8,6 @@ namespace Microsoft.EntityFrameworkCore;
 /// <summary>Extension methods that enqueue jobs as part of an Entity Framework Core <c>SaveChanges</c> call.</summary>
 public static class RaftQueueOutboxExtensions
 {
-    private const string NeedsReflection = "Payloads are serialized using reflection.";
-
     /// <summary>
     /// Maps the outbox table so that <see cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/> can write to it.
     /// Call this method in <c>OnModelCreating</c>. The table is excluded from generated migrations; create it by passing the SQL
@@ -37,7 +34,6 @@ public static class RaftQueueOutboxExtensions
     /// such an id, call <c>SaveChanges</c> first and wrap both saves in a transaction.
     /// </param>
     /// <param name="options">Additional job options.</param>
-    [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static async Task EnqueueAsync<T>(
         this JobOutbox outbox,
         DbContext db,
@@ -45,6 +41,17 @@ public static class RaftQueueOutboxExtensions
         T payload,
         NewJob? options = null
     ) => db.Add(new OutboxJob { Queue = queue, Job = await outbox.ToTextAsync(queue, payload, options).ConfigureAwait(false) });
+
+    /// <summary>
+    /// Adds a job to the context's pending changes, for the queue that its type declares with <see cref="JobOptionsAttribute"/>.
+    /// </summary>
+    /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/>
+    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
+    public static Task EnqueueAsync<T>(this JobOutbox outbox, DbContext db, T payload, NewJob? options = null)
+    {
+        (string queue, NewJob job) = outbox.Route(payload, options);
+        return outbox.EnqueueAsync(db, queue, job);
+    }
 
     /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/>
     [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using RaftQueue.Client;
@@ -32,7 +31,6 @@ public sealed class JobOutbox(RaftQueueClient client)
     /// <see cref="NewJob.DependsOn"/> contains a <c>#name</c> reference instead of a job id.
     /// </exception>
     /// <exception cref="DbException">The database rejected the insert. Roll the transaction back.</exception>
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public Task EnqueueAsync<T>(
         DbConnection connection,
         DbTransaction transaction,
@@ -41,6 +39,21 @@ public sealed class JobOutbox(RaftQueueClient client)
         NewJob? options = null,
         CancellationToken cancellationToken = default
     ) => EnqueueAsync(connection, transaction, queue, client.ToJob(payload, options), cancellationToken);
+
+    /// <summary>Enqueues an object in the queue that its type declares with <see cref="JobOptionsAttribute"/>.</summary>
+    /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, NewJob?, CancellationToken)"/>
+    /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
+    public Task EnqueueAsync<T>(
+        DbConnection connection,
+        DbTransaction transaction,
+        T payload,
+        NewJob? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        (string queue, NewJob job) = Route(payload, options);
+        return EnqueueAsync(connection, transaction, queue, job, cancellationToken);
+    }
 
     /// <summary>Enqueues a job.</summary>
     /// <inheritdoc cref="EnqueueAsync{T}(DbConnection, DbTransaction, string, T, NewJob?, CancellationToken)"/>
@@ -64,7 +77,8 @@ public sealed class JobOutbox(RaftQueueClient client)
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
+    internal (string Queue, NewJob Job) Route<T>(T payload, NewJob? options) => client.Route(payload, options);
+
     internal Task<string> ToTextAsync<T>(string queue, T payload, NewJob? options) =>
         ToTextAsync(queue, client.ToJob(payload, options));
 

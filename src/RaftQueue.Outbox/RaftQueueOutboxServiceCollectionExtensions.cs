@@ -2,7 +2,7 @@ using System.Data.Common;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
 using RaftQueue.Outbox;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -11,8 +11,8 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class RaftQueueOutboxServiceCollectionExtensions
 {
     /// <summary>
-    /// Registers a <see cref="JobOutbox"/> and runs an <see cref="OutboxRelay"/> as a hosted service. Requires
-    /// <see cref="RaftQueueServiceCollectionExtensions.AddRaftQueue(IServiceCollection, string[])"/>.
+    /// Registers a <see cref="JobOutbox"/> and runs an <see cref="OutboxRelay"/> as a hosted service. A client must also be
+    /// registered.
     /// </summary>
     /// <param name="services">The application's service collection.</param>
     /// <param name="database">
@@ -21,21 +21,26 @@ public static class RaftQueueOutboxServiceCollectionExtensions
     /// <c>AddNpgsqlDataSource</c> or <c>AddMySqlDataSource</c>.
     /// </param>
     /// <param name="relay">Pass false if the relay runs elsewhere, for example as <c>raftqueue relay</c>.</param>
+    /// <param name="clientName">
+    /// The name of the keyed client to use, or null for the default client. The <see cref="JobOutbox"/> gets the same key. A
+    /// database has one outbox table, so each cluster needs its own database.
+    /// </param>
     public static IServiceCollection AddRaftQueueOutbox(
         this IServiceCollection services,
         Func<IServiceProvider, DbDataSource>? database = null,
-        bool relay = true
+        bool relay = true,
+        string? clientName = null
     )
     {
         services.AddLogging();
-        services.TryAddSingleton<JobOutbox>();
+        services.TryAddKeyedSingleton(clientName, (provider, _) => new JobOutbox(ClientRegistry.Resolve(provider, clientName)));
         if (!relay)
             return services;
         return services.AddSingleton<IHostedService>(provider =>
         {
             ILogger logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue.Outbox");
             DbDataSource source = database?.Invoke(provider) ?? provider.GetRequiredService<DbDataSource>();
-            return new RelayService(new OutboxRelay(source, provider.GetRequiredService<RaftQueueClient>(), logger), logger);
+            return new RelayService(new OutboxRelay(source, ClientRegistry.Resolve(provider, clientName), logger), logger);
         });
     }
 }

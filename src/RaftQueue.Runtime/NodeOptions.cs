@@ -33,6 +33,12 @@ public sealed record NodeOptions
     /// </summary>
     public bool Join { get; init; }
 
+    /// <summary>
+    /// Whether the addresses in <see cref="Members"/> take precedence over those in the log, for a development cluster that has
+    /// moved to other ports. Who is a member, and with which incarnation, is still determined by the log alone.
+    /// </summary>
+    public bool MembersMoved { get; init; }
+
     public int Shards { get; init; } = 1;
 
     /// <summary>The newest cluster version that the node supports. Tests lower it to act as the previous release.</summary>
@@ -107,4 +113,7 @@ public sealed record NodeOptions
     public int CheckpointLogMiB { get; init; } = 64;
 
     public long WalSegmentBytes { get; init; } = 64L * 1024 * 1024;
+
+    /// <summary>Returns the addresses that replace a member's stored ones, or null if the stored ones apply.</summary>
+    internal MemberOptions? MovedMember(NodeId id) => MembersMoved ? Members.FirstOrDefault(member => member.Id == id) : null;
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
@@ -17,9 +16,9 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     private readonly TestWorker _worker;
     private bool _isDisposed;
 
-    internal TestQueue(IServiceProvider services, TimeProvider time, JsonSerializerOptions? json)
+    internal TestQueue(IServiceProvider services, TimeProvider time, JsonSerializerOptions? json, string? clientName)
     {
-        IReadOnlyList<JobHandlers> queues = JobHandlers.Of(services.GetServices<JobHandlers.Registration>());
+        IReadOnlyList<JobHandlers> queues = JobHandlers.Of(services.GetServices<JobHandlers.Registration>(), clientName);
         _node = new InProcessNode(time);
         _handler = new ProgressFirstHandler(this, _node.CreateHandler());
         Client = new RaftQueueClient(
@@ -35,6 +34,18 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
             }
         );
         _worker = new TestWorker(Client, queues, services);
+        try
+        {
+            foreach (JobHandlers handlers in queues)
+                handlers.CheckPayloadTypes(Client);
+            foreach (DeclaredSchedule schedule in DeclaredSchedule.Of(services, clientName))
+                Put(schedule);
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
     }
 
     /// <summary>
@@ -75,7 +86,6 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     }
 
     /// <summary>Returns the payloads of a queue's jobs, excluding jobs of a type other than <typeparamref name="T"/>.</summary>
-    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public IReadOnlyList<T> Payloads<T>(string queue) =>
         ToList(
             Client
@@ -96,6 +106,19 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
     /// </exception>
     public Task<int> RunDueJobsAsync(CancellationToken cancellationToken = default) =>
         Task.Run(() => _worker.RunDueJobsAsync(MaxRuns, cancellationToken), cancellationToken);
+
+    private void Put(DeclaredSchedule declared)
+    {
+        NewSchedule schedule = declared.Create(Client);
+        try
+        {
+            Task.Run(() => Client.PutScheduleAsync(declared.Name, schedule)).GetAwaiter().GetResult();
+        }
+        catch (RaftQueueException exception)
+        {
+            throw new InvalidOperationException(declared.Describe(exception), exception);
+        }
+    }
 
     private static bool HasType(Job job, Type type) =>
         job.Type is null || job.Type == JobTypes.NameOf(type) || JobTypes.DerivedTypesOf(type).ContainsKey(job.Type);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using RaftQueue.Client;
 using RaftQueue.Extensions.Hosting;
 using RaftQueue.Testing;
@@ -15,24 +16,36 @@ public static class TestQueueServiceCollectionExtensions
     /// jobs run only when the test requests it. Call this after the application's own registrations, for example in
     /// <c>ConfigureTestServices</c>. The queue uses the registered <see cref="TimeProvider"/> as its clock.
     /// </summary>
-    /// <param name="json">The application's <see cref="RaftQueueClientOptions.Json"/>, if it sets that option.</param>
+    /// <remarks>
+    /// Each keyed client is replaced with a separate <see cref="TestQueue"/>, which is registered with the same key.
+    /// </remarks>
+    /// <param name="json">
+    /// The application's <see cref="RaftQueueClientOptions.Json"/>, if it passes that option to <c>AddRaftQueue</c>. The default
+    /// is the client's <see cref="RaftQueueClientSettings.Json"/>.
+    /// </param>
     public static IServiceCollection AddTestQueue(this IServiceCollection services, JsonSerializerOptions? json = null)
     {
-        services.RemoveAll<RaftQueueClient>();
-        foreach (
-            ServiceDescriptor workers in services
-                .Where(service =>
-                    service.ServiceType == typeof(IHostedService) && service.ImplementationType == typeof(JobWorkers)
-                )
-                .ToArray()
-        )
-            services.Remove(workers);
-        services.AddSingleton(provider => new TestQueue(
-            provider,
-            provider.GetService<TimeProvider>() ?? TimeProvider.System,
-            json
-        ));
+        foreach (ServiceDescriptor replaced in services.Where(IsClientOrWorkers).ToArray())
+            services.Remove(replaced);
+        services.TryAddSingleton<ClientRegistry.Replaced>();
+        services.AddSingleton(provider => Create(provider, json, clientName: null));
         services.AddSingleton(provider => provider.GetRequiredService<TestQueue>().Client);
+        services.AddKeyedSingleton(KeyedService.AnyKey, (provider, key) => Create(provider, json, key?.ToString()));
+        services.AddKeyedSingleton(KeyedService.AnyKey, (provider, key) =>
+            provider.GetRequiredKeyedService<TestQueue>(key).Client
+        );
         return services;
     }
+
+    private static bool IsClientOrWorkers(ServiceDescriptor service) =>
+        service.ServiceType == typeof(RaftQueueClient)
+        || (service.ServiceType == typeof(IHostedService) && service.ImplementationType == typeof(JobWorkers));
+
+    private static TestQueue Create(IServiceProvider services, JsonSerializerOptions? json, string? clientName) =>
+        new(
+            services,
+            services.GetService<TimeProvider>() ?? TimeProvider.System,
+            json ?? services.GetService<IOptionsMonitor<RaftQueueClientSettings>>()?.Get(clientName).Json,
+            clientName
+        );
 }

@@ -13,7 +13,7 @@ public sealed class GuideTests
         using System.Data.Common; using System.Security.Claims; using System.Text.Json; using Microsoft.AspNetCore.Http;
         using Microsoft.EntityFrameworkCore; using Microsoft.Extensions.DependencyInjection; using Microsoft.Extensions.Hosting; using Npgsql;
         using RaftQueue.Client; using RaftQueue.Extensions.Hosting; using RaftQueue.Outbox;
-        using Microsoft.Extensions.Logging.Abstractions;
+        using Microsoft.Extensions.Logging.Abstractions; using System.Text.Json.Serialization;
 
         record Welcome(string To); class WelcomeHandler : Handler<Welcome>;
         record Invoice(decimal Amount); class InvoiceHandler : Handler<Invoice>;
@@ -34,6 +34,15 @@ public sealed class GuideTests
         public class Order { public int Id; public long Fence; public string? Receipt; }
         public class ShopContext { public IQueryable<Order> Orders => throw new NotSupportedException(); }
         public class Setters<T> { public Setters<T> SetProperty<TValue>(Func<T, TValue> property, TValue value) => this; }
+
+        // What the source generator adds to a serializer context.
+        partial class AppJson() : JsonSerializerContext(null)
+        {
+            public static AppJson Default => new();
+            public System.Text.Json.Serialization.Metadata.JsonTypeInfo<ExportResult> ExportResult => null!;
+            public override System.Text.Json.Serialization.Metadata.JsonTypeInfo? GetTypeInfo(Type type) => null;
+            protected override JsonSerializerOptions? GeneratedSerializerOptions => null;
+        }
 
         public class Telemetry
         {
@@ -70,8 +79,16 @@ public sealed class GuideTests
         IReadOnlyList<string> blocks = Blocks(File.ReadAllText(Path.Combine(Repository.Root, "docs", "guides", guide)));
         Assert.NotEmpty(blocks);
         var source = new StringBuilder(Program).AppendLine();
+        List<SyntaxTree> programs = [];
         for (int number = 0; number < blocks.Count; number++)
         {
+            // A block with its own using directives is a whole program, whose types the other blocks can use.
+            if (CodeText.Parse(blocks[number]).Usings.Count > 0)
+            {
+                programs.Add(CSharpSyntaxTree.ParseText(blocks[number]));
+                continue;
+            }
+
             bool isTypes = CodeText.Parse(blocks[number]).Members.All(member => member is TypeDeclarationSyntax);
             bool isMethod = blocks[number].StartsWith("public async Task", StringComparison.Ordinal);
             string method = isMethod
@@ -83,10 +100,10 @@ public sealed class GuideTests
         string[] assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         CSharpCompilation compilation = CSharpCompilation.Create(
             "guide",
-            [CSharpSyntaxTree.ParseText(ImplicitUsings), CSharpSyntaxTree.ParseText(source.ToString())],
+            [CSharpSyntaxTree.ParseText(ImplicitUsings), CSharpSyntaxTree.ParseText(source.ToString()), .. programs],
             assemblies.Select(assembly => MetadataReference.CreateFromFile(assembly)),
             new CSharpCompilationOptions(
-                OutputKind.DynamicallyLinkedLibrary,
+                programs.Count > 0 ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary,
                 nullableContextOptions: NullableContextOptions.Enable
             )
         );

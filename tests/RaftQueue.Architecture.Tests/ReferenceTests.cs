@@ -21,7 +21,12 @@ public sealed class ReferenceTests
             "Spectre.Console",
             "System.CommandLine",
         ],
-        ["RaftQueue.Extensions.Hosting"] = ["Microsoft.Extensions.Diagnostics.HealthChecks", "Microsoft.Extensions.Hosting"],
+        ["RaftQueue.Extensions.Hosting"] =
+        [
+            "Microsoft.Extensions.Diagnostics.HealthChecks",
+            "Microsoft.Extensions.Hosting",
+            "OpenTelemetry.Api.ProviderBuilderExtensions",
+        ],
         ["RaftQueue.Import"] = ["StackExchange.Redis"],
         ["RaftQueue.JobService"] = ["Microsoft.Extensions.Caching.Memory"],
         ["RaftQueue.Kafka"] = ["Confluent.Kafka", "System.CommandLine"],
@@ -142,7 +147,8 @@ public sealed class ReferenceTests
             );
         string[] packages =
         [
-            .. AllowedPackages["RaftQueue.Extensions.Hosting"],
+            .. AllowedPackages["RaftQueue.Extensions.Hosting"]
+                .Where(name => name.StartsWith("Microsoft.", StringComparison.Ordinal)),
             .. AllowedPackages["RaftQueue.Outbox.EntityFrameworkCore"],
             "Microsoft.AspNetCore.TestHost",
         ];

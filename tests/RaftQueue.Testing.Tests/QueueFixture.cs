@@ -10,13 +10,15 @@ public abstract class QueueFixture : IAsyncLifetime
 {
     protected static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    protected QueueFixture()
+    protected QueueFixture(IJobFilter? filter = null)
     {
         IServiceCollection services = new ServiceCollection()
             .AddLogging()
             .AddSingleton<TimeProvider>(Clock)
             .AddSingleton(new Handler(this))
             .AddJobHandler<int, Handler>("work");
+        if (filter is not null)
+            services.AddSingleton(filter);
         services.AddHealthChecks().AddRaftQueue();
         Services = services.AddTestQueue().BuildServiceProvider();
     }

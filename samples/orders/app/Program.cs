@@ -5,11 +5,10 @@ using Orders;
 using RaftQueue.Client;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-builder.Services.AddRaftQueue((builder.Configuration["RaftQueueServers"] ?? "http://127.0.0.1:8001").Split(','));
+builder.AddRaftQueueClient("queue");
 builder.Services.AddJobHandler<Order, PaymentHandler>("payments");
 builder.Services.AddJobHandler<Order, ParcelHandler>("parcels");
 builder.Services.AddJobHandler<Order, ShipmentHandler>("shipments");
-builder.Services.AddHealthChecks().AddRaftQueue();
 WebApplication app = builder.Build();
 
 RaftQueueClient queue = app.Services.GetRequiredService<RaftQueueClient>();

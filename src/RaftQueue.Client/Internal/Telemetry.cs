@@ -9,9 +9,9 @@ namespace RaftQueue.Client;
 /// </summary>
 internal static class Telemetry
 {
+    public const string Name = "RaftQueue.Client";
     public const string JobTypeTag = "raftqueue.job.type";
 
-    private const string Name = "RaftQueue.Client";
     private const string TraceParent = "traceparent";
     private const string TraceState = "tracestate";
     private static readonly ActivitySource Source = new(Name);

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
@@ -9,17 +11,22 @@ namespace RaftQueue.Client;
 public sealed record NewJob : JobSettings
 {
     /// <summary>
-    /// Creates a job with this payload. The payload's runtime type determines the serialized properties and
-    /// <see cref="JobSettings.Type"/>; see <see cref="JobTypes.NameOf"/>.
+    /// Creates a job with this payload. The payload's runtime type determines the serialized properties,
+    /// <see cref="JobSettings.Type"/> (see <see cref="JobTypes.NameOf"/>) and the settings of <see cref="JobOptionsAttribute"/>.
     /// </summary>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public static NewJob Of<T>(T payload, JsonSerializerOptions? options = null) =>
-        new() { Payload = JsonText.FromPayload(payload, options), Type = JobTypes.NameOf(JobTypes.TypeOf(payload)) };
+        TypedJobs.Create(JsonText.FromPayload(payload, options), JobTypes.TypeOf(payload), options: null);
+
+    /// <summary>Creates a job with this payload, using source-generated serialization.</summary>
+    [OverloadResolutionPriority(-1)] // keeps a null argument unambiguous
+    public static NewJob Of<T>(T payload, JsonTypeInfo<T> jsonTypeInfo) =>
+        TypedJobs.Create(JsonText.FromPayload(payload, jsonTypeInfo), JobTypes.TypeOf(payload), options: null);
 
     /// <summary>
     /// The destination queue of a follow-up or continuation (see <see cref="Ack.Then"/> and
-    /// <see cref="RaftQueueClient.BatchAsync"/>). Other calls take the queue as an argument, and the server rejects this
-    /// property.
+    /// <see cref="RaftQueueClient.BatchAsync"/>), or of a call without a queue argument. If a call takes the queue as an
+    /// argument, the server rejects this property.
     /// </summary>
     public string? Queue { get; init; }
 
@@ -72,6 +79,9 @@ public sealed record NewJob : JobSettings
     /// </summary>
     [JsonInclude]
     internal string? Ref { get; init; }
+
+    /// <summary>The queue that the payload's type declares. It applies if the call names no queue, and is not sent.</summary>
+    internal string? DeclaredQueue { get; init; }
 
     /// <summary>
     /// Whether this job defines or uses a <see cref="Ref"/>, so that it must not share a request with the jobs of other callers.

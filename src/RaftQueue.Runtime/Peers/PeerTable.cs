@@ -70,7 +70,7 @@ internal sealed class PeerTable(NodeShared node)
             if (shard.Raft.Membership is not { } membership)
                 continue;
             foreach (MemberInfo member in membership.Outgoing.Concat(membership.Learners).Concat(membership.Voters))
-                peers[member.Id] = new PeerAddress(member.Id, member.PeerAddress);
+                peers[member.Id] = new PeerAddress(member.Id, node.Options.MovedMember(member.Id)?.Peer ?? member.PeerAddress);
         }
 
         foreach (MemberOptions member in node.Options.Members)

@@ -88,7 +88,8 @@ internal static class StatusReader
         }
 
         Handshake? peerHandshake = parts.Replica.Peers.HandshakeOf(member.Id);
-        return new MemberStatus(member.Id, member.HttpAddress, isVoter, match, lagMs, isSelf || peerHandshake is not null)
+        string http = parts.Shared.Options.MovedMember(member.Id)?.Http ?? member.HttpAddress;
+        return new MemberStatus(member.Id, http, isVoter, match, lagMs, isSelf || peerHandshake is not null)
         {
             Version = isSelf ? Release.Version : peerHandshake?.ReleaseVersion,
             MaxClusterVersion = isSelf ? parts.Shared.Options.MaxClusterVersion : peerHandshake?.MaxClusterVersion,

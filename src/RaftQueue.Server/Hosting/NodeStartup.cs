@@ -76,6 +76,7 @@ internal static class NodeStartup
             PeerListen = options.Peer,
             HttpAdvertised = options.Members.FirstOrDefault(member => member.Id == options.NodeId)?.Http ?? "",
             Join = options.Join,
+            MembersMoved = options.MembersMoved,
             Members = [.. options.Members.Select(member => new MemberOptions(new NodeId(member.Id), member.Peer, member.Http))],
             Shards = options.Shards,
             MaxClusterVersion = options.MaxClusterVersion,

@@ -13,7 +13,9 @@ internal static class DevCommand
         var nodes = new Option<int?>("--nodes") { Description = "Number of nodes, 1 to 9. Default: 3.", HelpName = "N" };
         var port = new Option<int?>("--port")
         {
-            Description = "HTTP port of the first node. The other nodes use the following ports. Default: 8001.",
+            Description =
+                "HTTP port of the first node. The other nodes use the following ports. "
+                + "Default: the port of the previous run, or 8001.",
             HelpName = "PORT",
         };
         var peerPort = new Option<int?>("--peer-port")

@@ -10,11 +10,11 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Dev;
 
 /// <summary>
-/// The directory of a local cluster. dev.json records the options that it was created with. For each node, nodeN.json is the
-/// settings file, nodeN the data directory, and nodeN.log the output. The addresses cannot change later, because the members are
-/// stored in the cluster's log.
+/// The directory of a local cluster. dev.json records its size and its latest ports. For each node, nodeN.json is the settings
+/// file, nodeN the data directory, and nodeN.log the output.
 /// </summary>
-internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Directory = "")
+/// <param name="Moved">Whether the ports have ever changed, so that the addresses in the cluster's log may be outdated.</param>
+internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Directory = "", bool Moved = false)
 {
     private const int PeerPortOffset = 1000;
     private const int SuggestedPortOffset = 100;
@@ -42,14 +42,14 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
 
     /// <summary>
     /// Opens the directory of an earlier run, or creates a new one. For an existing directory, a null node count or port keeps
-    /// the saved value.
+    /// the saved value, and another port moves the cluster there.
     /// </summary>
     /// <param name="nodes">The number of nodes. The default is 3.</param>
     /// <param name="port">The first HTTP port. The default is 8001.</param>
     /// <param name="peerPort">The first peer port. The default is <paramref name="port"/> plus 1,000.</param>
     /// <param name="faktoryPort">The first port for Faktory clients, or null to disable them.</param>
-    /// <exception cref="UsageException">The directory was created with different values.</exception>
-    /// <exception cref="IOException">A port is in use. Nothing was written.</exception>
+    /// <exception cref="UsageException">The directory was created with a different number of nodes.</exception>
+    /// <exception cref="IOException">A port or the directory is in use. Nothing was written.</exception>
     public static DevFiles Open(string directory, int? nodes, int? port, int? peerPort, int? faktoryPort)
     {
         directory = Path.GetFullPath(directory);
@@ -58,10 +58,7 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
         {
             DevFiles before = Read(directory, file) with { FaktoryPort = faktoryPort };
             RequireSame("--nodes", nodes, before.Nodes, directory);
-            RequireSame("--port", port, before.Port, directory);
-            RequireSame("--peer-port", peerPort, before.PeerPort, directory);
-            before.CheckPorts($" --data {directory}-2");
-            return before;
+            return before.Reopen(port ?? before.Port, peerPort);
         }
 
         var files = new DevFiles(nodes ?? 3, port ?? 8001, peerPort ?? (port ?? 8001) + PeerPortOffset, directory)
@@ -75,17 +72,56 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
         string secret = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(32));
         for (int node = 1; node <= files.Nodes; node++)
             files.WriteConfig(node, secret);
-        Write(
-            file,
-            new JsonObject
-            {
-                ["nodes"] = files.Nodes,
-                ["port"] = files.Port,
-                ["peerPort"] = files.PeerPort,
-            }
-        );
+        files.Save();
         return files;
     }
+
+    private DevFiles Reopen(int port, int? peerPort)
+    {
+        DevFiles files = this with { Port = port, PeerPort = peerPort ?? (port == Port ? PeerPort : port + PeerPortOffset) };
+        bool isRunning = Enumerable.Range(1, Nodes).Any(IsRunning);
+        files.CheckPorts(isRunning ? $" --data {Directory}-2" : "");
+        if (files == this && !Moved)
+            return files;
+        if (isRunning)
+            throw new IOException($"{Directory} is in use by a running node; nothing was started. Try --data {Directory}-2");
+
+        // dev.json is saved first and the settings are updated on every start, so the next start completes an interrupted move.
+        files = files with { Moved = true };
+        files.Save();
+        for (int node = 1; node <= Nodes; node++)
+            files.MoveConfig(node);
+        return files;
+    }
+
+    /// <summary>Returns whether a process holds the lock on a node's data directory.</summary>
+    private bool IsRunning(int node)
+    {
+        string path = Path.Combine(Directory, $"node{node}", "lock");
+        if (!File.Exists(path))
+            return false;
+        try
+        {
+            File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None).Dispose();
+            return false;
+        }
+        catch (IOException)
+        {
+            return true;
+        }
+    }
+
+    private void Save() =>
+        Write(
+            Path.Combine(Directory, "dev.json"),
+            new JsonObject
+            {
+                ["nodes"] = Nodes,
+                ["port"] = Port,
+                ["peerPort"] = PeerPort,
+                ["moved"] = Moved,
+            }
+        );
 
     private static DevFiles Read(string directory, string file)
     {
@@ -150,27 +186,56 @@ internal sealed record DevFiles(int Nodes, int Port, int PeerPort, string Direct
                     ["Http"] = HttpText(node),
                     ["Peer"] = Peer(node),
                     ["ClusterSecret"] = secret,
-                    ["Members"] = Enumerable
-                        .Range(1, Nodes)
-                        .ToJsonArray(member => new JsonObject
-                        {
-                            ["Id"] = member,
-                            ["Peer"] = Peer(member),
-                            ["Http"] = HttpText(member),
-                        }),
+                    ["Members"] = Members(),
                 },
             }
         );
+
+    /// <summary>Updates the addresses in a node's settings file, and keeps the settings that the user may have added.</summary>
+    private void MoveConfig(int node)
+    {
+        string file = ConfigFile(node);
+        JsonNode? content;
+        try
+        {
+            var lenient = new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+            content = JsonNode.Parse(File.ReadAllText(file), new JsonNodeOptions { PropertyNameCaseInsensitive = true }, lenient);
+        }
+        catch (JsonException exception)
+        {
+            throw new UsageException($"{file} is not valid JSON: {exception.Message}");
+        }
+
+        if (content is not JsonObject root || root["RaftQueue"] is not JsonObject settings)
+            throw new UsageException($"{file} has no RaftQueue section.");
+        settings["Http"] = HttpText(node);
+        settings["Peer"] = Peer(node);
+        settings["Members"] = Members();
+        settings["MembersMoved"] = true;
+        Write(file, root);
+    }
+
+    private JsonArray Members() =>
+        Enumerable
+            .Range(1, Nodes)
+            .ToJsonArray(member => new JsonObject
+            {
+                ["Id"] = member,
+                ["Peer"] = Peer(member),
+                ["Http"] = HttpText(member),
+            });
 
     private string HttpText(int node) => Http(node).GetLeftPart(UriPartial.Authority);
 
     private string Peer(int node) => $"127.0.0.1:{PeerPort + node - 1}";
 
-    /// <summary>Writes a JSON file that only its owner can read.</summary>
+    /// <summary>Atomically replaces a JSON file with one that only its owner can read.</summary>
     private static void Write(string file, JsonObject content)
     {
-        using var writer = new StreamWriter(PrivateFile.Create(file));
-        writer.WriteLine(content.ToJsonString(Indented));
+        string temporary = file + ".tmp";
+        using (var writer = new StreamWriter(PrivateFile.Create(temporary)))
+            writer.WriteLine(content.ToJsonString(Indented));
+        File.Move(temporary, file, overwrite: true);
     }
 }
 

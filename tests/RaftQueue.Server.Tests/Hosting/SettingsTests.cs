@@ -82,6 +82,7 @@ public sealed class SettingsTests
     [InlineData("Members:x:Id", "1", "is not a setting")]
     [InlineData("Members", "x", "a list")]
     [InlineData("Join", "true", "must name the nodes of the cluster")]
+    [InlineData("MembersMoved", "true", "only for clusters that 'raftqueue dev' created")]
     [InlineData("PeerTls:Key", "k", "a PEM file")]
     [InlineData("AllowedHosts", "a b", "comma-separated host names")]
     [InlineData("PeerTls", "k", "a section")]

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftQueue.Client;
 using RaftQueue.Outbox;
 using RaftQueue.Testing;
 
@@ -13,6 +14,7 @@ internal static class TestQueueRelay
     {
         await using ServiceProvider services = new ServiceCollection()
             .AddRaftQueueOutbox(relay: false)
+            .AddRaftQueueOutbox(relay: false, clientName: "billing")
             .AddTestQueue()
             .BuildServiceProvider();
         TestQueue queue = services.GetRequiredService<TestQueue>();
@@ -21,6 +23,21 @@ internal static class TestQueueRelay
         await services.GetRequiredService<JobOutbox>().EnqueueAsync(connection, transaction, "tested", new Order(7));
         await transaction.CommitAsync();
         await new OutboxRelay(database, queue.Client, NullLogger.Instance).DrainAsync(CancellationToken.None);
-        return queue.Payloads<Order>("tested") is [{ Number: 7 }];
+        return queue.Payloads<Order>("tested") is [{ Number: 7 }] && await DeclaredJobArrivesAsync(services, database);
     }
+
+    /// <summary>A keyed outbox applies the queue and settings that the job's type declares.</summary>
+    private static async Task<bool> DeclaredJobArrivesAsync(IServiceProvider services, DbDataSource database)
+    {
+        TestQueue billing = services.GetRequiredKeyedService<TestQueue>("billing");
+        await using DbConnection connection = await database.OpenConnectionAsync();
+        await using DbTransaction transaction = await connection.BeginTransactionAsync();
+        await services.GetRequiredKeyedService<JobOutbox>("billing").EnqueueAsync(connection, transaction, new Invoice(7));
+        await transaction.CommitAsync();
+        await new OutboxRelay(database, billing.Client, NullLogger.Instance).DrainAsync(CancellationToken.None);
+        return billing.Jobs is [{ Queue: "invoices", MaxAttempts: 3 }];
+    }
+
+    [JobOptions(Queue = "invoices", MaxAttempts = 3)]
+    private sealed record Invoice(int Number);
 }

@@ -54,7 +54,7 @@ thumbnail_is_made() {
 check "the Node.js endpoint returns a status URL, and its worker makes the thumbnail" thumbnail_is_made
 
 export_runs() {
-  start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --RaftQueueServers "$servers"
+  start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --ConnectionStrings:queue "$servers"
   prints Healthy curl -fsS "$web/healthz" || return 1
   curl -fsS -D "$scratch/head" -o "$scratch/output" "$web/exports" -H 'Content-Type: application/json' -d '{"customer":7}' ||
     return 1

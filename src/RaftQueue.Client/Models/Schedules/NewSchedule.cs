@@ -1,4 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
@@ -32,4 +35,19 @@ public sealed record NewSchedule(string Queue)
     public MissedRuns? Missed { get; init; }
 
     public ScheduleOverlap? Overlap { get; init; }
+
+    /// <summary>
+    /// Creates a schedule for a payload, in the queue that its type declares with <see cref="JobOptionsAttribute"/>. Add the
+    /// timing to the result: <c>NewSchedule.Of(new Report()) with { Cron = "0 5 * * *" }</c>.
+    /// </summary>
+    /// <exception cref="ArgumentException">The type declares no queue.</exception>
+    [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
+    public static NewSchedule Of<T>(T payload, JsonSerializerOptions? options = null) =>
+        Of(TypedJobs.Route(payload as NewJob ?? NewJob.Of(payload, options), JobTypes.TypeOf(payload)));
+
+    /// <inheritdoc cref="Of{T}(T, JsonSerializerOptions?)"/>
+    public static NewSchedule Of<T>(T payload, JsonTypeInfo<T> jsonTypeInfo) =>
+        Of(TypedJobs.Route(NewJob.Of(payload, jsonTypeInfo), JobTypes.TypeOf(payload)));
+
+    private static NewSchedule Of((string Queue, NewJob Job) routed) => new(routed.Queue) { Job = routed.Job };
 }

@@ -66,6 +66,9 @@ public sealed record ServerOptions
     /// </summary>
     public bool Join { get; init; }
 
+    /// <summary>Whether the addresses in Members replace the stored ones. Only <c>raftqueue dev</c> sets it.</summary>
+    public bool MembersMoved { get; init; }
+
     [Range(1, 256)]
     public int Shards { get; init; } = 1;
 

@@ -52,6 +52,7 @@ internal static class SettingsReader
                 TrustedProxies = ReadProxies(settings),
                 Members = ReadMembers(settings),
                 Join = settings.Bool("Join", defaultValue: false),
+                MembersMoved = settings.Bool("MembersMoved", defaultValue: false),
                 HeartbeatMs = heartbeat,
                 ElectionTimeoutMs = settings.Integer("ElectionTimeoutMs", 3 * heartbeat, 120_000, Math.Max(300, 3 * heartbeat)),
                 QuorumMemory = ReadDurability(settings),
@@ -67,6 +68,7 @@ internal static class SettingsReader
         if (listens)
             CheckAccessControl(settings, options);
         CheckConsistency(settings, options);
+        CheckMembersMoved(settings, options);
         HttpsCertificate.Check(configuration, options.Http);
         return options;
     }
@@ -284,6 +286,21 @@ internal static class SettingsReader
             string ids = string.Join(", ", options.Members.Select(member => member.Id));
             throw new SettingsException(
                 $"{settings.PathOf("NodeId")} is \"{options.NodeId}\"; it must be one of the members' ids ({ids})."
+            );
+        }
+    }
+
+    /// <summary>Nodes that disagree about addresses could lose contact, so only a local cluster may override them.</summary>
+    private static void CheckMembersMoved(SettingsSection settings, ServerOptions options)
+    {
+        bool isDev =
+            options.ClusterId == "dev"
+            && options.Members.All(member => member.Peer.StartsWith("127.0.0.1:", StringComparison.Ordinal));
+        if (options.MembersMoved && !isDev)
+        {
+            throw new SettingsException(
+                $"{settings.PathOf("MembersMoved")} is \"true\"; it is only for clusters that 'raftqueue dev' created. "
+                    + "To change a node's address, replace the node."
             );
         }
     }

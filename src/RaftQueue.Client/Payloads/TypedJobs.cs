@@ -1,0 +1,66 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+
+namespace RaftQueue.Client;
+
+/// <summary>Creates jobs from payload objects. Every typed call uses this class, so all apply the type's attributes.</summary>
+internal static class TypedJobs
+{
+    private static readonly ConcurrentDictionary<Type, NewJob> Templates = new();
+
+    /// <summary>Returns a job with the payload, the options, and the type's settings where the options have none.</summary>
+    public static NewJob Create(JsonText payload, Type type, NewJob? options)
+    {
+        NewJob template = TemplateOf(type);
+        if (options is null)
+            return template with { Payload = payload };
+        return options with
+        {
+            Payload = payload,
+            Type = options.Type ?? template.Type,
+            DeclaredQueue = template.DeclaredQueue,
+            MaxAttempts = options.MaxAttempts ?? template.MaxAttempts,
+            Retry = options.Retry ?? template.Retry,
+            Timeout = options.Timeout ?? template.Timeout,
+            Limits = options.Limits ?? template.Limits,
+        };
+    }
+
+    /// <summary>Returns the queue that a payload type declares, or null.</summary>
+    public static string? QueueOf(Type type) => TemplateOf(type).DeclaredQueue;
+
+    /// <summary>Separates a job from its queue, for a call that has no queue argument.</summary>
+    /// <param name="type">The payload's type, for the error message.</param>
+    /// <exception cref="ArgumentException">Neither the job nor its payload's type names a queue.</exception>
+    public static (string Queue, NewJob Job) Route(NewJob job, Type type) =>
+        job.Queue is { } queue ? (queue, job with { Queue = null }) : (job.DeclaredQueue ?? throw NoQueue(type), job);
+
+    public static ArgumentException NoQueue(Type type) =>
+        new($"{type} declares no queue. Pass a queue name, or add [JobOptions(Queue = \"name\")] to the payload's type.");
+
+    private static NewJob TemplateOf(Type type) => Templates.GetOrAdd(type, static type =>
+        {
+            type = Nullable.GetUnderlyingType(type) ?? type;
+            NewJob inherited = type.BaseType is { } parent ? TemplateOf(parent) : new NewJob();
+            JobOptionsAttribute? own = type.GetCustomAttribute<JobOptionsAttribute>(inherit: false);
+            return new NewJob
+            {
+                Type = JobTypes.NameOf(type),
+                DeclaredQueue = own?.Queue ?? inherited.DeclaredQueue,
+                MaxAttempts = own?.Settings.MaxAttempts ?? inherited.MaxAttempts,
+                Retry = Inherit(own?.Settings.Retry, inherited.Retry),
+                Timeout = own?.Settings.Timeout ?? inherited.Timeout,
+                Limits = own?.Settings.Limits ?? inherited.Limits,
+            };
+        });
+
+    private static RetryOptions? Inherit(RetryOptions? own, RetryOptions? inherited) =>
+        own is null || inherited is null
+            ? own ?? inherited
+            : new RetryOptions
+            {
+                Backoff = own.Backoff ?? inherited.Backoff,
+                Base = own.Base ?? inherited.Base,
+                Max = own.Max ?? inherited.Max,
+            };
+}

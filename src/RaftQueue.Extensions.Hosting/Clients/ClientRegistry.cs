@@ -1,0 +1,64 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using RaftQueue.Client;
+
+namespace RaftQueue.Extensions.Hosting;
+
+/// <summary>Registers and resolves clients. A client's name is its service key, and null denotes the default client.</summary>
+internal static class ClientRegistry
+{
+    /// <exception cref="InvalidOperationException">A client with this name is already registered.</exception>
+    public static IServiceCollection Add(
+        IServiceCollection services,
+        string? clientName,
+        Func<IServiceProvider, RaftQueueClientOptions> options
+    )
+    {
+        services.AddLogging();
+        if (services.Any(service => service.ServiceType == typeof(Replaced)))
+            return services;
+        if (services.Any(service => service.ServiceType == typeof(RaftQueueClient) && Equals(service.ServiceKey, clientName)))
+        {
+            throw new InvalidOperationException(
+                clientName is null
+                    ? "A RaftQueueClient is already registered. Remove one registration, or use AddKeyedRaftQueueClient to add "
+                        + "a second client."
+                    : $"A RaftQueueClient with the key \"{clientName}\" is already registered."
+            );
+        }
+
+        return services.AddKeyedSingleton(clientName, (provider, _) => Create(provider, options(provider)));
+    }
+
+    /// <exception cref="InvalidOperationException">No client with this name is registered.</exception>
+    public static RaftQueueClient Resolve(IServiceProvider services, string? clientName) =>
+        (clientName is null ? services.GetService<RaftQueueClient>() : services.GetKeyedService<RaftQueueClient>(clientName))
+        ?? throw new InvalidOperationException(
+            clientName is null
+                ? "No default RaftQueueClient is registered. Call AddRaftQueueClient, or pass the clientName of a keyed client."
+                : $"No client has the key \"{clientName}\". Call AddKeyedRaftQueueClient(\"{clientName}\")."
+        );
+
+    public static bool IsReplaced(IServiceProvider services) => services.GetService<Replaced>() is not null;
+
+    private static RaftQueueClient Create(IServiceProvider services, RaftQueueClientOptions options)
+    {
+        ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue");
+        var recent = new RecentMessages();
+        return new RaftQueueClient(
+            options with
+            {
+                OnNoResponse = error =>
+                {
+                    string message = error?.Message ?? "the request is still waiting for a response";
+                    if (recent.ShouldLog(message))
+                        logger.LogWarning("No node in the cluster has responded yet; still trying: {Error}", message);
+                },
+                EnqueueFilter = JobHandlers.CreateEnqueueFilter(services),
+            }
+        );
+    }
+
+    /// <summary>A marker service, which means that test queues replace all clients, including those registered later.</summary>
+    internal sealed class Replaced;
+}

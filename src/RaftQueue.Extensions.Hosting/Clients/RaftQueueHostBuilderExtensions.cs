@@ -1,0 +1,122 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Options;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Trace;
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace Microsoft.Extensions.Hosting;
+
+/// <summary>Extension methods that register a client from configuration, following Aspire's conventions.</summary>
+public static class RaftQueueHostBuilderExtensions
+{
+    /// <summary>
+    /// Registers a <see cref="RaftQueueClient"/> with a health check, and adds its spans and metrics to OpenTelemetry if the
+    /// application uses it. Invalid settings make the host fail to start with an <see cref="OptionsValidationException"/>.
+    /// </summary>
+    /// <remarks>
+    /// Later sources override earlier ones: the section <c>Aspire:RaftQueue:Client</c>, its subsection <paramref name="name"/>,
+    /// the connection string, and <paramref name="configureSettings"/>. A connection string is a list of addresses, such as
+    /// <c>http://a:8001,http://b:8001</c>, or a list of settings, such as <c>Servers=http://a:8001;Token=secret</c>.
+    /// </remarks>
+    /// <param name="builder">The application's builder.</param>
+    /// <param name="name">The name of the connection string in the section <c>ConnectionStrings</c>.</param>
+    /// <param name="configureSettings">Changes the settings after they have been read from configuration.</param>
+    /// <exception cref="InvalidOperationException">The client is already registered.</exception>
+    public static IHostApplicationBuilder AddRaftQueueClient(
+        this IHostApplicationBuilder builder,
+        string name,
+        Action<RaftQueueClientSettings>? configureSettings = null
+    ) => Add(builder, name, clientName: null, configureSettings);
+
+    /// <summary>
+    /// Registers a <see cref="RaftQueueClient"/> as a keyed service, with <paramref name="name"/> as its key. Inject it with
+    /// <c>[FromKeyedServices(name)]</c>, and pass the name as <c>clientName</c> to bind a handler or schedule to it.
+    /// </summary>
+    /// <inheritdoc cref="AddRaftQueueClient"/>
+    public static IHostApplicationBuilder AddKeyedRaftQueueClient(
+        this IHostApplicationBuilder builder,
+        string name,
+        Action<RaftQueueClientSettings>? configureSettings = null
+    ) => Add(builder, name, clientName: name, configureSettings);
+
+    private static IHostApplicationBuilder Add(
+        IHostApplicationBuilder builder,
+        string name,
+        string? clientName,
+        Action<RaftQueueClientSettings>? configureSettings
+    )
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        IServiceCollection services = builder.Services;
+        string optionsName = clientName ?? Options.Options.DefaultName;
+        ClientRegistry.Add(services, clientName, provider => ToOptions(Settings(provider)));
+
+        // The settings are read when the host starts, so that they include sources that are added after this call.
+        services
+            .AddOptions<RaftQueueClientSettings>(optionsName)
+            .Configure(settings =>
+            {
+                SettingsReader.Read(builder.Configuration, name, settings);
+                configureSettings?.Invoke(settings);
+            })
+            .ValidateOnStart();
+        services.AddSingleton<IValidateOptions<RaftQueueClientSettings>>(provider => new SettingsValidator(
+            optionsName,
+            name,
+            connects: !ClientRegistry.IsReplaced(provider)
+        ));
+
+        services.AddHealthChecks();
+        services
+            .AddOptions<HealthCheckServiceOptions>()
+            .PostConfigure<IServiceProvider>(
+                (health, provider) =>
+                {
+                    // The application may have added the same check itself, for example with another failure status.
+                    string check = ClusterHealthCheck.DefaultName(clientName);
+                    if (
+                        !Settings(provider).DisableHealthChecks
+                        && !health.Registrations.Any(other => check.Equals(other.Name, StringComparison.OrdinalIgnoreCase))
+                    )
+                        health.Registrations.Add(ClusterHealthCheck.Registration(check, clientName, failureStatus: null));
+                }
+            );
+        services.ConfigureOpenTelemetryTracerProvider(
+            (provider, traces) =>
+            {
+                if (!Settings(provider).DisableTracing)
+                    traces.AddSource(Telemetry.Name);
+            }
+        );
+        services.ConfigureOpenTelemetryMeterProvider(
+            (provider, metrics) =>
+            {
+                if (!Settings(provider).DisableMetrics)
+                    metrics.AddMeter(Telemetry.Name);
+            }
+        );
+        return builder;
+
+        RaftQueueClientSettings Settings(IServiceProvider provider) =>
+            provider.GetRequiredService<IOptionsMonitor<RaftQueueClientSettings>>().Get(optionsName);
+    }
+
+    private static RaftQueueClientOptions ToOptions(RaftQueueClientSettings settings) =>
+        new()
+        {
+            Servers = settings.Servers,
+            Token = settings.Token,
+            CertificateAuthorities = settings.CertificateAuthorityFile is { } file
+                ? SettingsValidator.ReadAuthorities(file)
+                : null,
+            Source = settings.Source,
+            RequestTimeout = settings.RequestTimeout,
+            RetryFor = settings.RetryFor,
+            WorkerRetryFor = settings.WorkerRetryFor,
+            Json = settings.Json,
+            Handler = settings.Handler,
+        };
+}

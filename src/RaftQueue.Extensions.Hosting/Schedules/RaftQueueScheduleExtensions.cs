@@ -1,0 +1,88 @@
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Extension methods that declare recurring schedules.</summary>
+public static class RaftQueueScheduleExtensions
+{
+    /// <summary>
+    /// Declares a schedule that enqueues a job at the times of a cron expression:
+    /// <c>services.AddJobSchedule("morning-report", new Report("daily"), "0 5 * * *")</c>.
+    /// </summary>
+    /// <remarks>
+    /// The application stores the schedule in the background whenever it starts, which needs the <c>operate</c> role. A paused
+    /// schedule stays paused, and unchanged timing keeps its run times. A failure is logged, fails the health check, and is
+    /// retried unless the schedule is invalid. Removing the declaration does not delete the schedule.
+    /// </remarks>
+    /// <param name="services">The service collection, in which a client must also be registered.</param>
+    /// <param name="name">The schedule's name, which is unique in the cluster.</param>
+    /// <param name="payload">The payload of each job.</param>
+    /// <param name="cron">The cron expression. See <see cref="NewSchedule.Cron"/>.</param>
+    /// <param name="configure">Customizes the schedule: <c>schedule => schedule with { TimeZone = "Europe/Berlin" }</c>.</param>
+    /// <param name="queue">The queue name. The default is the queue that the payload's type declares.</param>
+    /// <param name="clientName">The name of the keyed client that stores the schedule, or null for the default client.</param>
+    /// <exception cref="ArgumentException">The queue name is invalid, or there is none.</exception>
+    /// <exception cref="InvalidOperationException">A schedule with this name is already declared for the client.</exception>
+    public static IServiceCollection AddJobSchedule<TJob>(
+        this IServiceCollection services,
+        string name,
+        TJob payload,
+        string cron,
+        Func<NewSchedule, NewSchedule>? configure = null,
+        string? queue = null,
+        string? clientName = null
+    )
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(cron);
+        return Add(services, name, payload, new NewSchedule(QueueOf(payload, queue)) { Cron = cron }, configure, clientName);
+    }
+
+    /// <summary>Declares a schedule that enqueues a job at a fixed interval of at least a second.</summary>
+    /// <inheritdoc
+    ///   cref="AddJobSchedule{T}(IServiceCollection, string, T, string, Func{NewSchedule, NewSchedule}?, string?, string?)"/>
+    public static IServiceCollection AddJobSchedule<TJob>(
+        this IServiceCollection services,
+        string name,
+        TJob payload,
+        TimeSpan every,
+        Func<NewSchedule, NewSchedule>? configure = null,
+        string? queue = null,
+        string? clientName = null
+    )
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(every, TimeSpan.FromSeconds(1));
+        return Add(services, name, payload, new NewSchedule(QueueOf(payload, queue)) { Every = every }, configure, clientName);
+    }
+
+    private static string QueueOf<TJob>(TJob payload, string? queue)
+    {
+        Type type = JobTypes.TypeOf(payload);
+        queue ??= payload is NewJob job ? job.Queue ?? job.DeclaredQueue : TypedJobs.QueueOf(type);
+        return QueueNames.Check(queue ?? throw TypedJobs.NoQueue(type));
+    }
+
+    private static IServiceCollection Add<TJob>(
+        IServiceCollection services,
+        string name,
+        TJob payload,
+        NewSchedule timing,
+        Func<NewSchedule, NewSchedule>? configure,
+        string? clientName
+    )
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        if (
+            services.Any(service =>
+                service.ImplementationInstance is DeclaredSchedule other && other.Name == name && other.ClientName == clientName
+            )
+        )
+            throw new InvalidOperationException($"The schedule \"{name}\" is declared twice.");
+        services.AddSingleton(new DeclaredSchedule(name, clientName, client =>
+            {
+                NewSchedule schedule = timing with { Job = client.ToJob(payload, options: null) with { Queue = null } };
+                return configure?.Invoke(schedule) ?? schedule;
+            }));
+        return services.AddLogging().AddHostedService<ScheduleWriter>();
+    }
+}

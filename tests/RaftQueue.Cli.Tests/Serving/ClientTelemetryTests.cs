@@ -1,0 +1,70 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using OpenTelemetry;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Trace;
+using RaftQueue.Client;
+
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>Checks that OpenTelemetry receives a registered client's telemetry without further configuration.</summary>
+public sealed class ClientTelemetryTests
+{
+    [Theory]
+    [InlineData("", true, true)]
+    [InlineData("DisableTracing=true", false, true)]
+    [InlineData("DisableMetrics=true", true, false)]
+    public async Task SpansAndMetricsAreExportedUnlessDisabled(string setting, bool hasSpans, bool hasMetrics)
+    {
+        using var server = new AcceptingServer();
+        using var spans = new Names<Activity>(span => span.DisplayName);
+        using var metrics = new Names<Metric>(metric => metric.Name);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
+        builder.Configuration["ConnectionStrings:queue"] = $"http://a:1;{setting}";
+        builder.AddRaftQueueClient("queue", settings => settings.Handler = server);
+        builder
+            .Services.AddOpenTelemetry()
+            .WithTracing(traces => traces.AddProcessor(new SimpleActivityExportProcessor(spans)))
+            .WithMetrics(meters => meters.AddReader(new BaseExportingMetricReader(metrics)));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        await host.Services.GetRequiredService<RaftQueueClient>().EnqueueAsync("observed", 1);
+        host.Services.GetRequiredService<MeterProvider>().ForceFlush();
+        await host.StopAsync();
+        Assert.Equal((hasSpans, hasMetrics), (spans.Has("send observed"), metrics.Has("messaging.client.sent.messages")));
+    }
+
+    private sealed class Names<T>(Func<T, string> nameOf) : BaseExporter<T>
+        where T : class
+    {
+        private readonly ConcurrentDictionary<string, bool> _seen = new(StringComparer.Ordinal);
+
+        public bool Has(string name) => _seen.ContainsKey(name);
+
+        public override ExportResult Export(in Batch<T> batch)
+        {
+            foreach (T item in batch)
+                _seen[nameOf(item)] = true;
+            return ExportResult.Success;
+        }
+    }
+
+    private sealed class AcceptingServer : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            Task.FromResult(
+                new HttpResponseMessage(HttpStatusCode.Created)
+                {
+                    Content = new StringContent(
+                        """{"id":"a","queue":"observed","state":"ready"}""",
+                        Encoding.UTF8,
+                        "application/json"
+                    ),
+                }
+            );
+    }
+}

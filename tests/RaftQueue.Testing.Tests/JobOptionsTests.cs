@@ -1,0 +1,150 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace RaftQueue.Testing.Tests;
+
+/// <summary>The queue and settings that a payload type declares apply to every way of creating its jobs.</summary>
+public sealed class JobOptionsTests : QueueFixture
+{
+    private static readonly Mail Ada = new("ada");
+    private static readonly JsonTypeInfo<Mail> MailInfo = (JsonTypeInfo<Mail>)JsonSerializerOptions.Web.GetTypeInfo(typeof(Mail));
+
+    private readonly Recorder _sent;
+
+    public JobOptionsTests()
+        : base(new Recorder()) => _sent = (Recorder)Services.GetRequiredService<IJobFilter>();
+
+    [JobOptions(
+        Queue = "mail",
+        MaxAttempts = 3,
+        Backoff = Backoff.Fixed,
+        RetryBaseSeconds = 100,
+        TimeoutSeconds = 7,
+        Limits = ["smtp"]
+    )]
+    public record Mail(string To);
+
+    [JobOptions(MaxAttempts = 9, RetryMaxSeconds = 200)]
+    public sealed record UrgentMail(string To) : Mail(To);
+
+    [Fact]
+    public async Task EveryTypedCallAppliesTheDeclaration()
+    {
+        string first = (await Client.EnqueueAsync(Ada)).Id;
+        await Client.EnqueueAsync<object>(Ada, CancellationToken.None);
+        await Client.EnqueueAsync(Ada, new NewJob { Priority = 1 });
+        await Client.EnqueueAsync("mail", Ada);
+        await Client.EnqueueAsync("mail", Ada, MailInfo);
+        await Client.EnqueueAsync(NewJob.Of(Ada));
+        await Client.EnqueueBatchAsync("mail", [NewJob.Of(Ada, MailInfo)]);
+        await Client.BatchAsync("work", [NewJob.Of(1)], continuation: NewJob.Of(Ada));
+        await Client.ContinueWithAsync(first, Ada);
+        await Client.ContinueWithAsync(first, "mail", Ada);
+        await Client.PutScheduleAsync("daily", NewSchedule.Of(Ada) with { Cron = "@daily" });
+        await Client.RunScheduleAsync("daily");
+        Handle = (number, context, _) =>
+        {
+            context.Then(Ada);
+            context.ThenIfDead(Ada);
+            context.Outcome = number < 0 ? JobOutcome.Dead("negative") : JobOutcome.Done();
+            return Task.CompletedTask;
+        };
+        await Client.EnqueueAsync("work", -1);
+        await Client.PauseAsync("mail");
+        await Queue.RunDueJobsAsync();
+
+        Job[] mails = [.. Queue.Jobs.Where(job => job.Queue != "work")];
+        Assert.Equal(
+            Enumerable.Repeat(("mail", 3, "smtp"), 13),
+            mails.Select(job => (job.Queue, job.MaxAttempts, job.Limits[0]))
+        );
+        // The schedule's job is created by the cluster, so it does not pass through the filter.
+        Assert.Equal(
+            Enumerable.Repeat("mail 3 Fixed 100  7 smtp", 12),
+            _sent.Jobs.Where(job => job.StartsWith("mail", StringComparison.Ordinal))
+        );
+        Assert.Equal(Enumerable.Repeat(Ada, 13), Queue.Payloads<Mail>("mail"));
+        Assert.Equal(3, mails.Count(job => job.Dependencies.Count == 1));
+    }
+
+    [Fact]
+    public async Task ExplicitOptionsWinAndDerivedTypesInherit()
+    {
+        var retry = new RetryOptions { Base = TimeSpan.FromSeconds(2) };
+        await Client.EnqueueAsync("other", Ada, new NewJob { MaxAttempts = 4, Retry = retry });
+        await Client.EnqueueAsync(
+            Ada,
+            new NewJob
+            {
+                Queue = "third",
+                Timeout = TimeSpan.FromSeconds(8),
+                Limits = [],
+            }
+        );
+        await Client.EnqueueAsync<Mail>(new UrgentMail("ada"));
+        Assert.Equal(["other 4  2  7 smtp", "third 3 Fixed 100  8 ", "mail 9 Fixed 100 200 7 smtp"], _sent.Jobs);
+    }
+
+    [Fact]
+    public async Task AQueueNameIsNeverTakenForAPayload()
+    {
+        string id = (await Client.EnqueueAsync("texts", "a")).Id;
+        await Client.EnqueueAsync("texts", NewJob.Of("b"));
+        await Client.EnqueueAsync("texts", NewJob.Of("c"), CancellationToken.None);
+        await Client.ContinueWithAsync(id, "texts", "d");
+        await Client.ContinueWithAsync(id, "texts", NewJob.Of("e"));
+        Handle = (_, context, _) =>
+        {
+            context.Then("texts", "f");
+            context.Then("texts", NewJob.Of("g"));
+            return Task.CompletedTask;
+        };
+        await Client.EnqueueAsync("work", 1);
+        await Client.PauseAsync("texts");
+        await Queue.RunDueJobsAsync();
+        Assert.Equal("abcdefg", string.Concat(Queue.Payloads<string>("texts")));
+
+        var error = await Assert.ThrowsAsync<ArgumentException>(() => Client.EnqueueAsync("texts"));
+        Assert.Contains("System.String declares no queue", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AHandlerUsesTheDeclaredQueue()
+    {
+        await using ServiceProvider services = new ServiceCollection()
+            .AddSingleton<TimeProvider>(new FakeTimeProvider())
+            .AddJobHandler<Mail, NoOp<Mail>>()
+            .AddTestQueue()
+            .BuildServiceProvider();
+        TestQueue queue = services.GetRequiredService<TestQueue>();
+        await queue.Client.EnqueueAsync(Ada);
+        Assert.Equal(1, await queue.RunDueJobsAsync());
+        Assert.Throws<ArgumentException>(() => new ServiceCollection().AddJobHandler<int, NoOp<int>>());
+    }
+
+    /// <summary>Records the settings that are sent, because the API does not return a job's retry policy and timeout.</summary>
+    private sealed class Recorder : IJobFilter
+    {
+        public List<string> Jobs { get; } = [];
+
+        public Task EnqueueAsync(EnqueueContext context, Func<Task> next)
+        {
+            Jobs.AddRange(
+                context.Jobs.Select(job =>
+                    $"{context.Queue} {job.MaxAttempts} {job.Retry?.Backoff} {job.Retry?.Base?.TotalSeconds} "
+                    + $"{job.Retry?.Max?.TotalSeconds} {job.Timeout?.TotalSeconds} {string.Join(',', job.Limits ?? [])}"
+                )
+            );
+            return next();
+        }
+    }
+
+    private sealed class NoOp<T> : IJobHandler<T>
+    {
+        public Task HandleAsync(T job, JobContext context, CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

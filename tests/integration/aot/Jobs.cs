@@ -1,0 +1,48 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
+
+namespace AotWorker;
+
+[JobOptions(Queue = "images", MaxAttempts = 3, Backoff = Backoff.Fixed, Limits = ["gpu"])]
+[JsonDerivedType(typeof(Crop), "crop")]
+internal record Resize(string File);
+
+internal sealed record Crop(string File, int Width) : Resize(File);
+
+[JobType("notify")]
+[JobOptions(Queue = "mail")]
+internal sealed record Notify(string Text);
+
+internal sealed record Thumbnail(string File);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(Resize))]
+[JsonSerializable(typeof(Notify))]
+[JsonSerializable(typeof(Thumbnail))]
+[JsonSerializable(typeof(int))]
+internal sealed partial class AppJson : JsonSerializerContext;
+
+internal sealed class ResizeHandler : IJobHandler<Resize>
+{
+    public async Task HandleAsync(Resize job, JobContext context, CancellationToken cancellationToken)
+    {
+        context.Progress = JsonText.From(50, AppJson.Default.Int32);
+        while ((await context.Client.GetJobAsync(context.Job.Id, cancellationToken: cancellationToken))?.Progress?.Text != "50")
+            await Task.Delay(50, cancellationToken);
+        context.Then(new Notify("follow-up"));
+        context.Outcome = JobOutcome.Done(
+            JsonText.From(new Thumbnail($"{(job as Crop)?.Width}-{job.File}"), AppJson.Default.Thumbnail)
+        );
+    }
+}
+
+internal sealed class NotifyHandler : IJobHandler<Notify>
+{
+    public Task HandleAsync(Notify job, JobContext context, CancellationToken cancellationToken)
+    {
+        Console.WriteLine($"notified: {job.Text} [{string.Join(',', context.GetDependencyResults(AppJson.Default.Thumbnail))}]");
+        return Task.CompletedTask;
+    }
+}

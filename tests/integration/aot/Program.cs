@@ -1,0 +1,39 @@
+// A worker without reflection-based JSON. It enqueues its own jobs and prints what happens to them, which run.sh checks.
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using AotWorker;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using RaftQueue.Client;
+
+Console.WriteLine($"reflection: {JsonSerializer.IsReflectionEnabledByDefault}, JIT: {RuntimeFeature.IsDynamicCodeSupported}");
+HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
+builder.AddRaftQueueClient("queue", settings => settings.Json = AppJson.Default.Options);
+builder.Services.AddJobHandler<Resize, ResizeHandler>().AddJobHandler<Notify, NotifyHandler>();
+builder.Services.AddJobSchedule("tick", new Notify("scheduled"), TimeSpan.FromSeconds(1));
+using IHost host = builder.Build();
+await host.StartAsync();
+
+RaftQueueClient queue = host.Services.GetRequiredService<RaftQueueClient>();
+EnqueuedJob crop = await queue.EnqueueAsync<Resize>(new Crop("a.png", 64), new NewJob { Keep = TimeSpan.FromHours(1) });
+await queue.ContinueWithAsync(crop.Id, new Notify("continued"));
+Job job;
+do
+{
+    job = (await queue.GetJobAsync(crop.Id, wait: TimeSpan.FromSeconds(30)))!;
+} while (!job.IsFinished);
+Console.WriteLine(
+    $"{job.State}: {job.Queue} {job.Type} {job.MaxAttempts} {job.Limits[0]} {job.Result?.To(AppJson.Default.Thumbnail)?.File}"
+);
+
+using var unconfigured = new RaftQueueClient(new Uri("http://127.0.0.1:1"));
+try
+{
+    await unconfigured.EnqueueAsync(new Notify("never sent"));
+}
+catch (NotSupportedException exception)
+{
+    Console.WriteLine(exception.Message);
+}
+
+await host.WaitForShutdownAsync();

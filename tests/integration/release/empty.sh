@@ -93,8 +93,9 @@ check_test_queue() {
   check "the test queue runs a scheduled job, and prints nothing itself" prints_only Succeeded "dotnet built/tested.dll"
 }
 
-# Needs the executable that check_archive has installed.
 check_npm_package() {
+  new_home
+  install_by_guide offline "Install the executable" || abort "the executable is installed" "$scratch/output"
   ln -sf "$(command -v node)" "$(command -v npm)" "$home/.local/bin"
   cp tests/integration/release/first-job.mjs "$home"
   check "the npm package is installed as the guide describes" install_by_guide offline "Install the npm package"

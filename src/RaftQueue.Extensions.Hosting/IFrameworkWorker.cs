@@ -9,7 +9,4 @@ internal interface IFrameworkWorker
     bool Accepts(Job job);
 
     Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken);
-
-    /// <summary>If this service is registered, a test queue passes jobs to the workers, which must not lease any.</summary>
-    internal sealed class ManualMode;
 }

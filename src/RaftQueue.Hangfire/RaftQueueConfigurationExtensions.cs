@@ -1,5 +1,5 @@
-using Microsoft.Extensions.DependencyInjection;
 using RaftQueue.Client;
+using RaftQueue.Extensions.Hosting;
 using RaftQueue.Hangfire;
 
 namespace Hangfire;
@@ -31,5 +31,5 @@ public static class RaftQueueConfigurationExtensions
         this IGlobalConfiguration configuration,
         IServiceProvider services,
         string? name = null
-    ) => configuration.UseStorage(new RaftQueueStorage(services.GetRequiredKeyedService<RaftQueueClient>(name)));
+    ) => configuration.UseStorage(new RaftQueueStorage(ClientRegistry.Resolve(services, name)) { ClientName = name });
 }

@@ -51,6 +51,7 @@ public static class RaftQueueHangfireServerExtensions
         object key = new();
         services.AddLogging();
         services.TryAddSingleton<FailingQueues>();
+        services.TryAddKeyedSingleton<FailingQueues>(KeyedService.AnyKey);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILoggerProvider, JobLoggerProvider>());
         services.AddKeyedSingleton(key, (provider, _) =>
         {

@@ -26,6 +26,9 @@ public sealed class RaftQueueStorage : JobStorage
 
     public override bool LinearizableReads => true;
 
+    /// <summary>The key of the client in the container, whose health check also reports on the servers.</summary>
+    internal string? ClientName { get; init; }
+
     internal ConcurrencyLimits Locks { get; }
 
     /// <summary>The jobs that are running in this process, by id.</summary>

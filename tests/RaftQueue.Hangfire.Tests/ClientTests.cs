@@ -1,3 +1,6 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using RaftQueue.Client;
 
 namespace RaftQueue.Hangfire.Tests;
@@ -67,6 +70,32 @@ public sealed class ClientTests(Cluster cluster)
         await using App blind = await App.StartAsync(await cluster.WithTokenAsync(token with { Name = "blind" }));
         Exception error = Assert.Throws<InvalidOperationException>(() => blind.Recurring.TriggerJob(Key));
         Assert.Contains("payloads", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("jobs")]
+    public async Task TheHealthCheckOfTheRegisteredClientReportsAServerThatCannotLease(string? key)
+    {
+        var token = new NewToken($"no-work-{Key}", [TokenRole.Enqueue], [Key]);
+        RaftQueueClientOptions connection = await cluster.WithTokenAsync(token);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.Configuration["ConnectionStrings:jobs"] = connection.Servers[0].ToString();
+        if (key is null)
+            builder.AddRaftQueueClient("jobs", settings => settings.Token = connection.Token);
+        else
+            builder.AddKeyedRaftQueueClient(key, settings => settings.Token = connection.Token);
+        await using App app = await App.StartAsync(builder, services =>
+            services
+                .AddHangfire((provider, config) => config.UseRaftQueueStorage(provider, key))
+                .AddRaftQueueHangfireServer(options => options.Queues = [Key])
+        );
+        string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, ""));
+        Assert.Equal(id, Assert.Single(await JobsAsync()).Id);
+        HealthCheckService health = app.Services.GetRequiredService<HealthCheckService>();
+        await Eventually.TrueAsync(async () =>
+            (await health.CheckHealthAsync()).Entries.Single().Value.Exception is RaftQueueException { Code: "forbidden" }
+        );
     }
 
     [Fact]

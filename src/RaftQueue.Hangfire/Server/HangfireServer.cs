@@ -42,7 +42,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
         _storage = storage;
         _options = options;
         _services = services;
-        _failingQueues = services.GetRequiredService<FailingQueues>();
+        _failingQueues = services.GetRequiredKeyedService<FailingQueues>(storage.ClientName);
         _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue.Hangfire");
         _executor = new JobExecutor(storage, options, services, _logger);
         if (OptionsWithoutEffect(options) is [_, ..] names)
@@ -67,7 +67,8 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
     /// <summary>Jobs may rely on what other hosted services do when they start, such as migrating a database.</summary>
     public Task StartedAsync(CancellationToken cancellationToken)
     {
-        if (_services.GetService<IFrameworkWorker.ManualMode>() is null)
+        // A test queue passes jobs to this server itself.
+        if (!ClientRegistry.IsReplaced(_services))
             _running = Task.Run(RunAsync, CancellationToken.None);
         return Task.CompletedTask;
     }
@@ -135,7 +136,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             Queues = _options.Queues,
             Concurrency = _options.WorkerCount,
             Name = _executor.ServerId,
-            // The response to a lease extension tells the worker that a job was deleted.
+            // The worker detects a deleted job from the response to a lease extension.
             ExtendInterval = _options.CancellationCheckInterval > TimeSpan.Zero ? _options.CancellationCheckInterval : null,
             OnError = LogError,
             OnFinished = LogUnconfirmed,

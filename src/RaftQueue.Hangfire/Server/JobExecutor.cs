@@ -168,7 +168,7 @@ internal sealed class JobExecutor
             _logger.LogWarning("Jobs of type {Type} in queue {Queue}: {Message}", job.Type, job.Queue, message);
     }
 
-    /// <summary>Tells Hangfire that a job stopped because it was deleted, which it would otherwise log as a shutdown.</summary>
+    /// <summary>Reports a deleted job as aborted, because Hangfire would log its cancellation as a shutdown.</summary>
     private sealed class AbortingPerformer(IBackgroundJobPerformer inner) : IBackgroundJobPerformer
     {
         public object Perform(PerformContext context)

@@ -15,9 +15,8 @@ public sealed class App : IAsyncDisposable
     private readonly JobFilter[] _globalFilters = [.. GlobalJobFilters.Filters];
     private readonly IHost _host;
 
-    private App(Action<IServiceCollection> startup)
+    private App(HostApplicationBuilder builder, Action<IServiceCollection> startup)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Logging.AddProvider(Log);
         builder.Services.AddScoped<UnitOfWork>();
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromMinutes(5));
@@ -35,9 +34,12 @@ public sealed class App : IAsyncDisposable
 
     internal LogLines Log { get; } = new();
 
-    public static async Task<App> StartAsync(Action<IServiceCollection> startup)
+    public static Task<App> StartAsync(Action<IServiceCollection> startup) =>
+        StartAsync(Host.CreateEmptyApplicationBuilder(settings: null), startup);
+
+    public static async Task<App> StartAsync(HostApplicationBuilder builder, Action<IServiceCollection> startup)
     {
-        var app = new App(startup);
+        var app = new App(builder, startup);
         try
         {
             await app._host.StartAsync();

@@ -54,7 +54,7 @@ thumbnail_is_made() {
 check "the Node.js endpoint returns a status URL, and its worker makes the thumbnail" thumbnail_is_made
 
 export_runs() {
-  start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --RaftQueueServers "$servers"
+  start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --ConnectionStrings:queue "$servers"
   prints Healthy curl -fsS "$web/healthz" || return 1
   curl -fsS -D "$scratch/head" -o "$scratch/output" "$web/exports" -H 'Content-Type: application/json' -d '{"customer":7}' ||
     return 1
@@ -82,7 +82,8 @@ site_is_crawled() {
   await 60 pages_are 'map(select(.runs >= 2)) | length >= 4' && await 60 pages_are 'any(.state == "dead")' || return 1
   kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]' || return 1
   pages_are "all(.group == \"$host\" and .state != \"leased\") and
-    ([.[].payload | ltrimstr(\"http://$host\") | select(. != \"/b/missing.html\")] | sort) == [\"/\", \"/a.html\", \"/b\", \"/b/\"]"
+    ([.[].payload | ltrimstr(\"http://$host\") | select(. != \"/b/missing.html\")] | sort) ==
+    [\"/\", \"/a.html\", \"/b\", \"/b/\"]"
 }
 check "the Python crawler keeps one job for each page, and revisits it" site_is_crawled
 

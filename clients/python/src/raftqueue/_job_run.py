@@ -79,7 +79,7 @@ class JobRun:
 
     def _cancel_handler(self) -> None:
         self.job._cancelled = True
-        # A thread cannot be interrupted, so its task goes on waiting and keeps the worker's slot occupied.
+        # A thread cannot be interrupted, so its task continues to wait and keeps the worker's slot occupied.
         if self._task and not self._in_thread:
             self._task.cancel()
 

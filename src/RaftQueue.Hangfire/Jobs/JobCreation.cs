@@ -30,7 +30,7 @@ internal sealed class JobCreation(StorageConnection connection)
     private RaftQueueException? _unknownOutcome;
 
     /// <summary>The job that has been enqueued, but whose first state Hangfire has not yet committed.</summary>
-    private (string Id, HangfireJob Job, IState State)? _enqueued;
+    private (string Id, HangfireJob Job, IState State, string Queue)? _enqueued;
 
     public static string QueueOf(HangfireJob job, EnqueuedState state) =>
         state.Queue == EnqueuedState.DefaultQueue ? job.Queue ?? state.Queue : state.Queue;
@@ -66,7 +66,7 @@ internal sealed class JobCreation(StorageConnection connection)
         try
         {
             string id = Blocking.Wait(() => connection.Storage.Client.EnqueueAsync(queue, newJob)).Id;
-            _enqueued = (id, job, state);
+            _enqueued = (id, job, state, queue);
             _parameters[id] = parameters;
             return id;
         }
@@ -89,6 +89,14 @@ internal sealed class JobCreation(StorageConnection connection)
     {
         if (!_parameters.Remove(change.JobId))
             return false;
+        if (_enqueued is { } enqueued && enqueued.Id == change.JobId && (change.Queue ?? enqueued.Queue) != enqueued.Queue)
+        {
+            throw Unsupported.Feature(
+                $"changing the queue in an IApplyStateFilter, when job {enqueued.Id} is already in queue {enqueued.Queue}",
+                "Change it in an IElectStateFilter."
+            );
+        }
+
         _enqueued = null;
         return true;
     }
@@ -160,8 +168,12 @@ internal sealed class JobCreation(StorageConnection connection)
         if (awaiting is not null)
             state = Elect(job, parameters, awaiting.NextState, awaiting.Name);
         var scheduled = state as ScheduledState;
+
+        // Hangfire moves a scheduled job that names its queue there without an election, so [Queue] does not override it.
         if (scheduled is not null)
-            state = Elect(job, parameters, new EnqueuedState(job.Queue), scheduled.Name);
+            state = job.Queue is null
+                ? Elect(job, parameters, new EnqueuedState(), scheduled.Name)
+                : new EnqueuedState(job.Queue);
         if (state is not EnqueuedState enqueued)
             throw Unsupported.Feature($"the state {state.Name} for a new job", "Use Enqueue, Schedule or ContinueJobWith.");
         NewJob newJob = Describe(job, JobPayload.Of(job, parameters)) with

@@ -164,6 +164,9 @@ internal static class Differences
 
     private static IEnumerable<Scenario> UnsupportedStateChanges()
     {
+        yield return new("An `IApplyStateFilter` changes the queue of a new job", "True", Throws, run =>
+            Done(Try(() => Steer(run, "move when applied") is not null))
+        );
         yield return new(
             "`Requeue` or `Reschedule` of a running job or a waiting continuation",
             "True True",

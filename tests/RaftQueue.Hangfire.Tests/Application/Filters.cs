@@ -85,6 +85,8 @@ public sealed class SteerAttribute : JobFilterAttribute, IClientFilter, IServerF
             throw new InvalidOperationException("Rejected.");
         }
 
+        if (context.NewState is EnqueuedState enqueued && Is(job, "move when applied"))
+            enqueued.Queue = "unserved";
         if (Is(job, "keep longer"))
             context.JobExpirationTimeout = TimeSpan.FromDays(7);
     }

@@ -57,13 +57,13 @@ internal static class JobScenarios
             object? served = await run.RunAsync(jobs => jobs.Critical(run.Key));
             return $"{run.Detail(byAttribute, "Queue")} {run.Detail(byState, "Queue")} {served}";
         });
-        yield return new("scheduled into a queue", "Enqueued unserved overdue", async run =>
+        yield return new("scheduled into a queue", "Enqueued unserved unserved", async run =>
         {
             string byAttribute = run.Client.Schedule<Jobs>(
                 jobs => jobs.Routed(run.Key, "unserved"),
                 TimeSpan.FromMilliseconds(50)
             );
-            string byArgument = run.Client.Schedule<Jobs>("b", jobs => jobs.Say(run.Key, "overdue"), Noon.AddYears(-10));
+            string byArgument = run.Client.Schedule<Jobs>("b", jobs => jobs.Routed(run.Key, "unserved"), Noon.AddYears(-10));
             return $"{await run.OneOfAsync(byAttribute, "Enqueued")} {run.Detail(byAttribute, "Queue")} "
                 + await run.AfterAsync(byArgument);
         });

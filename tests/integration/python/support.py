@@ -51,6 +51,7 @@ async def until(condition):
 @dataclass
 class Request:
     path: str
+    query: str
     key: str | None
     body: dict | None
 
@@ -88,7 +89,8 @@ class Proxy:
             head = await reader.readuntil(b"\r\n\r\n")
             length, key = (re.search(rf"(?im)^{name}: (.*)\r", head.decode()) for name in ("content-length", "idempotency-key"))
             body = await reader.readexactly(int(length[1]) if length else 0)
-            request = Request(head.split()[1].decode().split("?")[0], key and key[1], json.loads(body) if body else None)
+            path, _, query = head.split()[1].decode().partition("?")
+            request = Request(path, query, key and key[1], json.loads(body) if body else None)
             self.requests.append(request)
             action = self._fault(request)
             if isinstance(action, tuple):

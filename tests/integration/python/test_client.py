@@ -2,6 +2,8 @@
 
 import asyncio
 import pickle
+import sys
+import unittest
 from datetime import UTC, datetime, timedelta, timezone
 
 from support import SERVER, Case, api, new_name, until
@@ -111,12 +113,22 @@ class EnqueueTests(Case):
 
     async def test_an_enqueue_can_wait_for_room(self):
         api("PUT", f"queues/{self.queue}", {"maxJobs": 1, "onFull": "wait"})
-        occupant = await self.enqueue()
+        occupant, proxy = await self.enqueue(), await self.proxy()
+        client = self.connect(proxy.url)
         with self.assertRaises(raftqueue.QueueFullError):
-            await self.enqueue(wait_if_full=0)
-        waiting = asyncio.create_task(self.enqueue(wait_if_full=60))
+            await client.enqueue(self.queue, wait_if_full=0)
+        waiting = asyncio.create_task(client.enqueue(self.queue, wait_if_full=60))
+        await until(lambda: len(proxy.requests) > 1)
         await self.client.cancel_job(occupant)
         await waiting
+        self.assertEqual({"waitMs=0", "waitMs=60000"}, {request.query for request in proxy.requests})
+
+    @unittest.skipIf(sys.version_info < (3, 12), "Eager tasks need Python 3.12.")
+    async def test_an_event_loop_with_eager_tasks(self):
+        asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
+        self.start(lambda job: job.payload, lease=600)
+        ids = await asyncio.gather(*(self.enqueue(number) for number in range(3)))
+        self.assertEqual([0, 1, 2], [await self.result(job_id) for job_id in ids])
 
     async def test_a_very_long_integer_does_not_make_a_response_unreadable(self):
         process = await asyncio.create_subprocess_exec("raftqueue", "enqueue", self.queue, "9" * 5000, stdout=-1, stderr=-2)

@@ -21,6 +21,22 @@ class ClientTests(Case):
         await client.enqueue(self.queue, 1)
         self.assertEqual([1], self.payloads())
 
+    async def test_calls_that_wait_for_a_connection_to_a_frozen_node_are_not_sent(self):
+        frozen = await self.proxy(lambda _: "freeze")
+        client = self.connect(frozen.url, request_timeout=1, retry_for=0)
+        calls = (client.enqueue(self.queue, idempotency_key=str(number)) for number in range(100))
+        errors = await asyncio.gather(*calls, return_exceptions=True)
+        self.assertIn("did not respond to earlier requests", str(errors[-1]))
+        self.assertIsInstance(errors[-1], raftqueue.RequestFailedError)
+
+    async def test_calls_that_a_full_queue_holds_do_not_block_other_queues(self):
+        proxy = await self.proxy(lambda request: "freeze" if "/full/" in request.path else None)
+        client = self.connect(proxy.url, request_timeout=3600)
+        held = [asyncio.create_task(client.enqueue("full", idempotency_key=str(number))) for number in range(40)]
+        await asyncio.wait_for(client.enqueue(self.queue), PATIENCE_SECONDS)
+        for call in held:
+            self.assertTrue(call.cancel())
+
     async def test_a_lost_response_is_retried_with_the_same_key_and_body(self):
         proxy = await self.proxy(first("/jobs", "lose", (502, "Bad gateway"), NO_LEADER))
         client = self.connect(proxy.url)
@@ -53,6 +69,15 @@ class ClientTests(Case):
             await self.connect(proxy.url, retry_for=0).enqueue(self.queue, "untrusted")
         await self.connect(proxy.url, ca_file=f"{directory}/ca").enqueue(self.queue, "trusted")
         self.assertEqual(["trusted"], self.payloads())
+
+    async def test_a_proxy_that_rejects_requests_is_not_used_for_the_next_call(self):
+        misrouted = await self.proxy(lambda _: (404, "No such backend"))
+        client = self.connect([misrouted.url, SERVER])
+        client._session().transport._preferred = 0
+        with self.assertRaises(raftqueue.OutcomeUnknownError):
+            await client.enqueue(self.queue, 1)
+        await client.enqueue(self.queue, 2)
+        self.assertEqual([2], self.payloads())
 
     async def test_a_failed_read_is_never_unknown(self):
         proxy = await self.proxy(lambda _: "lose")

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import signal
 import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -51,6 +52,38 @@ async def ignores_cancellation(job):
 worker.run()
 """
 
+FORKING_WORKER = """
+import multiprocessing, sys, time, raftqueue
+worker = raftqueue.Worker(sys.argv[1], lease=600)
+
+@worker.handler()
+def terminate_child(job):
+    child = multiprocessing.get_context("fork").Process(target=time.sleep, args=[30])
+    child.start()
+    child.terminate()  # A multiprocessing.Pool does this at the end of its `with` block.
+    child.join()
+    return child.exitcode
+
+worker.run()
+"""
+
+# A finalizer that logs, such as that of an unclosed session, can run during any allocation.
+LOGGING_COLLECTOR = """
+import gc, sys, raftqueue
+worker = raftqueue.Worker(sys.argv[1], lease=600)
+
+@worker.handler()
+async def collect(job):
+    gc.callbacks.append(lambda phase, _: job.log(phase))
+    gc.set_threshold(1, 10**6, 10**6)
+    garbage = [(job.log("line"), [[] for _ in range(number)]) for number in range(20)]
+    gc.callbacks.pop()
+    gc.set_threshold(700)
+    return len(garbage)
+
+worker.run()
+"""
+
 
 class SyncClientTests(Case):
     async def test_threads_share_requests(self):
@@ -66,6 +99,16 @@ class SyncClientTests(Case):
         payloads = {job["id"]: job["payload"] for job in api("GET", f"jobs?queue={self.queue}&limit=1000")["jobs"]}
         self.assertEqual(list(range(100)), [payloads[job_id] for part in ids for job_id in part])
         self.assertLess(len(proxy.requests), 100)
+
+    async def test_arguments_are_evaluated_on_the_calling_thread(self):
+        """A lazy collection, such as a Django query set, may use the thread's database connection."""
+
+        def tags():
+            yield threading.current_thread().name
+
+        with raftqueue.Client(retry_for=PATIENCE_SECONDS) as client:
+            job = client.get_job(client.enqueue(self.queue, tags=tags()).id)
+        self.assertEqual([threading.current_thread().name], job.tags)
 
     async def test_the_clients_have_the_same_methods(self):
         methods = [{name for name in vars(client) if name[0] != "_"} for client in (raftqueue.Client, raftqueue.AsyncClient)]
@@ -83,7 +126,16 @@ class SyncClientTests(Case):
         self.assertEqual(["parent", "child", "parent again", "at exit"], self.payloads())
 
 
-class SignalTests(Case):
+class WorkerProcessTests(Case):
+    async def test_a_signal_to_a_forked_child_ends_the_child_and_not_the_worker(self):
+        await self.python("-c", FORKING_WORKER, self.queue)
+        for _ in range(2):
+            self.assertEqual(-signal.SIGTERM, await self.result(await self.enqueue()))
+
+    async def test_the_garbage_collector_can_log_while_a_line_is_added(self):
+        await self.python("-c", LOGGING_COLLECTOR, self.queue)
+        self.assertEqual(20, await self.result(await self.enqueue()))
+
     async def start_stubborn_jobs(self, grace_seconds):
         ids = [await self.enqueue(type=name) for name in ("blocked", "returns early", "ignores cancellation")]
         process = await self.python("-c", STUBBORN_WORKER, self.queue, str(grace_seconds), stdout=PIPE, stderr=STDOUT)
@@ -102,7 +154,7 @@ class SignalTests(Case):
 
     async def test_a_second_signal_ends_the_grace_period(self):
         process = await self.start_stubborn_jobs(3600)
-        process.send_signal(2)
+        process.send_signal(signal.SIGINT)
         await asyncio.wait_for(process.stdout.readuntil(b"Stopping."), PATIENCE_SECONDS)
         process.terminate()
         await self.assert_released(process)

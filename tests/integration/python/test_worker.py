@@ -2,9 +2,11 @@
 
 import asyncio
 import logging
+import pickle
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 from support import NEVER_AGAIN, Case, api, new_name, until
@@ -66,7 +68,8 @@ class DispatchTests(Case):
         self.assertEqual(3, len(proxy.sent_to("/ack")[0].body["acks"]))
 
     async def test_a_handler_gets_results_that_did_not_fit_into_the_lease(self):
-        self.start(lambda job: [len(item.result) for item in job.dependencies] or "x" * 1_000_000, lease=600)
+        token = api("POST", "tokens", {"name": new_name(), "roles": ["work"], "queues": [self.queue]})["token"]
+        self.start(lambda job: [len(item.result) for item in job.dependencies] or "x" * 1_000_000, token=token, lease=600)
         parts = await asyncio.gather(*(self.enqueue() for _ in range(9)))
         self.assertEqual([1_000_000] * 9, await self.result(await self.enqueue(depends_on=parts)))
 
@@ -81,7 +84,8 @@ class OutcomeTests(Case):
             if job.payload == "last":
                 raise raftqueue.PermanentError("The account is closed.")
             if job.attempt == 1:
-                raise raftqueue.RetryError("Busy.", delay=timedelta(milliseconds=1))
+                # A process pool pickles the exceptions of its calls.
+                raise pickle.loads(pickle.dumps(raftqueue.RetryError("Busy.", delay=timedelta(milliseconds=1))))
             return raftqueue.Reschedule(0, payload="last", priority=4)
 
         self.start(handle, lease=600)
@@ -89,6 +93,18 @@ class OutcomeTests(Case):
         self.assertEqual(("The account is closed.", 1, 1, 4), (job.error, job.runs, job.attempt, job.priority))
         self.assertEqual([[0, 2]], await until(lambda: self.payloads(follow_ups)))
         self.assertTrue(fences[0] < fences[1] < fences[2])
+
+    async def test_a_task_group_does_not_hide_a_permanent_error(self):
+        async def fail():
+            raise raftqueue.PermanentError("The account is closed.")
+
+        async def handle(job):
+            async with asyncio.TaskGroup() as group:
+                group.create_task(fail())
+
+        self.start(handle, lease=600)
+        job = await self.job_where(await self.enqueue(retry=NEVER_AGAIN), lambda job: "error" in job)
+        self.assertEqual(("dead", "The account is closed."), (job["state"], job["error"]))
 
     async def test_any_exception_or_invalid_outcome_fails_only_the_attempt(self):
         def throw(error):
@@ -140,6 +156,19 @@ class RunningTests(Case):
         await until(lambda: jobs)
         await self.client.cancel_job(job_id)
         await self.job_where(job_id, lambda job: job["state"] == "cancelled")
+
+    async def test_handlers_that_occupy_the_default_executor_do_not_keep_the_worker_from_connecting(self):
+        asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+        proxy, proceed = await self.proxy(), threading.Event()  # The proxy closes every connection after one request.
+
+        async def handle(job):
+            job.set_progress("waiting")
+            await asyncio.to_thread(proceed.wait)
+
+        job_id = await self.enqueue()
+        self.start(handle, servers=proxy.url.replace("127.0.0.1", "localhost"), lease=600)
+        self.addCleanup(proceed.set)
+        await self.job_where(job_id, lambda job: "progress" in job)
 
     async def test_each_job_gets_its_own_log_records(self):
         both_running = asyncio.Barrier(2)

@@ -32,10 +32,11 @@ class Batcher:
     def submit(self, lane: str, item: bytes) -> asyncio.Future[Json]:
         """Returns the item's future result. Cancelling it drops the item if it is unsent, and affects no other call."""
         future: asyncio.Future[Json] = asyncio.get_running_loop().create_future()
-        if lane not in self._lanes:
-            self._lanes[lane] = deque()
+        if lane in self._lanes:
+            self._lanes[lane].append((item, future))
+        else:
+            self._lanes[lane] = deque([(item, future)])  # An eager task factory starts the task before `_spawn` returns.
             self._spawn(self._drain(lane))
-        self._lanes[lane].append((item, future))
         return future
 
     async def join(self) -> None:

@@ -134,6 +134,9 @@ class JobRun:
 
     async def _fail(self, error: BaseException) -> None:
         job = self.job
+        # A task group wraps the exceptions of its tasks.
+        while isinstance(error, BaseExceptionGroup) and error.split((PermanentError, RetryError))[1] is None:
+            error = error.exceptions[0]
         fields: Json = {"error": "cancelled" if job.cancel_requested else _describe(error)}
         if isinstance(error, PermanentError):
             fields["dead"] = True

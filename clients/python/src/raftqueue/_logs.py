@@ -30,7 +30,7 @@ class LogBuffer:
     """
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()  # The garbage collector can run a finalizer that logs while the lock is held.
         self._batch: list[Json] = []
         self._waiting: deque[tuple[Json, int]] = deque()
         self._waiting_bytes = 0

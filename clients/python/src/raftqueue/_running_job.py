@@ -22,6 +22,9 @@ class RetryError(Exception):
         self.delay = delay
         self._delay_ms = milliseconds(delay)
 
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (str(self), self.delay)
+
 
 class Reschedule:
     """Return this from a handler to complete the run and run the same job again, after `delay` or at `run_at`.

@@ -26,6 +26,10 @@ def _run(call: Coroutine[Any, Any, _T]) -> _T:
 
 def _blocking(method: Callable[Concatenate[AsyncClient, _P], Coroutine[Any, Any, _T]]) -> Callable[Concatenate["Client", _P], _T]:
     def call(self: "Client", /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
+        # A lazy collection, such as a Django query set, may block or use thread-local state, so the caller's thread reads it.
+        for name in ("tags", "limits", "depends_on"):
+            if isinstance(values := kwargs.get(name), Iterable) and not isinstance(values, str):
+                kwargs[name] = list(values)
         return _run(method(self._client, *args, **kwargs))
 
     functools.update_wrapper(call, method)

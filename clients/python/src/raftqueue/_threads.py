@@ -1,13 +1,16 @@
 """Threads that never keep the interpreter from exiting."""
 
 import asyncio
+import contextvars
 import os
 import queue
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
+
+_T = TypeVar("_T")
 
 
 class DaemonExecutor(ThreadPoolExecutor):
@@ -53,7 +56,7 @@ _inherited_loops: list[asyncio.AbstractEventLoop | None] = []
 
 
 def background_loop() -> asyncio.AbstractEventLoop:
-    """Returns the event loop that all synchronous clients of this process share, and starts it on first use."""
+    """Returns the event loop that all synchronous clients and workers of this process share, and starts it on first use."""
     global _loop
     with _lock:
         if _loop is None:
@@ -62,6 +65,27 @@ def background_loop() -> asyncio.AbstractEventLoop:
             threading.Thread(target=loop.run_forever, name="raftqueue-client", daemon=True).start()
             _loop = loop
         return _loop
+
+
+async def in_background(call: Coroutine[Any, Any, _T]) -> _T:
+    """Runs a call on the background loop. If it is cancelled, waits until the call has ended and closed its connection."""
+    loop = background_loop()
+    tasks: list[asyncio.Task[_T]] = []
+    ended: Future[None] = Future()
+
+    def start() -> None:
+        tasks.append(loop.create_task(call))
+        tasks[0].add_done_callback(lambda _: ended.set_result(None))
+
+    loop.call_soon_threadsafe(start, context=contextvars.Context())
+    waiter = asyncio.wrap_future(ended)
+    try:
+        await asyncio.wait([waiter])
+    finally:
+        if not waiter.done():
+            loop.call_soon_threadsafe(lambda: tasks[0].cancel())
+            await asyncio.wait([waiter])
+    return tasks[0].result()
 
 
 def _reset_after_fork() -> None:

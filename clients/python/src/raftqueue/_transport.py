@@ -18,6 +18,7 @@ from urllib.parse import quote
 
 import httpx
 
+from ._connections import Connections
 from ._errors import (
     AccessDeniedError,
     NotFoundError,
@@ -28,6 +29,7 @@ from ._errors import (
     UniqueConflictError,
 )
 from ._models import Json
+from ._threads import in_background
 
 DEFAULT_TIMEOUT_SECONDS = 15.0
 _CONNECT_TIMEOUT_SECONDS = 2.0
@@ -89,13 +91,11 @@ class Transport:
         self._timeout_seconds = timeout_seconds
         self._retry_seconds = retry_seconds
         self._preferred = random.randrange(len(cluster.servers))
-        # Unlike httpx.AsyncClient, the bare transport has no redirects, cookies or proxies, and does not log every request.
-        self._http = httpx.AsyncHTTPTransport(
-            verify=cluster.tls, limits=httpx.Limits(max_connections=None, max_keepalive_connections=20)
-        )
+        self._connections = {server: Connections(cluster.tls) for server in cluster.servers}
 
     async def aclose(self) -> None:
-        await self._http.aclose()
+        for connections in self._connections.values():
+            await connections.aclose()
 
     async def request(
         self,
@@ -124,16 +124,17 @@ class Transport:
         for attempt in itertools.count():
             index = (first + attempt) % len(servers)
             request = httpx.Request(method, servers[index] + path, content=body, headers=headers)
-            reply = await self._attempt(request, servers[index], (timeout_seconds or self._timeout_seconds) + wait_seconds)
+            reply = await self._attempt(request, servers[index], timeout_seconds or self._timeout_seconds, wait_seconds)
             if not isinstance(reply, _Failure):
                 self._preferred = index
                 return reply
             if reply.ambiguous and method != "GET":
                 ambiguous = reply.error
-            if 300 <= reply.error.status < 500 or reply.error.status == 501:
-                break
-            if self._preferred == index:
+            is_final = 300 <= reply.error.status < 500 or reply.error.status == 501
+            if self._preferred == index and (not is_final or reply.error.code == "invalid_response"):
                 self._preferred = (index + 1) % len(servers)
+            if is_final:
+                break
             # The period starts with the first failure, so that a long poll or a frozen node does not use it up.
             deadline = deadline or time.monotonic() + self._retry_seconds
             rounds, position = divmod(attempt + 1, len(servers))
@@ -144,7 +145,17 @@ class Transport:
         assert isinstance(reply, _Failure)
         raise reply.error if ambiguous is None else _unknown_outcome(ambiguous, reply.error)
 
-    async def _attempt(self, request: httpx.Request, server: str, timeout_seconds: float) -> Json | _Failure:
+    async def _attempt(self, request: httpx.Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
+        if wait_seconds:  # Long polls take no slot, because they would delay all other requests.
+            return await self._exchange_within(request, server, timeout_seconds + wait_seconds)
+        try:
+            async with self._connections[server].slot(timeout_seconds):
+                return await self._exchange_within(request, server, timeout_seconds)
+        except TimeoutError:
+            error = RequestFailedError(f"{server} did not respond to earlier requests.", code="unreachable")
+            return _Failure(error, ambiguous=False)
+
+    async def _exchange_within(self, request: httpx.Request, server: str, timeout_seconds: float) -> Json | _Failure:
         # The exchange has its own task because httpx cancels the current task internally. That can swallow a cancellation
         # from outside, and with older versions it confuses the caller's asyncio.timeout().
         request.extensions = {"timeout": {"connect": min(_CONNECT_TIMEOUT_SECONDS, timeout_seconds / 2)}}
@@ -162,11 +173,7 @@ class Transport:
 
     async def _exchange(self, request: httpx.Request, server: str) -> Json | _Failure:
         try:
-            response = await self._http.handle_async_request(request)
-            try:
-                await response.aread()
-            finally:
-                await response.aclose()
+            response = await self._connections[server].send(request)
         except Exception as cause:  # Depending on its version, httpx also lets the exceptions of ssl and anyio through.
             error = RequestFailedError(f"No response from {server}: {cause!r}.", code="unreachable")
             error.__cause__ = cause
@@ -179,6 +186,20 @@ class Transport:
             return _Failure(RequestFailedError(message, code="invalid_response", status=status), ambiguous=True)
         self.last_response_at = time.monotonic()
         return data if status < 300 else _problem(status, data)
+
+
+class BackgroundTransport(Transport):
+    """Keeps its connections on the background loop.
+
+    An event loop resolves host names in its default executor. If handlers occupy all of its threads with `asyncio.to_thread`,
+    a worker that used the same loop could not connect, and would lose its leases.
+    """
+
+    async def aclose(self) -> None:
+        await in_background(super().aclose())
+
+    async def _attempt(self, request: httpx.Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
+        return await in_background(super()._attempt(request, server, timeout_seconds, wait_seconds))
 
 
 def _decode(content: bytes) -> Json | None:

@@ -5,9 +5,7 @@ import contextlib
 import contextvars
 import logging
 import os
-import signal
 import socket
-import threading
 from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 
@@ -17,8 +15,9 @@ from ._leases import Lease, LeaseApi
 from ._logs import LogCapture, logger
 from ._models import Json
 from ._options import Duration, milliseconds, seconds, without_none
+from ._signals import handle_signals, restore_signals
 from ._threads import DaemonExecutor
-from ._transport import DEFAULT_TIMEOUT_SECONDS, Cluster, Transport, backoff_seconds
+from ._transport import DEFAULT_TIMEOUT_SECONDS, BackgroundTransport, Cluster, backoff_seconds
 
 _H = TypeVar("_H", bound=Handler)
 
@@ -106,14 +105,8 @@ class Worker:
         # asyncio.run() would wait indefinitely for a handler that ignores its cancellation.
         loop = asyncio.new_event_loop()
         loop.set_default_executor(DaemonExecutor(max(32, self._concurrency)))
-        signals = (signal.SIGTERM, signal.SIGINT) if threading.current_thread() is threading.main_thread() else ()
-        previous = {number: signal.getsignal(number) for number in signals}
         try:
-            for number in signals:
-                try:
-                    loop.add_signal_handler(number, self._on_signal)
-                except NotImplementedError:  # Windows
-                    signal.signal(number, lambda *_: loop.call_soon_threadsafe(self._on_signal))
+            handle_signals(loop, self._on_signal)
             loop.run_until_complete(self.run_async())
         finally:
             if leftovers := asyncio.all_tasks(loop):
@@ -121,8 +114,7 @@ class Worker:
                     task.cancel()
                 loop.run_until_complete(asyncio.wait(leftovers, timeout=CLEANUP_SECONDS))
             loop.close()
-            for number, action in previous.items():
-                signal.signal(number, action or signal.SIG_DFL)
+            restore_signals()
 
     async def run_async(self) -> None:
         """Like `run`, but on the current event loop, and without handling signals or configuring logging.
@@ -171,7 +163,7 @@ class Worker:
             await self._changed.wait()
 
     async def _serve(self) -> None:
-        transport = Transport(self._cluster, timeout_seconds=DEFAULT_TIMEOUT_SECONDS, retry_seconds=0)
+        transport = BackgroundTransport(self._cluster, timeout_seconds=DEFAULT_TIMEOUT_SECONDS, retry_seconds=0)
         api = LeaseApi(transport, {"worker": f"{socket.gethostname()}-{os.getpid()}", **self._request})
         if self._capture:
             logging.getLogger().addHandler(self._capture)

@@ -7,7 +7,7 @@ import type { CallOptions, ClientOptions, EnqueueOptions, WaitOptions, WriteOpti
 import type { AnyJobs, Dependency, EnqueuedJob, Job, JobLogs, NewJob } from "./types/jobs.js";
 import type { NewSchedule, Schedule } from "./types/schedules.js";
 import type { WorkerOptions } from "./types/worker.js";
-import { decodePayload, encodePayload, segment } from "./wire.js";
+import { decodePayload, encodeJob, segment } from "./wire.js";
 import { Worker } from "./worker/worker.js";
 
 const POLL_MS = 20_000;
@@ -91,7 +91,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 
   /** Creates or replaces a recurring schedule. If its timing is unchanged, so are its next runs. */
   async putSchedule(name: string, schedule: NewSchedule<Jobs>, { signal }: CallOptions = {}): Promise<Schedule> {
-    const body = JSON.stringify({ ...schedule, job: schedule.job && encodePayload(schedule.job) });
+    const body = JSON.stringify({ ...schedule, job: schedule.job && encodeJob(schedule.job) });
     return decodeSchedule(await this.#transport.send({ method: "PUT", path: schedulePath(name), body, signal }));
   }
 
@@ -174,10 +174,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 const jobPath = (id: string) => `v1/jobs/${segment(id)}`;
 const schedulePath = (name: string) => `v1/schedules/${segment(name)}`;
 
-/**
- * A job that went to a dead letter queue is `cancelled` in its own queue, but keeps the reason for its death. `movedTo` cannot
- * identify such a job, because it is absent while the dead letter is on its way to another shard.
- */
+/** A job that went to a dead letter queue is `cancelled` in its own queue, but keeps the reason for its death. */
 function hasDied(job: Job): boolean {
   return job.state === "dead" || (job.state === "cancelled" && ["expired", "attempts", "nacked"].includes(job.reason ?? ""));
 }

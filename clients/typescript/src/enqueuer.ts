@@ -3,7 +3,7 @@ import { RequestFailedError } from "./errors.js";
 import { isRejection, type Transport } from "./transport.js";
 import type { EnqueueOptions } from "./types/client.js";
 import type { EnqueuedJob, JobOptions } from "./types/jobs.js";
-import { encodePayload, segment } from "./wire.js";
+import { encodeJob, segment } from "./wire.js";
 
 /** How long the server waits by default for room in a full queue that has `onFull: "wait"`. */
 const DEFAULT_WAIT_MS = 10_000;
@@ -73,7 +73,7 @@ function serialize(job: UntypedJob): string {
   if (typeof job !== "object" || job === null || Array.isArray(job) || "jobs" in job) {
     throw new TypeError('A job is an object such as { type: "resize", payload: { file: "a.png" } }.');
   }
-  return JSON.stringify(encodePayload(job));
+  return JSON.stringify(encodeJob(job));
 }
 
 function batchOf(items: string[]): string {

@@ -1,8 +1,10 @@
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Converts a binary payload to the form that the HTTP API expects. */
-export function encodePayload<T extends { payload?: unknown }>(job: T): object {
+/** Checks a job's options, and converts a binary payload to the form that the HTTP API expects. */
+export function encodeJob<T extends { payload?: unknown }>(job: T): object {
+  requireFinite({ ...job, payload: undefined });
+  if (job.payload instanceof ArrayBuffer) throw new TypeError("A binary payload must be a Uint8Array, not an ArrayBuffer.");
   if (!(job.payload instanceof Uint8Array)) return job;
   let binary = "";
   for (let start = 0; start < job.payload.length; start += 8192) {
@@ -11,7 +13,18 @@ export function encodePayload<T extends { payload?: unknown }>(job: T): object {
   return { ...job, payload: undefined, payloadBase64: btoa(binary) };
 }
 
-/** Reverses `encodePayload` in place. */
+/** JSON turns `NaN`, `Infinity` and an invalid date into `null`, which the server would take for an absent option. */
+export function requireFinite(options: object, prefix = ""): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (typeof value === "number" || value instanceof Date) {
+      if (!Number.isFinite(Number(value))) throw new RangeError(`${prefix}${name} must not be ${value}.`);
+    } else if (!prefix && typeof value === "object" && value !== null) {
+      requireFinite(value, `${name}.`);
+    }
+  }
+}
+
+/** Converts a binary payload of the HTTP API to bytes, in place. */
 export function decodePayload<T extends { payload?: unknown; payloadBase64?: string }>(job: T): T {
   if (job.payloadBase64 === undefined) return job;
   const binary = atob(job.payloadBase64);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { JobCancelledError, JobDeadError, PermanentError, RaftQueue, RequestFailedError, WaitTimeoutError } from "raftqueue";
-import { api, client, createToken, jobsIn, startProxy, startWorker, uniqueName, until } from "./support.mjs";
+import { api, client, createToken, jobsIn, jobWhere, startProxy, startWorker, uniqueName, until } from "./support.mjs";
 
 describe("jobs", { concurrency: true }, () => {
   test("a job is stored with its options, and can be cancelled", async () => {
@@ -34,6 +34,18 @@ describe("jobs", { concurrency: true }, () => {
     await assert.rejects(client.enqueue(uniqueName(), { delay: 5 }), (error) => error.errors[0].pointer === "/delay");
   });
 
+  test("a value that JSON would turn into nothing is an error", async () => {
+    const queue = uniqueName();
+    for (const job of [{ delayMs: NaN }, { runAt: new Date("soon") }, { maxAttempts: Infinity }, { retry: { baseMs: NaN } }]) {
+      const expected = { name: "RangeError", message: new RegExp(`^${Object.keys(job)}`) };
+      await assert.rejects(client.enqueue(queue, job), expected);
+      await assert.rejects(client.putSchedule(queue, { everyMs: 1e9, queue, job }), expected);
+    }
+    await assert.rejects(client.enqueue(queue, { payload: new ArrayBuffer(2) }), /Uint8Array/);
+    await client.enqueue(queue, { payload: { ratio: NaN } });
+    assert.equal((await jobsIn(queue)).length, 1);
+  });
+
   test("the caller's idempotency key prevents a second job", async () => {
     const queue = uniqueName();
     const enqueue = () => client.enqueue(queue, { payload: 1 }, { idempotencyKey: "order 7" });
@@ -56,7 +68,7 @@ describe("jobs", { concurrency: true }, () => {
 });
 
 describe("batching", { concurrency: true }, () => {
-  test("concurrent calls share requests within the limits, and keep their order", async (t) => {
+  test("concurrent calls share requests within the limits, and each gets its own job", async (t) => {
     const proxy = await startProxy(t);
     const queue = uniqueName();
     const { signal } = new AbortController();
@@ -93,6 +105,19 @@ describe("batching", { concurrency: true }, () => {
     assert.equal((await jobsIn(queue)).length, 3);
   });
 
+  test("calls in one request that have the same unique key create one job", async () => {
+    for (const [onConflict, second, payload] of [
+      ["return", true, 1],
+      ["replace", true, 2],
+      ["reject", "unique_conflict", 1],
+    ]) {
+      const queue = uniqueName();
+      const calls = [1, 2].map((payload) => client.enqueue(queue, { payload, unique: { key: "k", onConflict } }));
+      const outcomes = (await Promise.allSettled(calls)).map(({ value, reason }) => value?.duplicate ?? reason.code);
+      assert.deepEqual([outcomes, (await jobsIn(queue)).map((job) => job.payload)], [[false, second], [payload]]);
+    }
+  });
+
   test("a full queue accepts the jobs that fit", async () => {
     const queue = uniqueName();
     await api("PUT", `queues/${queue}`, { maxJobs: 3, onFull: "reject" });
@@ -119,7 +144,10 @@ describe("results", { concurrency: true }, () => {
       await api("PUT", `queues/${queue}`, settings);
       startWorker(t, { queues: [queue], handlers });
       const { id } = await client.enqueue(queue, { payload: "die" });
-      await assert.rejects(client.waitForResult(id), (error) => error instanceof JobDeadError && /no such file/.test(error));
+      const isDead = (error) => error instanceof JobDeadError && /no such file/.test(error);
+      await assert.rejects(client.waitForResult(id), isDead);
+      if (settings.deadLetterQueue) await jobWhere(id, ({ movedTo }) => movedTo);
+      await assert.rejects(client.waitForResult(id), isDead);
     }
   });
 

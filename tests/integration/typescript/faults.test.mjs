@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { OutcomeUnknownError, RaftQueue, RequestFailedError } from "raftqueue";
 import { aborted, client, deadServer, gate, jobsIn, problem, server, startProxy, startWorker } from "./support.mjs";
-import { uniqueName, until } from "./support.mjs";
+import { createToken, jobWhere, uniqueName, until } from "./support.mjs";
 
 /** Returns an interceptor that lets the node apply the first matching request, and drops its response. */
 function loseFirstResponse(matches) {
@@ -187,6 +187,24 @@ describe("a worker", { concurrency: true }, () => {
     startWorker(t, { queues: [queue], concurrency: 1, leaseMs: 200, handlers: { run } }, impatient);
     assert.equal((await ended.opened).code, "lease_lost");
     isCutOff = false;
+  });
+
+  test("acks a job that finishes while an extension of its expired lease is in flight", async (t) => {
+    const [queue, finished] = [uniqueName(), gate()];
+    const { id } = await client.enqueue(queue, { maxAttempts: 1 });
+    // The node refuses to extend the lease of a dead job, and the token may not read the job. A late ack still counts.
+    const { token } = await createToken(["work"], [queue]);
+    const proxy = await startProxy(t, async ({ path }) => {
+      if (!path.endsWith("/extend")) return;
+      await jobWhere(id, ({ state }) => state === "dead");
+      finished.open("done");
+    });
+    const owner = new RaftQueue({ servers: [proxy.url], token });
+    const options = { queues: [queue], leaseMs: 200, gracePeriodMs: Infinity, handlers: { run: () => finished.opened } };
+    const worker = startWorker(t, options, owner);
+    await finished.opened;
+    await worker.stop();
+    assert.equal(await client.waitForResult(id), "done");
   });
 
   test("finishes the last attempt of a job although its lease expired", async (t) => {

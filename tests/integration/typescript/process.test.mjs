@@ -46,17 +46,36 @@ describe("a process", { concurrency: true }, () => {
     const script = `import { once } from "node:events"; import { setTimeout } from "node:timers/promises";
       const terminated = once(process, "SIGTERM");
       const quick = () => (console.log("started"), terminated.then(() => {}));
-      const slow = ({ signal }) => (console.log("started"), setTimeout(1e9, null, { signal }));
+      const slow = ({ signal }) => (console.log("started"), setTimeout(1e9, null, { signal }).finally(() => console.log("aborted")));
+      process.on("SIGTERM", () => {});
       await new RaftQueue().work({ queues: ["${queue}"], gracePeriodMs: 1e9, handlers: { quick, slow } });`;
     const worker = startScript(t, script);
     await until(() => worker.output === "started\nstarted\n");
     worker.child.kill("SIGTERM");
     await jobWhere(quick.id, ({ state }) => state === "succeeded");
     assert.equal((await client.getJob(slow.id)).state, "leased");
-    worker.child.kill("SIGTERM");
+    // A signal that closely follows the first is ignored, so the second is repeated until it has had its effect.
+    await until(() => worker.output.includes("aborted") || void worker.child.kill("SIGTERM"));
     assert.equal(await worker.exited, 0);
     const { state, attempt } = await client.getJob(slow.id);
     assert.deepEqual([state, attempt], ["ready", 0]);
+  });
+
+  test("keeps the grace period if npm forwards a Ctrl-C that the process has also received", async (t) => {
+    const queue = uniqueName();
+    await client.enqueue(queue, {});
+    const script = `const run = ({ signal }) => (process.emit("SIGINT"), process.emit("SIGINT"), console.log(signal.aborted));
+      await new RaftQueue().work({ queues: ["${queue}"], logger: { warn() {} }, handlers: { run } });`;
+    await assertExits(startScript(t, script), "false\n");
+  });
+
+  test("runs a worker for each of many queues without warnings, and stops all with one signal", async (t) => {
+    const script = `const client = new RaftQueue(), options = { logger: { warn() {} }, handlers: { run() {} } };
+      const workers = Array.from({ length: 11 }, (_, i) => client.work({ ...options, queues: ["idle-" + i] }));
+      process.kill(process.pid, "SIGTERM");
+      await Promise.all(workers);
+      console.log(process.listenerCount("SIGTERM"));`;
+    await assertExits(startScript(t, script), "0\n");
   });
 
   test("exits without warnings after many calls to a frozen node were aborted", async (t) => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { JobCancelledError, JobDeadError, RaftQueue, RetryAfterError } from "raftqueue";
 import { aborted, api, client, createToken, gate, jobsIn, jobWhere, startProxy, startWorker } from "./support.mjs";
-import { uniqueName, until } from "./support.mjs";
+import { problem, uniqueName, until } from "./support.mjs";
 
 /** Enqueues one job into a new queue, and starts a worker whose only handler is `run`. */
 async function runJob(t, run, job = {}, options = {}) {
@@ -120,7 +120,15 @@ describe("handlers", { concurrency: true }, () => {
       forbidden: (job) => job.followUp("elsewhere", {}),
       reschedule: (job) => job.reschedule({ delayMs: -1 }),
     };
-    const reasons = [/result/, /8 MiB/, /BigInt/, /priority/, /rejected/, /rejected/, /delayMs/];
+    const reasons = [
+      /result/,
+      /8 MiB/,
+      /result cannot be stored as JSON[^]*BigInt/,
+      /priority/,
+      /rejected/,
+      /rejected/,
+      /delayMs/,
+    ];
     const [good, ...bad] = await client.enqueueMany(
       queue,
       Object.keys(handlers).map((type) => ({ type, maxAttempts: 1 })),
@@ -140,6 +148,7 @@ describe("handlers", { concurrency: true }, () => {
     for (const invalid of [{ queues: [] }, { queues: "q" }, { handlers: {} }, { handlers: { a: 1 } }, { concurrency: 0 }]) {
       await assert.rejects(client.work({ ...valid, ...invalid }), /queues|handler|concurrency/);
     }
+    await assert.rejects(client.work({ ...valid, leaseMs: NaN, signal: AbortSignal.abort() }), /leaseMs/);
     await assert.rejects(client.work({ ...valid, leaseMs: 1 }), { code: "invalid_request" });
   });
 });
@@ -194,6 +203,14 @@ describe("running jobs", { concurrency: true }, () => {
     assert.equal((await ended.opened).code, "lease_lost");
   });
 
+  test("a lost lease is logged although the handler never returns", async (t) => {
+    const ended = gate();
+    const run = ({ signal }) => new Promise(() => aborted(signal).catch(ended.open));
+    const { messages } = await runJob(t, run, { timeoutMs: 300, maxAttempts: 1 }, { leaseMs: 600 });
+    await ended.opened;
+    assert.match(messages.join("\n"), /lost its lease/);
+  });
+
   for (const [kind, wait] of [
     ["observes", aborted],
     ["ignores", () => new Promise(() => {})],
@@ -225,5 +242,15 @@ describe("running jobs", { concurrency: true }, () => {
     await api("DELETE", `tokens/${name}`);
     await assert.rejects(done, { code: "unauthorized" });
     assert.equal(signal.reason.code, "lease_lost");
+  });
+
+  test("a revoked token ends the worker although a handler never returns", async (t) => {
+    const [queue, started] = [uniqueName(), gate()];
+    const proxy = await startProxy(t, () => (proxy.requests.length > 1 ? problem(401, "unauthorized") : undefined));
+    await client.enqueue(queue, {});
+    const handlers = { run: ({ signal }) => new Promise(() => started.open(signal)) };
+    const { done } = startWorker(t, { queues: [queue], leaseMs: 600, handlers }, proxy.client);
+    await assert.rejects(done, { code: "unauthorized" });
+    assert.equal((await started.opened).reason.code, "lease_lost");
   });
 });

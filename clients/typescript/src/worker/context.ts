@@ -12,8 +12,6 @@ export interface WorkerContext {
   stopping: AbortSignal;
   /** The grace period is over, and the handlers are aborted. */
   aborting: AbortSignal;
-  /** The worker no longer waits for handlers that ignore their signal. */
-  abandoning: AbortSignal;
   /** The worker gives up its last requests. */
   deadline: AbortSignal;
   /** Stops the worker and makes it reject with this error. */

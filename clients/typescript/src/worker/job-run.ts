@@ -1,12 +1,15 @@
-import { backoffMs, deferred, onAbort, sleep } from "../async.js";
+import { after, backoffMs, deferred, onAbort, sleep } from "../async.js";
 import { JobAbortedError, PermanentError, RetryAfterError } from "../errors.js";
 import type { Handler, RunningJob } from "../types/worker.js";
-import { decodePayload, encodePayload, snapshot, truncate } from "../wire.js";
+import { decodePayload, encodeJob, snapshot, truncate } from "../wire.js";
 import type { WorkerContext } from "./context.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type { LeasedJob, LeaseResult, Verb } from "./leases.js";
 
 const MAX_ERROR_BYTES = 4 * 1024;
+
+/** How long a stopping worker waits for a handler whose lease is lost or whose grace period has ended. */
+const ABANDON_AFTER_MS = 1_000;
 
 interface Outcome {
   verb: Exclude<Verb, "extend">;
@@ -22,6 +25,8 @@ export class JobRun {
   readonly #keeper: LeaseKeeper;
   readonly #controller = new AbortController();
   readonly #followUps: unknown[] = [];
+  readonly #abandoned = deferred<Outcome>();
+  readonly #cleanups: (() => void)[] = [];
   #nextRun: object | undefined;
   #isCancelRequested = false;
 
@@ -37,21 +42,16 @@ export class JobRun {
   }
 
   async run(handler: Handler): Promise<void> {
-    const abandoned = deferred<Outcome>();
-    const subscriptions = [
-      onAbort(this.#worker.aborting, () => this.#abort("shutdown")),
-      onAbort(this.#worker.abandoning, () => abandoned.resolve(SHUTDOWN)),
-    ];
+    this.#cleanups.push(onAbort(this.#worker.aborting, () => this.#abort("shutdown")));
     this.#keeper.start();
     let outcome = SHUTDOWN;
     try {
-      outcome = await Promise.race([this.#handle(handler), abandoned.promise]);
+      outcome = await Promise.race([this.#handle(handler), this.#abandoned.promise]);
     } finally {
-      for (const unsubscribe of subscriptions) unsubscribe();
+      for (const cleanup of this.#cleanups) cleanup();
       await this.#keeper.stop(outcome.verb === "release");
     }
-    if (this.#keeper.isLost) this.#worker.logger.warn(`${this.#name} lost its lease, and may run again elsewhere.`);
-    else await this.#report(outcome);
+    if (!this.#keeper.isLost) await this.#report(outcome);
   }
 
   get #name(): string {
@@ -59,15 +59,24 @@ export class JobRun {
   }
 
   #abort(code: JobAbortedError["code"]): void {
-    this.#isCancelRequested ||= code === "cancelled";
+    const { logger, stopping } = this.#worker;
     this.#controller.abort(new JobAbortedError(code));
+    if (code === "cancelled") {
+      this.#isCancelRequested = true;
+      return;
+    }
+    const abandonSoon = () => this.#cleanups.push(after(ABANDON_AFTER_MS, () => this.#abandoned.resolve(SHUTDOWN)));
+    this.#cleanups.push(onAbort(stopping, abandonSoon));
+    if (code === "lease_lost") {
+      logger.warn(`${this.#name} lost its lease, and may run again elsewhere. It occupies a slot until its handler ends.`);
+    }
   }
 
   async #handle(handler: Handler): Promise<Outcome> {
     try {
       const result = await handler(this.#describe());
       const then = this.#followUps.length > 0 ? [...this.#followUps] : undefined;
-      if (!this.#nextRun) return { verb: "ack", fields: { result: snapshot(result), then } };
+      if (!this.#nextRun) return { verb: "ack", fields: { result: snapshotResult(result), then } };
       if (result !== undefined) this.#worker.logger.warn(`${this.#name} was rescheduled, so its result is discarded.`);
       return { verb: "reschedule", fields: { ...this.#nextRun, then } };
     } catch (error) {
@@ -88,8 +97,8 @@ export class JobRun {
       signal: this.#controller.signal,
       setProgress: (progress) => void (this.#keeper.progress = { value: snapshot(progress) ?? null }),
       log: (message, level = "info") => this.#keeper.logs.add(String(message), truncate(String(level), 32)),
-      followUp: (queue, next) => void this.#followUps.push(snapshot({ ...encodePayload(next), queue })),
-      reschedule: (next) => void (this.#nextRun = snapshot({ ...encodePayload(next) }) as object),
+      followUp: (queue, next) => void this.#followUps.push(snapshot({ ...encodeJob(next), queue })),
+      reschedule: (next) => void (this.#nextRun = snapshot({ ...encodeJob(next) }) as object),
     };
   }
 
@@ -129,6 +138,14 @@ export class JobRun {
       if (!isUnresolved || deadline.aborted || this.#keeper.isAbandoned) return result;
       await sleep(backoffMs(round, 100, 2_000), deadline);
     }
+  }
+}
+
+function snapshotResult(result: unknown): unknown {
+  try {
+    return snapshot(result);
+  } catch (cause) {
+    throw new TypeError("The handler succeeded, but its result cannot be stored as JSON.", { cause });
   }
 }
 

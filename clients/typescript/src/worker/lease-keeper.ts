@@ -80,6 +80,8 @@ export class LeaseKeeper {
     const hasNews = this.progress !== undefined || !this.logs.isEmpty;
     if (performance.now() >= this.#extendAt || (hasNews && !this.#isDenied)) {
       if (!(await this.#extend()) && !(await this.#mayFinishWithoutLease())) {
+        // The handler ended during the request. Its outcome is reported, because a late one may still count.
+        if (this.#isStopped) return;
         this.isLost = true;
         return this.#abortHandler("lease_lost");
       }

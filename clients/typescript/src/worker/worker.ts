@@ -2,16 +2,15 @@ import { after, deferred, nextTurn, onAbort } from "../async.js";
 import { defaultWorkerName, requireAtLeast } from "../settings.js";
 import type { Transport } from "../transport.js";
 import type { Handler, WorkerOptions } from "../types/worker.js";
+import { requireFinite } from "../wire.js";
 import type { WorkerContext } from "./context.js";
 import { JobRun } from "./job-run.js";
 import { LeaseOperations, type LeasedJob } from "./leases.js";
 import { Poller } from "./poller.js";
+import { onTermination } from "./signals.js";
 
-/** How long aborted handlers have to return, and how long the last requests may take, both from the end of the grace period. */
-const ABANDON_AFTER_MS = 1_000;
+/** How long the last requests may take after the grace period. */
 const DEADLINE_AFTER_MS = 9_000;
-
-const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 
 /** Leases jobs while it has free slots, and runs them. A job occupies its slot until its outcome has been reported. */
 export class Worker {
@@ -25,7 +24,6 @@ export class Worker {
   readonly #unknownTypes = new Set<string | undefined>();
   readonly #stopping = new AbortController();
   readonly #aborting = new AbortController();
-  readonly #abandoning = new AbortController();
   readonly #deadline = new AbortController();
   readonly #cleanups: (() => void)[] = [];
   #wake = () => {};
@@ -35,6 +33,7 @@ export class Worker {
     const { queues, leaseMs, name = defaultWorkerName(), logger = console, concurrency = 10 } = options;
     if (!Array.isArray(queues) || queues.length === 0) throw new TypeError("queues must be an array with at least one queue.");
     if (!Number.isInteger(concurrency)) throw new RangeError(`concurrency must be an integer, but is ${concurrency}.`);
+    requireFinite({ leaseMs });
     this.#options = options;
     this.#handlers = readHandlers(options.handlers);
     this.#concurrency = requireAtLeast("concurrency", concurrency, 1);
@@ -46,7 +45,6 @@ export class Worker {
       leaseMs,
       stopping: this.#stopping.signal,
       aborting: this.#aborting.signal,
-      abandoning: this.#abandoning.signal,
       deadline: this.#deadline.signal,
       fail: (error) => {
         this.#failure ??= { error };
@@ -109,11 +107,7 @@ export class Worker {
 
   #handleSignals(): void {
     let received = 0;
-    const listener = () => (received++ === 0 ? this.#shutDown() : this.#abortJobs());
-    for (const signal of SIGNALS) {
-      globalThis.process?.on(signal, listener);
-      this.#cleanups.push(() => globalThis.process?.off(signal, listener));
-    }
+    this.#cleanups.push(onTermination(() => (received++ === 0 ? this.#shutDown() : this.#abortJobs())));
   }
 
   #stopLeasing(): void {
@@ -128,10 +122,7 @@ export class Worker {
 
   #abortJobs(): void {
     this.#aborting.abort();
-    this.#cleanups.push(
-      after(ABANDON_AFTER_MS, () => this.#abandoning.abort()),
-      after(DEADLINE_AFTER_MS, () => this.#deadline.abort()),
-    );
+    this.#cleanups.push(after(DEADLINE_AFTER_MS, () => this.#deadline.abort()));
   }
 }
 

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftQueue.Client;
@@ -35,7 +36,12 @@ internal static class TestQueueRelay
         await services.GetRequiredKeyedService<JobOutbox>("billing").EnqueueAsync(connection, transaction, new Invoice(7));
         await transaction.CommitAsync();
         await new OutboxRelay(database, billing.Client, NullLogger.Instance).DrainAsync(CancellationToken.None);
-        return billing.Jobs is [{ Queue: "invoices", MaxAttempts: 3 }];
+
+        // The context is never saved, so it does not connect.
+        await using var db = new ShopContext("Host=127.0.0.1");
+        await services.GetRequiredKeyedService<JobOutbox>("billing").EnqueueAsync(db, new Invoice(8));
+        return billing.Jobs is [{ Queue: "invoices", MaxAttempts: 3 }]
+            && db.ChangeTracker.Entries().Single().Property("Queue").CurrentValue is "invoices";
     }
 
     [JobOptions(Queue = "invoices", MaxAttempts = 3)]

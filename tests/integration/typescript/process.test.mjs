@@ -46,7 +46,8 @@ describe("a process", { concurrency: true }, () => {
     const script = `import { once } from "node:events"; import { setTimeout } from "node:timers/promises";
       const terminated = once(process, "SIGTERM");
       const quick = () => (console.log("started"), terminated.then(() => {}));
-      const slow = ({ signal }) => (console.log("started"), setTimeout(1e9, null, { signal }).finally(() => console.log("aborted")));
+      const slow = ({ signal }) =>
+        (console.log("started"), setTimeout(1e9, null, { signal }).finally(() => console.log("aborted")));
       process.on("SIGTERM", () => {});
       await new RaftQueue().work({ queues: ["${queue}"], gracePeriodMs: 1e9, handlers: { quick, slow } });`;
     const worker = startScript(t, script);

@@ -16,7 +16,7 @@ nothing_contains_hangfire() {
 }
 
 requires_patched_json() {
-  quietly unzip -p "$out/RaftQueue.Hangfire.$version.nupkg" '*.nuspec' &&
+  unzip -p "$out/RaftQueue.Hangfire.$version.nupkg" '*.nuspec' >"$scratch/output" &&
     grep -q '<dependency id="Newtonsoft.Json" version="13\.' "$scratch/output"
 }
 

@@ -122,16 +122,6 @@ class WorkerTests(Case):
         job = await self.client.get_job(job_id)
         self.assertEqual(("ready", 0, []), (job.state, job.attempt, runs))
 
-    async def test_a_grant_that_follows_the_first_repeat_is_released_at_shutdown(self):
-        too_early = first("/leases", (200, {"jobs": []}))
-        proxy = await self.proxy(lambda request: "hold" if request.body.get("waitMs") else too_early(request))
-        job_id = await self.enqueue()
-        worker = self.start(print, servers=proxy.url, lease=600)
-        await until(lambda: proxy.held)
-        worker.stop()
-        await self.running
-        self.assertEqual("ready", (await self.client.get_job(job_id)).state)
-
     async def test_a_lost_lease_cancels_the_handler(self):
         started, cancelled = asyncio.Event(), asyncio.Event()
 

@@ -15,7 +15,6 @@ from ._transport import Transport, backoff_seconds, new_key
 
 _POLL_MS = 20_000
 _UNKEYED_POLL_MS = 1_000
-_DISCONNECT_SECONDS = 0.2
 _PROGRESS_INTERVAL_SECONDS = 1.0
 _WARNING_INTERVAL_SECONDS = 30.0
 
@@ -63,13 +62,6 @@ class LeaseApi:
 
     async def recover(self) -> list[Json]:
         """Returns the jobs that were granted to a request whose response did not arrive."""
-        if (jobs := await self._repeat_unanswered()) or not self._unanswered:
-            return jobs
-        # A node can still grant jobs to the interrupted request until it notices that the connection is closed.
-        await asyncio.sleep(_DISCONNECT_SECONDS)
-        return await self._repeat_unanswered()
-
-    async def _repeat_unanswered(self) -> list[Json]:
         while self._unanswered:
             try:
                 return await self._poll(*self._unanswered, 0)

@@ -30,6 +30,9 @@ internal sealed class LeaseWaiter
 
     public required long WaitUntilMicroseconds { get; init; }
 
+    /// <summary>Whether the request had no time left to wait when it arrived, as with <c>waitMs: 0</c>.</summary>
+    public required bool IsImmediate { get; init; }
+
     /// <summary>Whether the lease command has been proposed but not yet applied.</summary>
     public bool InFlight { get; set; }
 

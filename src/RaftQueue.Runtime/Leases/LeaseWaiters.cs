@@ -111,6 +111,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             PullAheadMs = command.PullAheadMs,
             Key = command.Envelope.HasKey ? BinaryPrimitives.ReadUInt128LittleEndian(command.Envelope.ScopedKey) : null,
             WaitUntilMicroseconds = waitUntilMicroseconds,
+            IsImmediate = waitUntilMicroseconds <= node.Clock.MonotonicMicroseconds,
         };
         Register(waiter, command.Queues);
         if (TryPropose(waiter))
@@ -237,6 +238,19 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     private void RespondEmpty(LeaseWaiter waiter, LogIndex index)
+    {
+        // A stopping worker repeats its request without a wait, and takes an empty response as proof that it holds no lease.
+        // Earlier copies end too, because their nodes may not have seen the connection close. They arrived before this request's
+        // confirmation began, so the confirmation also holds for them.
+        while (
+            waiter is { IsImmediate: true, KeyNode.Previous.Value: var earlier }
+            && earlier.Body.Span.SequenceEqual(waiter.Body.Span)
+        )
+            CompleteEmpty(earlier, index);
+        CompleteEmpty(waiter, index);
+    }
+
+    private void CompleteEmpty(LeaseWaiter waiter, LogIndex index)
     {
         Remove(waiter);
         if (waiter.OriginNode == node.Self)

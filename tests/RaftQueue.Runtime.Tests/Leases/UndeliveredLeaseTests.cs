@@ -43,6 +43,27 @@ public sealed class UndeliveredLeaseTests
         Assert.Equal(1, AttemptOf(outcome));
     }
 
+    /// <summary>
+    /// A stopping worker repeats its request without a wait, while a proxy keeps the original connection open. A job that arrives
+    /// after the empty response must go to another worker.
+    /// </summary>
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void ARepeatWithoutAWaitEndsTheOriginalRequest(bool isOriginalAtLeader, bool isRepeatAtLeader)
+    {
+        using SimulatedCluster cluster = Started(out SimulatedNode leader, out SimulatedNode follower);
+        Task<CommandOutcome> original = Lease(isOriginalAtLeader ? leader : follower, key: 1);
+        cluster.RunFor(100);
+        Task<CommandOutcome> otherWorker = Lease(leader, key: 2);
+        Assert.Equal(ResultCode.Empty, Await(cluster, Lease(isRepeatAtLeader ? leader : follower, key: 1, waitMs: 0)).Code);
+        cluster.Enqueue(leader, "work", "1");
+        Assert.Equal(ResultCode.Empty, Await(cluster, original).Code);
+        Assert.Equal(1, AttemptOf(Await(cluster, otherWorker)));
+    }
+
     [Fact]
     public void AStalledNodeRejectsLeaseRequestsUntilItRecovers()
     {
@@ -95,8 +116,8 @@ public sealed class UndeliveredLeaseTests
         return cluster;
     }
 
-    private static Task<CommandOutcome> Lease(SimulatedNode node, byte key) =>
-        node.Node!.LeaseAsync([new(default, TestCommands.Lease("work"u8, 1, LeaseMs, key))], WaitMs, default).AsTask();
+    private static Task<CommandOutcome> Lease(SimulatedNode node, byte key, long waitMs = WaitMs) =>
+        node.Node!.LeaseAsync([new(default, TestCommands.Lease("work"u8, 1, LeaseMs, key))], waitMs, default).AsTask();
 
     private static CommandOutcome Await(SimulatedCluster cluster, Task<CommandOutcome> lease) =>
         cluster.Await(new ValueTask<CommandOutcome>(lease), "a response", 60_000);

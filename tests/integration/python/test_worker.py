@@ -209,7 +209,7 @@ class RunningTests(Case):
             await proceed.wait()
 
         running = await self.enqueue()
-        worker = self.start(handle, lease=600, grace_period=600)
+        worker = self.start(handle, lease=600, grace_period=600, concurrency=1)
         await until(lambda: jobs)
         worker.stop()
         waiting = await self.enqueue()
@@ -218,3 +218,4 @@ class RunningTests(Case):
         proceed.set()
         await self.running
         self.assertEqual(["succeeded", "ready"], [(await self.client.get_job(job_id)).state for job_id in (running, waiting)])
+        self.assertFalse(api("GET", f"jobs/{waiting}").get("attempts"))

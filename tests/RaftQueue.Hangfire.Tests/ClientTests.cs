@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
 
 namespace RaftQueue.Hangfire.Tests;
@@ -31,6 +32,22 @@ public sealed class ClientTests(Cluster cluster)
         var error = Assert.Throws<BackgroundJobClientException>(() => client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, "")));
         Assert.True(Assert.IsType<RaftQueueException>(error.InnerException?.InnerException).IsOutcomeUnknown);
         Assert.Single(await JobsAsync());
+    }
+
+    [Theory]
+    [InlineData("throw when applied", "SteerAttribute has failed")]
+    [InlineData("move when applied", "IElectStateFilter")]
+    [InlineData("tenant when applied", "parameter Tenant")]
+    [InlineData("tenant when created", "parameter Tenant")]
+    public async Task AFilterThatFailsAfterTheEnqueueIsLoggedAndTheCallSucceeds(string command, string problem)
+    {
+        await using App app = await App.StartAsync(await cluster.WithTokenAsync(new(Key, [TokenRole.Enqueue], [Key])));
+        app.Client.Enqueue<Jobs>(Key, jobs => jobs.FailInItsQueue(Key));
+        string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Steered(Key, command, null!));
+        Assert.Equal(2, (await JobsAsync()).Count);
+        string error = Assert.Single(app.Log.From(LogLevel.Error)).Text;
+        Assert.Contains(id, error, StringComparison.Ordinal);
+        Assert.Contains(problem, error, StringComparison.Ordinal);
     }
 
     [Fact]

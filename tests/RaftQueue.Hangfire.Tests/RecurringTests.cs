@@ -146,6 +146,43 @@ public sealed class RecurringTests : IAsyncLifetime
         Assert.Equal((JobState.Cancelled, 0), (Assert.Single(Queue.Jobs).State, _trace.Count));
     }
 
+    [Fact]
+    public async Task ARunFailsIfItsFilterReliesOnACustomFieldOfTheRecurringJob()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Steered(Key, "skip if running", null!), Cron.Hourly());
+        _time.Advance(TimeSpan.FromHours(1));
+        await Queue.RunDueJobsAsync();
+        Assert.Equal((JobState.Dead, 0), (Assert.Single(Queue.Jobs).State, _trace.Count));
+        Assert.Contains("[DisableConcurrentExecution]", Queue.Jobs[0].Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ARunThatNoWorkerCanLoadIsDeadAfterAnHour()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, ""), Cron.Daily());
+        _time.Advance(TimeSpan.FromDays(1));
+        Client.Job job = Assert.Single(Queue.Jobs);
+        string payload = job.Payload!.Value.Text.Replace("\"Say\"", "\"Removed\"", StringComparison.Ordinal);
+        await Queue.Client.ChangeAsync(job.Id, new JobChange { Payload = JsonText.Parse(payload) });
+        Assert.Equal(JobState.Scheduled, await AttemptAsync());
+        _time.Advance(TimeSpan.FromMinutes(61));
+        Assert.Equal(JobState.Ready, Queue.Jobs[0].State);
+        Assert.Equal(JobState.Dead, await AttemptAsync());
+        Assert.Contains("recurring job report", Queue.Jobs[0].Error, StringComparison.Ordinal);
+
+        // The test queue runs only jobs that can be loaded. This server stops before the clock moves past its timeouts.
+        async Task<JobState> AttemptAsync()
+        {
+            await using App server = await App.StartAsync(services =>
+                services
+                    .AddHangfire(config => config.UseStorage(new RaftQueueStorage(Queue.Client)))
+                    .AddRaftQueueHangfireServer(options => App.Configure(options, "default"))
+            );
+            await Eventually.TrueAsync(() => Queue.Jobs[0].State is JobState.Scheduled or JobState.Dead);
+            return Queue.Jobs[0].State;
+        }
+    }
+
     [Theory]
     [InlineData("UTC", "2030-01-31T23:10:10Z")]
     [InlineData("Asia/Kathmandu", "2030-05-30T12:00:00Z")]

@@ -51,6 +51,20 @@ public sealed class WorkerTests(Cluster cluster)
     }
 
     [Fact]
+    public async Task ADeadLetterThatIsMovedBackHasAllItsRetries()
+    {
+        string letters = $"{Key}-dead";
+        await cluster.Admin.PutQueueAsync(Key, new() { DeadLetterQueue = letters });
+        await using App app = await App.StartAsync(cluster.Options, Key);
+        string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 4, null!));
+        await cluster.WaitForAsync(id, job => job.MovedTo?.Id is not null);
+        Assert.Equal("Deleted", app.StateOf(id));
+        await cluster.Admin.ChangeJobsAsync(new JobFilter { Queue = letters }, BulkAction.Move, destination: Key);
+        await _trace.WaitForAsync(5);
+        Assert.Equal("retry 0, retry 1, retry 2, retry 0, retry 1", _trace.ToString());
+    }
+
+    [Fact]
     public async Task ShutdownReleasesAJobWithoutUsingAnAttempt()
     {
         string id;

@@ -1,6 +1,7 @@
 using Hangfire;
 using Hangfire.Client;
 using Hangfire.Common;
+using Hangfire.Logging;
 using Hangfire.States;
 using Hangfire.Storage;
 using RaftQueue.Client;
@@ -31,6 +32,15 @@ internal sealed class JobCreation(StorageConnection connection)
 
     /// <summary>The job that has been enqueued, but whose first state Hangfire has not yet committed.</summary>
     private (string Id, HangfireJob Job, IState State, string Queue)? _enqueued;
+
+    /// <summary>The id of the job that was last enqueued through this connection.</summary>
+    public string? CreatedId { get; private set; }
+
+    /// <summary>Reports a filter's error without failing the call, whose caller would otherwise enqueue the job again.</summary>
+    public static void LogAfterEnqueue(string id, string problem, Exception? exception = null) =>
+        LogProvider
+            .GetLogger("RaftQueue.Hangfire")
+            .Log(global::Hangfire.Logging.LogLevel.Error, () => $"Job {id} is enqueued and will run, but {problem}", exception);
 
     public static string QueueOf(HangfireJob job, EnqueuedState state) =>
         state.Queue == EnqueuedState.DefaultQueue ? job.Queue ?? state.Queue : state.Queue;
@@ -67,6 +77,8 @@ internal sealed class JobCreation(StorageConnection connection)
         {
             string id = Blocking.Wait(() => connection.Storage.Client.EnqueueAsync(queue, newJob)).Id;
             _enqueued = (id, job, state, queue);
+            CreatedId = id;
+            parameters.TryAdd(JobParameters.OriginalQueue, JobParameters.Serialize(queue));
             _parameters[id] = parameters;
             return id;
         }
@@ -91,9 +103,9 @@ internal sealed class JobCreation(StorageConnection connection)
             return false;
         if (_enqueued is { } enqueued && enqueued.Id == change.JobId && (change.Queue ?? enqueued.Queue) != enqueued.Queue)
         {
-            throw Unsupported.Feature(
-                $"changing the queue in an IApplyStateFilter, when job {enqueued.Id} is already in queue {enqueued.Queue}",
-                "Change it in an IElectStateFilter."
+            LogAfterEnqueue(
+                enqueued.Id,
+                $"it stays in queue {enqueued.Queue}, because an IApplyStateFilter cannot move it. Use an IElectStateFilter."
             );
         }
 

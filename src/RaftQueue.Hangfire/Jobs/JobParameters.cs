@@ -19,6 +19,12 @@ internal sealed class JobParameters
     /// <summary>The time of a recurring job's occurrence.</summary>
     public const string Time = "Time";
 
+    /// <summary>
+    /// The parameter in which the widespread PreserveOriginalQueue filter records a job's queue, unless it is already set. A job
+    /// never changes its queue here, so the parameter is always set, and the filter needs no request and no role to store it.
+    /// </summary>
+    public const string OriginalQueue = "OriginalQueue";
+
     private const string Marker = "\nJob parameters: ";
 
     /// <summary>The server truncates an error or a reason to this size.</summary>
@@ -33,6 +39,7 @@ internal sealed class JobParameters
     public JobParameters(QueueJob job, JobPayload? payload)
     {
         _initial = new(payload?.Parameters ?? [], StringComparer.Ordinal);
+        _initial.TryAdd(OriginalQueue, Serialize(job.Queue));
         _saved = job.Attempts.Reverse().Select(each => Parse(each.Error ?? each.Reason)).FirstOrDefault(each => each is not null)
             ?? [];
 
@@ -59,6 +66,13 @@ internal sealed class JobParameters
         }
 
         return all;
+    }
+
+    /// <summary>Returns whether a run has set the parameter, which then overrides the value in the payload.</summary>
+    public bool IsSetByRun(string name)
+    {
+        lock (_lock)
+            return _saved.ContainsKey(name);
     }
 
     public void Set(string name, string? value)

@@ -8,10 +8,7 @@ namespace RaftQueue.Hangfire;
 /// <summary>Presents a RaftQueue job in Hangfire's terms.</summary>
 internal static class StoredJob
 {
-    public static JobData DataOf(QueueJob job) =>
-        job.PayloadHidden
-            ? throw new InvalidOperationException($"Reading or changing job {job.Id} needs a token with \"payloads\": true.")
-            : DataOf(job, JobPayload.Parse(job.Payload?.Text));
+    public static JobData DataOf(QueueJob job) => DataOf(job, PayloadOf(job));
 
     public static JobData DataOf(QueueJob job, JobPayload? payload)
     {
@@ -82,6 +79,40 @@ internal static class StoredJob
                 .ToDictionary(each => each.Key, each => each.Value, StringComparer.Ordinal),
         };
     }
+
+    /// <summary>Writes a parameter into the payload of a job that is not running, and returns the changed job.</summary>
+    public static async Task<QueueJob> SetParameterAsync(RaftQueueClient client, string id, string name, string? value)
+    {
+        while (await client.GetJobAsync(id).ConfigureAwait(false) is { } job && PayloadOf(job) is { } payload)
+        {
+            if (job.State == JobState.Leased || new JobParameters(job, payload).IsSetByRun(name))
+            {
+                throw Unsupported.Feature(
+                    $"setting the parameter {name} of job {id}, which is running elsewhere or has set that parameter itself",
+                    "Set it in the job or in one of its filters, or keep it in your own database."
+                );
+            }
+
+            var parameters = new Dictionary<string, string?>(payload.Parameters ?? [], StringComparer.Ordinal) { [name] = value };
+            var change = new JobChange { Payload = JsonText.From(payload with { Parameters = parameters }, JobPayload.Json) };
+            try
+            {
+                if (await client.ChangeAsync(id, change, job.Version).ConfigureAwait(false) is { } changed)
+                    return changed;
+            }
+            catch (RaftQueueException exception) when (exception.Code == "version_mismatch")
+            {
+                // The job has changed since it was read, so the loop reads it again.
+            }
+        }
+
+        throw new InvalidOperationException($"Job {id} does not exist, or is not a Hangfire job.");
+    }
+
+    private static JobPayload? PayloadOf(QueueJob job) =>
+        job.PayloadHidden
+            ? throw new InvalidOperationException($"Reading or changing job {job.Id} needs a token with \"payloads\": true.")
+            : JobPayload.Parse(job.Payload?.Text);
 
     /// <summary>Only the error distinguishes a removed dependency from a dead one.</summary>
     private static bool IsParentRemoved(QueueJob job) =>

@@ -18,6 +18,12 @@ namespace RaftQueue.Hangfire;
 /// </summary>
 internal sealed class JobExecutor
 {
+    /// <summary>
+    /// How long a run of a recurring job waits for a worker that can load it. A recurring job whose method was removed keeps
+    /// firing, so without a limit the workers would lease and release ever more of its runs.
+    /// </summary>
+    private static readonly TimeSpan UnloadableRunLifetime = TimeSpan.FromHours(1);
+
     private readonly ConcurrentDictionary<string, bool> _warnings = new(StringComparer.Ordinal);
 
     /// <summary>Hangfire caches a string for each execution id forever, so all jobs of a server share one.</summary>
@@ -157,9 +163,20 @@ internal sealed class JobExecutor
     /// </summary>
     private JobOutcome ReleaseUnloadable(QueueJob job, JobPayload? payload, Exception cause)
     {
+        var parameters = new JobParameters(job, payload);
+        if (
+            payload?.Recurring is { } recurring
+            && job.Attempts is [.., { Outcome: "released" }, var current]
+            && current.StartedAt - job.CreatedAt > UnloadableRunLifetime
+        )
+        {
+            string error = $"No worker can load the recurring job {recurring.Id}. Update or remove it. {cause.Message}";
+            return JobOutcome.Dead(parameters.AppendTo(error));
+        }
+
         string reason = $"The worker cannot load the job, and releases it for other workers: {cause.Message}";
         WarnOnce(job, reason, key: "unloadable");
-        return JobOutcome.Release(QueueWorker.GetReleaseDelay(job), new JobParameters(job, payload).AppendTo(reason));
+        return JobOutcome.Release(QueueWorker.GetReleaseDelay(job), parameters.AppendTo(reason));
     }
 
     private void WarnOnce(QueueJob job, string message, string? key = null)

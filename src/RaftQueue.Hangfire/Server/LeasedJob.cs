@@ -70,7 +70,7 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
 
     /// <summary>
     /// Runs the client filters for a job that a schedule fired, because the cluster could not run them when it created the job.
-    /// The job is deleted if a filter cancels its creation.
+    /// The job is deleted if a filter cancels its creation, and fails if a filter needs an unsupported feature.
     /// </summary>
     public void RunClientFilters(RaftQueueStorage storage, IJobFilterProvider filters)
     {
@@ -80,8 +80,15 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
         var context = new CreateContext(storage, connection, loaded.Job, initialState: null);
         context.Parameters[JobParameters.RecurringJobId] = recurring.Id;
         context.Parameters[JobParameters.Time] = (Job.ScheduledFor ?? Job.CreatedAt).ToUnixTimeSeconds();
-        if (new BackgroundJobFactory(filters).Create(context) is null)
-            Apply(new StateChange(JobId) { State = new DeletedState { Reason = "A client filter cancelled the job." } });
+        try
+        {
+            if (new BackgroundJobFactory(filters).Create(context) is null)
+                Apply(new StateChange(JobId) { State = new DeletedState { Reason = "A client filter cancelled the job." } });
+        }
+        catch (NotSupportedException exception)
+        {
+            Apply(new StateChange(JobId) { State = new FailedState(exception) });
+        }
     }
 
     // The lease is finished with the attempt's outcome, after Hangfire's worker has returned.

@@ -17,11 +17,26 @@ internal sealed class RecurringJobs(StorageConnection connection)
     private const string HashPrefix = "recurring-job:";
     private const string NamePrefix = "hangfire:";
 
+    private static readonly string[] HangfiresFields =
+        "Job Queue Cron TimeZoneId Misfire CreatedAt NextExecution LastExecution LastJobId Error RetryAttempt V".Split(' ');
+
     private readonly RaftQueueClient _client = connection.Storage.Client;
     private readonly Dictionary<string, Dictionary<string, string>?> _observed = new(StringComparer.Ordinal);
 
     public static string IdOf(string hashKey) =>
         hashKey.StartsWith(HashPrefix, StringComparison.Ordinal) ? hashKey[HashPrefix.Length..] : throw Unsupported.Data(hashKey);
+
+    /// <summary>A schedule cannot store other fields, such as the one in which a filter records that a run is active.</summary>
+    public static void RequireHangfiresField(string name)
+    {
+        if (!HangfiresFields.Contains(name, StringComparer.Ordinal))
+        {
+            throw Unsupported.Feature(
+                $"custom fields of a recurring job (\"{name}\")",
+                "To keep its runs from overlapping, use [DisableConcurrentExecution]. Keep other data in your own database."
+            );
+        }
+    }
 
     public List<string> ListIds(string setKey) =>
         setKey != SetKey

@@ -72,18 +72,21 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
 
     public override void SetJobParameter(string id, string name, string? value)
     {
-        if (id == JobCreation.PendingId && Creation.ParametersOf(id) is { } parameters)
-        {
+        if (Creation.ParametersOf(id) is { } parameters)
             parameters[name] = value;
+        if (id == JobCreation.PendingId)
             return;
+        try
+        {
+            if (FindRunning(id) is { } running)
+                running.Parameters.Set(name, value);
+            else
+                Blocking.Wait(() => StoredJob.SetParameterAsync(storage.Client, id, name, value));
         }
-
-        LeasedJob running = FindRunning(id)
-            ?? throw Unsupported.Feature(
-                $"setting the parameter {name} of a job that is not running in this process",
-                "Set it in IClientFilter.OnCreating or in the job itself, or keep it in your own database."
-            );
-        running.Parameters.Set(name, value);
+        catch (Exception exception) when (id == Creation.CreatedId)
+        {
+            JobCreation.LogAfterEnqueue(id, $"its parameter {name} may be missing. Set it in OnCreating.", exception);
+        }
     }
 
     /// <summary>Returns the job as it was when Hangfire decided to change its state.</summary>
@@ -91,7 +94,11 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
 
     public override Dictionary<string, string>? GetAllEntriesFromHash(string key) => Recurring.Read(RecurringJobs.IdOf(key));
 
-    public override string? GetValueFromHash(string key, string name) => GetAllEntriesFromHash(key)?.GetValueOrDefault(name);
+    public override string? GetValueFromHash(string key, string name)
+    {
+        RecurringJobs.RequireHangfiresField(name);
+        return GetAllEntriesFromHash(key)?.GetValueOrDefault(name);
+    }
 
     public override long GetHashCount(string key) => GetAllEntriesFromHash(key)?.Count ?? 0;
 

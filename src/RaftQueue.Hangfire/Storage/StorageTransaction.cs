@@ -33,6 +33,8 @@ internal sealed class StorageTransaction : JobStorageTransaction
     {
         string id = RecurringJobs.IdOf(key);
         var fields = new Dictionary<string, string>(keyValuePairs, StringComparer.Ordinal);
+        foreach (string name in fields.Keys)
+            RecurringJobs.RequireHangfiresField(name);
         _recurringChanges.Add(() => _connection.Recurring.Write(id, fields));
     }
 

@@ -71,15 +71,22 @@ internal static class Differences
         yield return new(
             "An `IApplyStateFilter` throws during creation",
             "InvalidOperationException absent",
-            "InvalidOperationException Enqueued",
+            "True Enqueued",
             run =>
             {
                 object? result = Try(() =>
-                    run.Client.Enqueue<Jobs>("unserved", jobs => jobs.Steered(run.Key, "throw when applied", null!))
+                    run.Client.Enqueue<Jobs>("unserved", jobs => jobs.Steered(run.Key, "throw when applied", null!)) is not null
                 );
                 return Done($"{result} {run.App.StateOf(run.Trace.ToString())}");
             }
         );
+        yield return new("An `IApplyStateFilter` changes the queue of a new job", "unserved", "idle", run =>
+        {
+            var state = new EnqueuedState("idle");
+            return Done(
+                run.Detail(run.Client.Create<Jobs>(jobs => jobs.Steered(run.Key, "move when applied", null!), state), "Queue")
+            );
+        });
         yield return new(
             "State filters when a job stops waiting",
             "Enqueued, Processing, Succeeded",
@@ -132,15 +139,12 @@ internal static class Differences
                 string.Join(' ', writes.Select(write => Try(() => run.App.Read(connection => Commit(connection, write)))))
             );
         });
-        yield return new("`SetJobParameter` on a job that is not running in this process", "True", Throws, run => Done(
-                Try(() =>
-                    run.App.Read(connection =>
-                    {
-                        connection.SetJobParameter(run.Waiting(), "Note", "1");
-                        return true;
-                    })
-                )
-            ));
+        yield return new("Custom fields in a recurring job's hash", "True", Throws, run =>
+        {
+            RecurringJob.AddOrUpdate<Jobs>(run.Key, jobs => jobs.Say(run.Key, ""), Cron.Never());
+            void Mark(IWriteOnlyTransaction write) => write.SetRangeInHash($"recurring-job:{run.Key}", [new("Running", "yes")]);
+            return Done(Try(() => run.App.Read(connection => Commit(connection, Mark))));
+        });
         yield return new("`JobContinuationOptions.OnlyOnDeletedState`", "True", Throws, run =>
             Done(
                 Try(() =>
@@ -164,8 +168,21 @@ internal static class Differences
 
     private static IEnumerable<Scenario> UnsupportedStateChanges()
     {
-        yield return new("An `IApplyStateFilter` changes the queue of a new job", "True", Throws, run =>
-            Done(Try(() => Steer(run, "move when applied") is not null))
+        yield return new(
+            "`SetJobParameter` from outside a job, while it runs elsewhere or after it has set that parameter",
+            "True",
+            Throws,
+            async run =>
+            {
+                string id = run.Client.Enqueue<Jobs>(jobs => jobs.Fail(run.Key, 99, null!));
+                await run.AfterAsync(id, "Failed");
+                using IStorageConnection connection = run.App.Storage.GetConnection();
+                return Try(() =>
+                {
+                    connection.SetJobParameter(id, "RetryCount", "0");
+                    return true;
+                });
+            }
         );
         yield return new(
             "`Requeue` or `Reschedule` of a running job or a waiting continuation",

@@ -1,3 +1,4 @@
+using Hangfire.States;
 using Hangfire.Storage;
 
 namespace RaftQueue.Hangfire.Tests;
@@ -7,7 +8,7 @@ internal static class FilterScenarios
 {
     private const string EverySecond = "* * * * * *";
 
-    public static Scenario[] All { get; } = [.. Filters(), .. RecurringJobs(), .. Triggers()];
+    public static Scenario[] All { get; } = [.. Filters(), .. LateParameters(), .. RecurringJobs(), .. Triggers()];
 
     private static IEnumerable<Scenario> Filters()
     {
@@ -48,6 +49,36 @@ internal static class FilterScenarios
         );
         yield return new("an election filter postpones a run", "", run => run.AfterAsync(Steer(run, "postpone"), "Scheduled"));
         yield return new("a server filter cancels a run", "", run => run.AfterAsync(Steer(run, "cancel run"), "Deleted"));
+    }
+
+    private static IEnumerable<Scenario> LateParameters()
+    {
+        yield return new("a filter preserves the original queue", "a, a, a", async run =>
+        {
+            string id = run.Client.Create<Jobs>(jobs => jobs.FailInItsQueue(run.Key), new EnqueuedState("a"));
+            await run.AfterAsync(id, "Failed");
+            Assert.True(run.Client.Requeue(id));
+            return await run.AfterAsync(id, "Failed");
+        });
+        foreach (string when in (string[])["applied", "created"])
+        {
+            string command = $"tenant when {when}";
+            yield return new($"a filter adds a parameter when {when}", $"ran {command} {when}", run =>
+            {
+                string id = run.Client.Schedule<Jobs>(jobs => jobs.Steered(run.Key, command, null!), ScenarioRun.Hour);
+                Assert.True(run.Client.Requeue(id));
+                return run.AfterAsync(id);
+            });
+        }
+
+        yield return new("a parameter is set on a waiting job", "later", async run =>
+        {
+            string id = run.Client.Schedule<Jobs>(jobs => jobs.Parameter(run.Key, "Note", null!), ScenarioRun.Hour);
+            using IStorageConnection connection = run.App.Storage.GetConnection();
+            connection.SetJobParameter(id, "Note", "\"later\"");
+            Assert.True(run.Client.Requeue(id));
+            return await run.AfterAsync(id);
+        });
     }
 
     private static IEnumerable<Scenario> RecurringJobs()

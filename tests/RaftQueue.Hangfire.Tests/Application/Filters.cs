@@ -39,6 +39,25 @@ public sealed class TraceAppliedStatesAttribute : JobFilterAttribute, IApplyStat
     public void OnStateUnapplied(ApplyStateContext context, IWriteOnlyTransaction transaction) { }
 }
 
+/// <summary>Returns a job to its first queue whenever it is enqueued again, as many applications do.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class PreserveQueueAttribute : JobFilterAttribute, IApplyStateFilter
+{
+    public void OnStateApplied(ApplyStateContext context, IWriteOnlyTransaction transaction)
+    {
+        if (context.NewState is not EnqueuedState state)
+            return;
+        string id = context.BackgroundJob.Id;
+        if (context.Connection.GetJobParameter(id, "OriginalQueue") is { } first)
+            state.Queue = SerializationHelper.Deserialize<string>(first);
+        else
+            context.Connection.SetJobParameter(id, "OriginalQueue", SerializationHelper.Serialize(state.Queue));
+        Trace.Of(context.BackgroundJob.Job).Add(state.Queue);
+    }
+
+    public void OnStateUnapplied(ApplyStateContext context, IWriteOnlyTransaction transaction) { }
+}
+
 /// <summary>Intervenes as the job's second argument says.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class SteerAttribute : JobFilterAttribute, IClientFilter, IServerFilter, IElectStateFilter, IApplyStateFilter
@@ -48,11 +67,18 @@ public sealed class SteerAttribute : JobFilterAttribute, IClientFilter, IServerF
         context.Canceled = Is(context.Job, "cancel creation");
         if (Is(context.Job, "add tenant"))
             context.SetJobParameter("Tenant", "acme");
+        if (Is(context.Job, "skip if running"))
+            context.Canceled =
+                ((JobStorageConnection)context.Connection).GetValueFromHash("recurring-job:report", "Running") is "yes";
         if (Is(context.Job, "change queue"))
             ((EnqueuedState)context.InitialState!).Queue = "unserved";
     }
 
-    public void OnCreated(CreatedContext context) { }
+    public void OnCreated(CreatedContext context)
+    {
+        if (Is(context.Job, "tenant when created"))
+            context.Connection.SetJobParameter(context.BackgroundJob.Id, "Tenant", "\"created\"");
+    }
 
     public void OnPerforming(PerformingContext context) => context.Canceled = Is(context.BackgroundJob.Job, "cancel run");
 
@@ -85,6 +111,8 @@ public sealed class SteerAttribute : JobFilterAttribute, IClientFilter, IServerF
             throw new InvalidOperationException("Rejected.");
         }
 
+        if (context.OldStateName is null && Is(job, "tenant when applied"))
+            context.Connection.SetJobParameter(context.BackgroundJob.Id, "Tenant", "\"applied\"");
         if (context.NewState is EnqueuedState enqueued && Is(job, "move when applied"))
             enqueued.Queue = "unserved";
         if (Is(job, "keep longer"))

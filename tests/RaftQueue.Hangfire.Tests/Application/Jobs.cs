@@ -150,6 +150,9 @@ public sealed class Jobs(UnitOfWork work, ILogger<Jobs> logger)
     [TraceAppliedStates]
     public void TracedStates(string key) => _ = key;
 
+    [PreserveQueue, AutomaticRetry(Attempts = 1, DelaysInSeconds = [0])]
+    public void FailInItsQueue(string key) => throw new InvalidOperationException(key);
+
     [Steer]
     public void Steered(string key, string command, PerformContext context) =>
         Trace.Of(key).Add($"ran {command} {context.GetJobParameter<string>("Tenant")}".TrimEnd());

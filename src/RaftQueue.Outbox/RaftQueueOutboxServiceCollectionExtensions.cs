@@ -23,7 +23,8 @@ public static class RaftQueueOutboxServiceCollectionExtensions
     /// <param name="relay">Pass false if the relay runs elsewhere, for example as <c>raftqueue relay</c>.</param>
     /// <param name="clientName">
     /// The name of the keyed client to use, or null for the default client. The <see cref="JobOutbox"/> gets the same key. A
-    /// database has one outbox table, so each cluster needs its own database.
+    /// database has one outbox table, so each cluster needs its own database. If two clients relay the same one, the host
+    /// fails to start.
     /// </param>
     public static IServiceCollection AddRaftQueueOutbox(
         this IServiceCollection services,
@@ -36,10 +37,12 @@ public static class RaftQueueOutboxServiceCollectionExtensions
         services.TryAddKeyedSingleton(clientName, (provider, _) => new JobOutbox(ClientRegistry.Resolve(provider, clientName)));
         if (!relay)
             return services;
+        services.TryAddSingleton<RelayedDatabases>();
         return services.AddSingleton<IHostedService>(provider =>
         {
             ILogger logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger("RaftQueue.Outbox");
             DbDataSource source = database?.Invoke(provider) ?? provider.GetRequiredService<DbDataSource>();
+            provider.GetRequiredService<RelayedDatabases>().Claim(source, clientName);
             return new RelayService(new OutboxRelay(source, ClientRegistry.Resolve(provider, clientName), logger), logger);
         });
     }

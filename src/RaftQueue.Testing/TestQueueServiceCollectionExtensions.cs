@@ -21,7 +21,7 @@ public static class TestQueueServiceCollectionExtensions
     /// </remarks>
     /// <param name="json">
     /// The application's <see cref="RaftQueueClientOptions.Json"/>, if it passes that option to <c>AddRaftQueue</c>. The default
-    /// is the client's <see cref="RaftQueueClientSettings.Json"/>.
+    /// is the client's <see cref="RaftQueueClientSettings.Json"/>, which keyed clients always use.
     /// </param>
     public static IServiceCollection AddTestQueue(this IServiceCollection services, JsonSerializerOptions? json = null)
     {
@@ -30,7 +30,7 @@ public static class TestQueueServiceCollectionExtensions
         services.TryAddSingleton<ClientRegistry.Replaced>();
         services.AddSingleton(provider => Create(provider, json, clientName: null));
         services.AddSingleton(provider => provider.GetRequiredService<TestQueue>().Client);
-        services.AddKeyedSingleton(KeyedService.AnyKey, (provider, key) => Create(provider, json, key?.ToString()));
+        services.AddKeyedSingleton(KeyedService.AnyKey, (provider, key) => Create(provider, json: null, key?.ToString()));
         services.AddKeyedSingleton(KeyedService.AnyKey, (provider, key) =>
             provider.GetRequiredKeyedService<TestQueue>(key).Client
         );

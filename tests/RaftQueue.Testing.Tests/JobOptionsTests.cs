@@ -31,6 +31,15 @@ public sealed class JobOptionsTests : QueueFixture
     [JobOptions(MaxAttempts = 9, RetryMaxSeconds = 200)]
     public sealed record UrgentMail(string To) : Mail(To);
 
+    [JobOptions(Queue = "mail", RetryBaseSeconds = 7200)]
+    public record Digest;
+
+    [JobOptions(RetryBaseSeconds = 10_800)]
+    public sealed record SlowDigest : Digest;
+
+    [JobOptions(RetryMaxSeconds = 5400)]
+    public sealed record CappedDigest : Digest;
+
     [Fact]
     public async Task EveryTypedCallAppliesTheDeclaration()
     {
@@ -87,6 +96,28 @@ public sealed class JobOptionsTests : QueueFixture
         );
         await Client.EnqueueAsync<Mail>(new UrgentMail("ada"));
         Assert.Equal(["other 4  2  7 smtp", "third 3 Fixed 100  8 ", "mail 9 Fixed 100 200 7 smtp"], _sent.Jobs);
+    }
+
+    [Fact]
+    public async Task TheDefaultMaximumDoesNotShortenADeclaredDelay()
+    {
+        await Client.EnqueueAsync(new Digest());
+        await Client.EnqueueAsync(new SlowDigest(), new NewJob { Priority = 1 });
+        await Client.EnqueueAsync(new CappedDigest());
+        List<int> halfHours = [];
+        foreach (Job job in await Client.LeaseAsync(new LeaseRequest(["mail"]) { MaxJobs = 3 }))
+        {
+            await Client.NackAsync(new Nack(job.Lease!.Token!, "failed"));
+            halfHours.Add((int)((await Client.GetJobAsync(job.Id))!.RunAt!.Value - Start).TotalMinutes / 30);
+        }
+
+        // Jitter adds up to 20%.
+        Assert.Collection(
+            halfHours.Order(),
+            capped => Assert.Equal(3, capped),
+            declared => Assert.Equal(4, declared),
+            slow => Assert.InRange(slow, 6, 7)
+        );
     }
 
     [Fact]

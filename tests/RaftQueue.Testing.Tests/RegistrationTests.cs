@@ -47,6 +47,26 @@ public sealed class RegistrationTests
     }
 
     [Fact]
+    public async Task TheDefaultClientsJsonOptionsDoNotApplyToKeyedClients()
+    {
+        var snake = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
+        var kebab = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.KebabCaseLower };
+        HostApplicationBuilder builder = Builder();
+        builder.AddKeyedRaftQueueClient("billing", settings => settings.Json = kebab).AddKeyedRaftQueueClient("plain");
+        builder.Services.AddRaftQueue(_ => new RaftQueueClientOptions { Servers = [], Json = snake }).AddTestQueue(snake);
+        using IHost host = builder.Build();
+        List<string> payloads = [];
+        foreach (string? key in (string?[])[null, "billing", "plain"])
+        {
+            TestQueue queue = host.Services.GetRequiredKeyedService<TestQueue>(key);
+            await queue.Client.EnqueueAsync(new Report(1));
+            payloads.Add(Assert.Single(queue.Jobs).Payload!.Value.Text);
+        }
+
+        Assert.Equal(["""{"page_count":1}""", """{"page-count":1}""", """{"pageCount":1}"""], payloads);
+    }
+
+    [Fact]
     public async Task TheTestQueueAlsoReplacesAClientThatIsRegisteredLater()
     {
         await using ServiceProvider services = new ServiceCollection()

@@ -5,7 +5,10 @@ namespace RaftQueue.Client;
 /// <c>[JobOptions(Queue = "mail", MaxAttempts = 5)]</c>. A queue or setting that a call specifies takes precedence, and a setting
 /// that neither specifies uses the queue's default. A derived class inherits each property that it does not set itself.
 /// </summary>
-/// <remarks>The producer applies the settings when it creates a job, so changing them does not affect existing jobs.</remarks>
+/// <remarks>
+/// The producer applies the settings when it creates a job, so changing them does not affect existing jobs. If any of the three
+/// retry properties is set, the queue's retry policy does not apply, and the others have the server's defaults.
+/// </remarks>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct, Inherited = true)]
 public sealed class JobOptionsAttribute : Attribute
 {
@@ -33,7 +36,7 @@ public sealed class JobOptionsAttribute : Attribute
         set => Retry = Retry with { Base = TimeSpan.FromSeconds(value) };
     }
 
-    /// <inheritdoc cref="RetryOptions.Max"/>
+    /// <summary>The maximum delay, before jitter. The default is one hour, or <see cref="RetryBaseSeconds"/> if longer.</summary>
     public double RetryMaxSeconds
     {
         get => Retry.Max?.TotalSeconds ?? 0;

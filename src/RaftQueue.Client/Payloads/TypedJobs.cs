@@ -6,21 +6,28 @@ namespace RaftQueue.Client;
 /// <summary>Creates jobs from payload objects. Every typed call uses this class, so all apply the type's attributes.</summary>
 internal static class TypedJobs
 {
+    /// <summary>The server's default for <see cref="RetryOptions.Max"/>.</summary>
+    private static readonly TimeSpan DefaultMaxRetryDelay = TimeSpan.FromHours(1);
+
     private static readonly ConcurrentDictionary<Type, NewJob> Templates = new();
 
     /// <summary>Returns a job with the payload, the options, and the type's settings where the options have none.</summary>
     public static NewJob Create(JsonText payload, Type type, NewJob? options)
     {
         NewJob template = TemplateOf(type);
+        RetryOptions? retry = template.Retry;
+        // The default maximum would silently shorten every delay. Templates omit this, so that derived types do not inherit it.
+        if (retry is { Max: null } && retry.Base > DefaultMaxRetryDelay)
+            retry = retry with { Max = retry.Base };
         if (options is null)
-            return template with { Payload = payload };
+            return template with { Payload = payload, Retry = retry };
         return options with
         {
             Payload = payload,
             Type = options.Type ?? template.Type,
             DeclaredQueue = template.DeclaredQueue,
             MaxAttempts = options.MaxAttempts ?? template.MaxAttempts,
-            Retry = options.Retry ?? template.Retry,
+            Retry = options.Retry ?? retry,
             Timeout = options.Timeout ?? template.Timeout,
             Limits = options.Limits ?? template.Limits,
         };

@@ -1,0 +1,48 @@
+using System.Data.Common;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace RaftQueue.Outbox.Tests;
+
+public sealed class RegistrationTests
+{
+    private const string Shop = "Database=shop;Password=s3cret";
+
+    /// <summary>Rows do not name their cluster, so whichever relay holds the lease would send all of them to its own.</summary>
+    [Fact]
+    public async Task TwoClustersCannotShareADatabase()
+    {
+        using IHost host = Build(Shop, "finance");
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
+        Assert.Contains("\"finance\"", error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("s3cret", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Database=finance", "finance")]
+    [InlineData("Database=finance", null)]
+    [InlineData(Shop, null)]
+    public void EachDatabaseCanHaveItsOwnCluster(string secondDatabase, string? secondClient)
+    {
+        using IHost host = Build(secondDatabase, secondClient);
+        Assert.Equal(2, host.Services.GetServices<IHostedService>().OfType<RelayService>().Count());
+    }
+
+    private static IHost Build(string secondDatabase, string? secondClient)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
+        builder.Configuration["ConnectionStrings:queue"] = "http://127.0.0.1:1";
+        builder.Configuration["ConnectionStrings:finance"] = "http://127.0.0.1:2";
+        builder.AddRaftQueueClient("queue").AddKeyedRaftQueueClient("finance");
+        builder.Services.AddSingleton<DbDataSource>(_ => new Database(Shop)).AddRaftQueueOutbox();
+        builder.Services.AddRaftQueueOutbox(_ => new Database(secondDatabase), clientName: secondClient);
+        return builder.Build();
+    }
+
+    private sealed class Database(string connectionString) : DbDataSource
+    {
+        public override string ConnectionString => connectionString;
+
+        protected override DbConnection CreateDbConnection() => throw new IOException("The database is unreachable.");
+    }
+}

@@ -40,9 +40,11 @@ function body(values, schedule) {
   const { payload: _, ...job } = schedule?.job ?? {};
   job.type = values.type || undefined;
   if (values.payload.trim()) job.payload = JSON.parse(values.payload, exact);
+  // The default is omitted, because the previous release does not know the field.
+  const dayMatch = values.dayMatch === 'both' ? 'both' : undefined;
   const when = values.kind === 'every'
     ? { everyMs: Math.round(values.seconds * 1000) }
-    : { cron: values.cron, timeZone: values.timeZone, dayMatch: values.dayMatch };
+    : { cron: values.cron, timeZone: values.timeZone, dayMatch };
   return { ...when, queue: values.queue, job, missed: values.missed, overlap: values.overlap };
 }
 

@@ -51,9 +51,12 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
             await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
             await Expect(form.GetByLabel("Cron expression"))
                 .ToHaveAccessibleDescriptionAsync("25 is not a valid hour: use 0 to 23.");
-            await form.GetByLabel("Cron expression").FillAsync("0 23 * * *");
+            await form.GetByLabel("Cron expression").FillAsync("0 23 1-7 * mon");
+            await form.GetByLabel("Day of month and day of week").SelectOptionAsync("both");
             await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
             await Expect(form).ToHaveCountAsync(0);
+            await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "cleanup" }))
+                .ToContainTextAsync("both day fields");
             await page.GetByRole(AriaRole.Button, new() { Name = "Run now: cleanup" }).ClickAsync();
             await Expect(
                     page.GetByRole(AriaRole.Row)

@@ -27,7 +27,8 @@ for field in version appVersion; do
   found="$(helm show chart "$chart" | sed -n "s/^$field: //p")"
   [ "$found" = "$version" ] || die "$field in $chart/Chart.yaml is '$found', but the program's version is $version"
 done
-"$python" -c 'import pip, setuptools, wheel' || die "install pip, setuptools and wheel for $python, or set PYTHON"
+"$python" -c 'import setuptools, wheel' && "$python" -m pip --version >/dev/null ||
+  die "install pip, setuptools and wheel for $python, or set PYTHON"
 revision="$(git describe --always --dirty --abbrev=40 --exclude '*')" || die "a release is built from a Git clone"
 docker info >/dev/null 2>&1 || die "cannot reach a Docker engine; start one, or check 'docker info'"
 base="${RAFTQUEUE_BASE:-$(sed -n 's/^ARG BASE=//p' Dockerfile)}"

@@ -53,6 +53,7 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
                 .ToHaveAccessibleDescriptionAsync("25 is not a valid hour: use 0 to 23.");
             await form.GetByLabel("Cron expression").FillAsync("0 23 1-7 * mon");
             await form.GetByLabel("Day of month and day of week").SelectOptionAsync("both");
+            await form.GetByLabel("Time zone").FillAsync("W. Europe Standard Time"); // a name that browsers do not support
             await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
             await Expect(form).ToHaveCountAsync(0);
             await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "cleanup" }))

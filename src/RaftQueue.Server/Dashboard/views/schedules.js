@@ -139,8 +139,19 @@ function LastJob({ id }) {
     <br /><small><${Time} at=${job.finishedAt ?? job.startedAt ?? job.createdAt} /></small>`;
 }
 
+/** Returns whether the browser supports a time zone. Browsers do not support Windows names, and can lack a recent IANA name. */
+function isSupportedZone(timeZone) {
+  try {
+    Intl.DateTimeFormat(undefined, { timeZone });
+    return true;
+  } catch (error) {
+    if (error instanceof RangeError) return false;
+    throw error;
+  }
+}
+
 /** Shows the time in the schedule's time zone if it differs from the browser's local time. */
 const inScheduleZone = (at, timeZone) =>
-  (timeZone && time(at, timeZone) !== time(at)
+  (timeZone && isSupportedZone(timeZone) && time(at, timeZone) !== time(at)
     ? html`<br />${time(at, timeZone)} in ${timeZone.split('/').at(-1).replaceAll('_', ' ')}`
     : '');

@@ -359,9 +359,17 @@ public sealed class Node : IAsyncDisposable
                 break;
         }
 
-        // Cancel the lease requests that were sent to the other shards. Any lease that they are still granted is revoked.
+        // A canceled request revokes its own grant, but another request may have returned one just before the cancellation.
         Cancel(stopOthers);
+        foreach (Task<CommandOutcome> other in waiting)
+            _ = RevokeIfGrantedAsync(other);
         return outcome;
+    }
+
+    private async Task RevokeIfGrantedAsync(Task<CommandOutcome> lease)
+    {
+        if (await lease.ConfigureAwait(false) is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } granted)
+            Revoke(granted.Shard, granted.Result.Span);
     }
 
     /// <summary>

@@ -60,8 +60,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Submits a lease request that waits for jobs until the given time. Jobs granted after the caller has left are revoked.
-    /// Thread-safe.
+    /// Submits a lease request that waits for jobs until the given time. Jobs granted after the caller has left are revoked,
+    /// and the outcome is then unknown. The caller must deliver or revoke any grant that is returned. Thread-safe.
     /// </summary>
     public async Task<CommandOutcome> LeaseAsync(
         ReadOnlyMemory<byte> body,
@@ -74,9 +74,10 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         using (callerGone.Register(() => replica.Loop.Post(_ => CancelLease(request))))
             outcome = await completion.ConfigureAwait(false);
         bool isGrant = outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
-        if (isGrant && callerGone.IsCancellationRequested && !request.IsKeyedLease)
-            Revoke(outcome.Result.Span);
-        return outcome;
+        if (!isGrant || !callerGone.IsCancellationRequested || request.IsKeyedLease)
+            return outcome;
+        Revoke(outcome.Result.Span);
+        return CommandOutcome.Unknown(replica.Shard);
     }
 
     /// <summary>Revokes granted leases, which returns the jobs to the front of their queues. Thread-safe.</summary>

@@ -198,6 +198,31 @@ public sealed class ShardsTests : IAsyncLifetime
         Assert.StartsWith("2:", two.Header("RaftQueue-Index"), StringComparison.Ordinal);
     }
 
+    /// <summary>
+    /// A waiting request receives only the first grant, so the others must be revoked even if they arrive at the same time. This
+    /// race needs real threads: the simulator runs continuations inline.
+    /// </summary>
+    [Fact]
+    public async Task JobsThatBecomeReadyInSeveralShardsAtOnceAllReachAWaitingWorker()
+    {
+        string[] queues = [.. Enumerable.Range(0, 24).Select(i => QueueOf(i % 2, $"race{i}"))];
+        for (int round = 0; round < 30; round++)
+        {
+            string job = $$"""{"runAt":"{{DateTime.UtcNow.AddMilliseconds(80):O}}"}""";
+            await Task.WhenAll(queues.Select(queue => _node.Http.PostAsync($"/v1/queues/{queue}/jobs", job)));
+            string first = await LeaseFirstAttemptAsync(queues);
+            await Task.WhenAll(queues.Except([first]).Select(queue => LeaseFirstAttemptAsync(queue)));
+        }
+
+        async Task<string> LeaseFirstAttemptAsync(params string[] names)
+        {
+            string body = $$"""{"queues":["{{string.Join("\",\"", names)}}"],"waitMs":30000,"leaseMs":3600000}""";
+            JsonNode job = Assert.Single((await _node.Http.PostAsync("/v1/leases", body)).Json["jobs"]!.AsArray())!;
+            Assert.Equal(1, job["attempt"]!.GetValue<int>());
+            return job["queue"]!.GetValue<string>();
+        }
+    }
+
     [Fact]
     public async Task AListingCoversAllShards()
     {

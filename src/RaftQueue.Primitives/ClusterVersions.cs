@@ -24,6 +24,9 @@ public static class ClusterVersions
     /// <summary>The version that introduced the extended cron syntax, <c>dayMatch</c> and Windows time zone names.</summary>
     public const byte ExtendedCron = 2;
 
+    /// <summary>The version from which a message between shards is stored only as a receipt, not as an idempotency key.</summary>
+    public const byte ReceiptsWithoutKeys = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

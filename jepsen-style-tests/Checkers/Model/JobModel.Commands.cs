@@ -498,7 +498,7 @@ public sealed partial class JobModel
 
     private string Accept((Int128 Key, Int128 Body)? key, string rows, bool isRepeatable = false)
     {
-        if (key is { } given && (!isRepeatable || _keys.Count < Settings.MaxIdempotencyKeys / 2))
+        if (key is { } given && given.Key != _receiptOnlyKey && (!isRepeatable || _keys.Count < Settings.MaxIdempotencyKeys / 2))
             StoreKey(given.Key, given.Body, rows, null);
         return Head(ResultCode.Ok) + rows;
     }

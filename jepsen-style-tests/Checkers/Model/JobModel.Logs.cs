@@ -6,10 +6,12 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>Job logs and merged releases, which exist from <see cref="ClusterVersions.JobLogs"/>.</summary>
 public sealed partial class JobModel
 {
-    private bool HasJobLogs { get; set; }
+    private byte _clusterVersion;
+
+    private bool HasJobLogs => _clusterVersion >= ClusterVersions.JobLogs;
 
     /// <summary>Applies the rules of a cluster version from now on, unless a higher version already applies.</summary>
-    public void RaiseClusterVersion(byte version) => HasJobLogs |= version >= ClusterVersions.JobLogs;
+    public void RaiseClusterVersion(byte version) => _clusterVersion = Math.Max(_clusterVersion, version);
 
     private void AppendLog(ModelJob job, ModelItem item, bool endsLease)
     {

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -13,12 +14,15 @@ public sealed partial class JobModel
     // The ranges of message keys, excluding both ends, whose delivery the sender is known to have confirmed.
     private readonly HashSet<(Int128 After, Int128 Before)> _confirmed = [];
 
+    // The key of the message that is being applied, if the cluster version stores no idempotency key for it.
+    private Int128? _receiptOnlyKey;
+
     /// <summary>Whether any message from another shard has arrived.</summary>
     public bool HasReceipts => _confirmed.Count > 0;
 
     /// <summary>
     /// Returns the response to a repeated message from another shard, or null if the message has not taken effect yet. Once the
-    /// sender is known to have confirmed a message, its result is available only until its idempotency key expires.
+    /// sender is known to have confirmed a message, its result is available only from an idempotency key of version 1.
     /// </summary>
     /// <param name="key">The message's idempotency key.</param>
     /// <param name="previousKey">The key of the sender's previous unconfirmed message, or of number 0 if there is none.</param>
@@ -29,6 +33,7 @@ public sealed partial class JobModel
             return TryRespondFromKey((key, key), out string known, finishes: true) ? known : Head(ResultCode.WrongState);
         _confirmed.Add((previousKey, key));
         Last.Replayed = _receipts.TryGetValue(key, out string? replay);
+        _receiptOnlyKey = replay is null && _clusterVersion >= ClusterVersions.ReceiptsWithoutKeys ? key : null;
         return replay;
     }
 
@@ -39,6 +44,7 @@ public sealed partial class JobModel
     public string KeepReceipt(Int128 key, string result)
     {
         ArgumentNullException.ThrowIfNull(result);
+        _receiptOnlyKey = null;
         string accepted = Head(ResultCode.Ok);
         if (result.StartsWith(accepted, StringComparison.Ordinal))
             _receipts.Add(key, ResultText.Head(ResultCode.Ok, true, Index) + result[accepted.Length..]);

@@ -96,13 +96,15 @@ internal sealed class RestoredCluster : IDisposable
         // Capture the state of the backup before the restored node applies any entry.
         ShardMessage[] pending = [.. Node.Shards.SelectMany(shard => StoreOf(shard).Messages())];
         LogIndex[] start = [.. Node.Shards.Select(shard => StoreOf(shard).AppliedIndex)];
+        Dictionary<JobId, LogIndex> receipts = WatchReceipts(pending);
         _cluster.RunUntil(() => Node.IsReady, "the restored cluster is ready");
         LiftLimits();
         AwaitQuiet();
+        _cluster.AfterStep = null;
         (ShardExchange, bool)[] delivered = Array.ConvertAll(pending, message =>
             (
                 ShardExchange.Read(message.To, message.Type, message.Body)!.Value,
-                EffectIndex(message, name) > start[message.To.Value]
+                (ReplayedIndex(message, name) ?? receipts.GetValueOrDefault(message.From)) > start[message.To.Value]
             )
         );
 
@@ -149,15 +151,38 @@ internal sealed class RestoredCluster : IDisposable
         );
 
     /// <summary>
-    /// Returns the log index at which the receiving shard applied a cross-shard message. The message is sent again, and the
-    /// response to the duplicate contains the index. Returns zero if the receiver has discarded both the receipt and the
-    /// idempotency key, because the key of a message that was applied after the restore has not expired yet.
+    /// Collects the log index in each message's receipt after every step, because later messages discard the receipt.
     /// </summary>
-    private LogIndex EffectIndex(ShardMessage message, string name)
+    private Dictionary<JobId, LogIndex> WatchReceipts(ShardMessage[] messages)
+    {
+        var indexes = new Dictionary<JobId, LogIndex>();
+        var checkedAt = new LogIndex[Node.Shards.Count];
+        ILookup<ShardId, ShardMessage> byReceiver = messages.ToLookup(message => message.To);
+        _cluster.AfterStep = () =>
+        {
+            foreach (ShardId shard in Node.Shards.Where(shard => StoreOf(shard).AppliedIndex != checkedAt[shard.Value]))
+            {
+                checkedAt[shard.Value] = StoreOf(shard).AppliedIndex;
+                foreach (ShardMessage message in byReceiver[shard])
+                {
+                    Require.Readable(CommandEnvelope.TryRead(message.Body, out CommandEnvelope envelope));
+                    if (StoreOf(shard).ReceiptIndexOf(envelope) is { Value: > 0 } index)
+                        indexes[message.From] = index;
+                }
+            }
+        };
+        return indexes;
+    }
+
+    /// <summary>
+    /// Sends a cross-shard message again, and returns the log index at which the receiver says that it applied the original.
+    /// Returns null if the receiver only remembers that the sender has confirmed the message.
+    /// </summary>
+    private LogIndex? ReplayedIndex(ShardMessage message, string name)
     {
         CommandOutcome outcome = Submit(message.To, message.Type, message.Body);
         if (outcome.Code == ResultCode.WrongState)
-            return LogIndex.Zero;
+            return null;
         Require.Readable(CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result));
         Require.That(result.Replayed, $"P17: {name}: shard {message.To} does not remember {message.Type} {message.From}");
         return result.Index;

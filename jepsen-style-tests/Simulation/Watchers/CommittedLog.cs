@@ -19,11 +19,14 @@ internal sealed class CommittedLog
 
     private readonly SortedList<long, MembershipRecord> _memberships = [];
 
+    // The entry that raised the shard to a cluster version whose messages store no idempotency key.
+    private long _receiptsWithoutKeysFrom = long.MaxValue;
+
     public int Count => _entries.Count;
 
     /// <summary>
-    /// The number of committed commands whose idempotency key is stored even if the key table is full: messages from other
-    /// shards, and commands such as purges that free capacity but are unsafe to repeat.
+    /// The number of committed commands whose idempotency key is stored even if the key table is full: commands such as purges
+    /// that free capacity but are unsafe to repeat and, in cluster version 1, messages from other shards.
     /// </summary>
     public int UnconditionalKeys { get; private set; }
 
@@ -83,10 +86,14 @@ internal sealed class CommittedLog
         if (entry.Membership is { } membership)
             _memberships[entry.Index.Value] = membership;
         _lastByTerm[term.Value] = entry;
+        if (entry.Header.ClusterVersion >= ClusterVersions.ReceiptsWithoutKeys)
+            _receiptsWithoutKeysFrom = Math.Min(_receiptsWithoutKeysFrom, entry.Index.Value);
         for (ReadOnlySpan<byte> rest = entry.Commands; CommandFrame.TryTake(ref rest, out CommandFrame frame); )
         {
             var type = (CommandType)frame.Type;
-            bool isUnconditional = type.IsFinishing() && !type.IsRepeatable();
+            bool isUnconditional = type.IsShardMessage()
+                ? entry.Index.Value < _receiptsWithoutKeysFrom
+                : type.IsFinishing() && !type.IsRepeatable();
             if (isUnconditional && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope) && envelope.HasKey)
                 UnconditionalKeys++;
         }

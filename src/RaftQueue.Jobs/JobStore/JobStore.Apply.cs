@@ -240,7 +240,7 @@ public sealed partial class JobStore
             CommandType.Audit => _state.Audit.Append(body),
             _ => ResultCode.InvalidCommand,
         };
-        if (code == ResultCode.Ok && envelope.HasKey)
+        if (code == ResultCode.Ok && envelope.HasKey && !IsCoveredByReceipt(type, envelope))
             StoreResult(envelope, type);
         if (code == ResultCode.Ok && type.IsShardMessage())
             _state.Receipts.Add(envelope, _entry.Index, _entry.Reply.WrittenSpan);
@@ -248,9 +248,15 @@ public sealed partial class JobStore
         return code;
     }
 
+    /// <summary>A receipt detects duplicates, so a key would only take space from clients' keys.</summary>
+    private bool IsCoveredByReceipt(CommandType type, in CommandEnvelope envelope) =>
+        type.IsShardMessage()
+        && envelope.PreviousMessage is not null
+        && Root.ClusterVersion >= ClusterVersions.ReceiptsWithoutKeys;
+
     /// <summary>
     /// If this message from another shard has already been applied, replays the result stored in its receipt and returns true.
-    /// This works even after the message's idempotency key has expired.
+    /// A receipt has no time limit.
     /// </summary>
     private bool TryReplayMessage(in CommandEnvelope envelope)
     {

@@ -284,6 +284,15 @@ public sealed partial class JobStore : IDisposable
         && _idempotency.TryFind(envelope, out _, out IdempotencyRecord record)
         && (record.Leases > 0 || record.ExpiresAt > LastTimestampMs);
 
+    /// <summary>
+    /// Returns the index of the entry that applied a message from another shard, or zero if the message has no receipt.
+    /// </summary>
+    public LogIndex ReceiptIndexOf(scoped in CommandEnvelope message)
+    {
+        _pages.BeginStep();
+        return _state.Receipts.TryFind(message, out LogIndex index, out _) ? index : LogIndex.Zero;
+    }
+
     /// <summary>Returns the number of ready jobs that can be leased now, or 0 for an unknown queue.</summary>
     public long LeasableCount(ReadOnlySpan<byte> queueName) =>
         _queues.Find(queueName) is { } queue ? Math.Min(_states.Limited.Deliverable(queue), _limits.LeasesLeft(queue)) : 0;

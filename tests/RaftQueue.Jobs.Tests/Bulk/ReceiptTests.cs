@@ -104,6 +104,15 @@ public sealed class ReceiptTests : IDisposable
         Assert.Equal(all.Count, _receiver.Store.JobCount);
     }
 
+    /// <summary>Otherwise a large move would fill the key table, and the shard would reject enqueues that have a key.</summary>
+    [Fact]
+    public void MessagesTakeNoSpaceInTheIdempotencyKeyTable()
+    {
+        SendFollowUps(5);
+        Array.ForEach(NextBatch(), Deliver);
+        Assert.Equal((5, 0), (_receiver.Store.JobCount, _receiver.Store.IdempotencyKeyCount));
+    }
+
     private void SendFollowUps(int count)
     {
         _sender.EnqueueMany(Source, count);
@@ -123,7 +132,7 @@ public sealed class ReceiptTests : IDisposable
         Assert.StartsWith("Ok", _sender.Run(CommandType.Delivered, confirmation), StringComparison.Ordinal);
     }
 
-    /// <summary>Repeats the messages after their idempotency keys have expired, and counts the replayed results.</summary>
+    /// <summary>Repeats the messages after a long outage, and counts the replayed results.</summary>
     private int CountReceipts(IEnumerable<ShardMessage> messages)
     {
         _receiver.Advance(OutageMs);

@@ -339,9 +339,7 @@ public sealed class Node : IAsyncDisposable
         CancellationToken callerGone
     )
     {
-        // This token source is not disposed, because the requests to the other shards still check its token when their responses
-        // arrive after the first grant.
-        var stopOthers = CancellationTokenSource.CreateLinkedTokenSource(callerGone);
+        using var stopOthers = CancellationTokenSource.CreateLinkedTokenSource(callerGone);
         List<Task<CommandOutcome>> waiting =
         [
             .. segments.Select(segment => RouterOf(segment.Shard).LeaseAsync(segment.Body, until, stopOthers.Token)),

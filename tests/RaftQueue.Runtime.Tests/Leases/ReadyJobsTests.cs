@@ -1,3 +1,4 @@
+using System.Reflection;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
@@ -150,6 +151,28 @@ public sealed class ReadyJobsTests
         }
 
         Assert.True(refused > 0);
+    }
+
+    /// <summary>A Faktory worker sends all its requests with the cancellation token of one long-lived connection.</summary>
+    [Fact]
+    public void AWaitOnSeveralShardsLeavesNoCallbackOnTheCallersToken()
+    {
+        using var cluster = new SimulatedCluster(1, 2, seed: 56);
+        cluster.StartAll();
+        cluster.AwaitLeader(1);
+        Node node = cluster.AwaitLeader().Node!;
+        using var connection = new CancellationTokenSource();
+        LeaseSegment[] both =
+        [
+            new(new ShardId(0), Body(["a"], 1, AnyBytes, 0)),
+            new(new ShardId(1), Body(["b"], 1, AnyBytes, 0)),
+        ];
+        Assert.Equal(ResultCode.Empty, cluster.Await(node.LeaseAsync(both, 60, connection.Token), "a response").Code);
+
+        // The registered callbacks have no public accessor, and the heap size would also include the other tests' objects.
+        const BindingFlags AnyField = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+        object registrations = typeof(CancellationTokenSource).GetField("_registrations", AnyField)!.GetValue(connection)!;
+        Assert.Null(registrations.GetType().GetField("Callbacks", AnyField)!.GetValue(registrations));
     }
 
     /// <summary>

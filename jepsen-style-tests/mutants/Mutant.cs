@@ -287,8 +287,8 @@ public enum Mutant
     BackupWithoutPause,
 
     /// <summary>
-    /// Idempotency keys expire between a backup and its restore, so a message from another shard that was already received is
-    /// applied again.
+    /// Idempotency keys expire between a backup and its restore, and receipts are ignored, so a message from another shard that
+    /// was already received is applied again.
     /// </summary>
     RestoreDropsMessages,
 

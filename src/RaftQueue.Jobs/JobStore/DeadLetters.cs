@@ -81,7 +81,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
 
     /// <summary>
     /// Applies a dead letter from another shard. The result is a reference to the new job, or nil if it was rejected. Either
-    /// result is stored under the message's idempotency key, so that a late duplicate of a rejected message is not accepted.
+    /// result is stored in the message's receipt, so that a late duplicate of a rejected message is not accepted.
     /// </summary>
     public ResultCode ApplyDeadLetter(ReadOnlySpan<byte> body)
     {

@@ -68,9 +68,9 @@ public sealed partial class JobStore
         Root.LastFence += gap;
         _operations.SkipNumbers(gap);
         Root.Delivery.UntilMs = 0;
-        // Do not count the time between the backup and the restore toward the expiry of idempotency keys. The backup may show a
-        // message as already received by one shard but still pending in the sender, which will resend it, so the receiver needs
-        // the key to detect the duplicate.
+        // Do not count the time between the backup and the restore toward the expiry of idempotency keys. A client may have
+        // been unable to retry a request while the cluster was down, and the key must still identify that retry as a duplicate
+        // of the original.
         _idempotency.SkipTime(_entry.Now - LastTimestampMs);
         Root.IdempotencyClockOffsetMs = _idempotency.ClockOffsetMs;
         ExpireAllLeases();

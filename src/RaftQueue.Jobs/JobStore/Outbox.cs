@@ -10,7 +10,7 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// The messages from this shard to other shards: dead letters, follow-up jobs, and status reports for dependencies. The leader
 /// delivers each message and then records the result in this shard (<see cref="CommandType.Delivered"/>). The receiver
-/// deduplicates messages by idempotency key, so redelivery by this leader or the next has no effect. Until its dead letter is
+/// keeps a receipt for each message, so redelivery by this leader or the next has no effect. Until its dead letter is
 /// delivered, a dead job does not expire and cannot be retried or acked.
 /// </summary>
 internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters letters, MovedJobs moved) : JobStorePart(state)

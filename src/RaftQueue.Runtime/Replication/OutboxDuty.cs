@@ -45,6 +45,10 @@ internal sealed class OutboxDuty(ShardReplica replica)
         // sent repeatedly.
         if (replica.NextStampMs() < applied.DeliveryPausedUntilMs)
             return;
+        // Until a new leader has applied its predecessor's entries, it may still hold messages that are already confirmed. The
+        // receiver would reject them, which would delay all later messages.
+        if (applied.Term != replica.Raft.Term)
+            return;
         _inFlight = 1;
         replica.Apply.Post(() =>
         {

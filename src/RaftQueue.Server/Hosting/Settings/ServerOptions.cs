@@ -120,8 +120,7 @@ public sealed record ServerOptions
     public RequestLimits Limits { get; init; } = new();
 
     // The following settings are cluster-wide: the leader replicates its own values if they differ from those in the replicated
-    // state. IdempotencyWindowMs has a minimum because it also deduplicates messages between shards, which an election or a
-    // backup may delay.
+    // state. IdempotencyWindowMs has a minimum so that a key outlasts a client's retries during an outage.
     [Range(Jobs.JobLimits.MinIdempotencyMs, RequestLimits.MaxDurationMs)]
     public long IdempotencyWindowMs { get; init; } = 3_600_000;
 

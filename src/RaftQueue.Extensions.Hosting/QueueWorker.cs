@@ -118,7 +118,7 @@ internal sealed class QueueWorker(
     {
         LogLevel level = error.Status is >= 400 and < 500 and not 429 ? LogLevel.Error : LogLevel.Warning;
         if (_errors.ShouldLog(error.Message))
-            logger.Log(level, "A request for queue {Queue} failed; still trying: {Error}", handlers.Queue, error.Message);
+            logger.Log(level, "The worker for queue {Queue} continues after an error: {Error}", handlers.Queue, error.Message);
     }
 
     private void LogFinished(JobRun run, JobOutcome outcome, LeaseResult result)

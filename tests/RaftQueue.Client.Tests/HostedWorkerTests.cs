@@ -27,6 +27,8 @@ public sealed class HostedWorkerTests
                 throw new InvalidOperationException("mailbox full");
             if (job.Text == "join")
                 seen.Enqueue($"{context.GetDependencyResults<int?>().Count} results");
+            if (job.Text == "result")
+                context.Outcome = JobOutcome.Done(JsonText.FromString("sent"));
             if (job.Text == "wait")
                 await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
             seen.Enqueue($"reminder to {job.Customer}");
@@ -126,7 +128,7 @@ public sealed class HostedWorkerTests
             await Task.Delay(5, timeout.Token);
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
         Assert.False(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
-        Assert.Single(_log.From(LogLevel.Warning), line => line.Text.Contains("still trying", StringComparison.Ordinal));
+        Assert.Single(_log.From(LogLevel.Warning), line => line.Text.Contains("continues after", StringComparison.Ordinal));
         await host.StopAsync();
     }
 
@@ -239,6 +241,16 @@ public sealed class HostedWorkerTests
                 (line.Level, line.Exception?.Message)
             );
         }
+    }
+
+    [Fact]
+    public async Task ADiscardedResultIsNotLoggedAsARequestThatIsRetried()
+    {
+        using IHost host = await RunAsync(new FakeQueue("""{"customer":7,"text":"result"}""") { RejectsResults = true });
+        Assert.Equal(
+            "The worker for queue q continues after an error: The result of job job1 was discarded: too long",
+            Assert.Single(_log.From(LogLevel.Warning)).Text
+        );
     }
 
     [Fact]

@@ -7,5 +7,6 @@ set -euo pipefail
 mkdir -p "$1"
 if [ -n "${RAFTQUEUE_PUBLISHED:-}" ]; then exec cp -r "$RAFTQUEUE_PUBLISHED/." "$1"; fi
 system="linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')"
-dotnet publish "$(dirname "$0")/../../src/RaftQueue" -c Release -r "$system" -v q -nologo -o "$1"
-rm -f "$1/raftqueue.dbg" # the debug symbols are several times as large as the program
+# The suites do not use debug symbols, which take almost a third of the native compiler's time.
+dotnet publish "$(dirname "$0")/../../src/RaftQueue" -c Release -r "$system" -p:NativeDebugSymbols=false -v q -nologo -o "$1"
+rm -f "$1/raftqueue.dbg"

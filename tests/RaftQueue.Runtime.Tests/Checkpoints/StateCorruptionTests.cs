@@ -264,14 +264,17 @@ public sealed class StateCorruptionTests
     }
 
     /// <summary>
-    /// Flips a bit in every slot that only the newest checkpoint uses, except for the page table and the root page.
+    /// Flips a bit in every slot that only the newest checkpoint uses, except for the page table, the root page and payloads.
     /// </summary>
     private static void CorruptPagesOfTheNewestCheckpoint(FakeDisk disk)
     {
         var wanted = new List<long>();
-        long length = disk.ReadAll(Checkpoint).Length;
-        for (long offset = 8192; offset < length; offset += 4096)
+        byte[] content = disk.ReadAll(Checkpoint);
+        for (int offset = 8192; offset < content.Length; offset += 4096)
         {
+            // Each check reads the whole file, so skip the many pages that contain only payload, which a start does not read.
+            if (!content.AsSpan(offset + 1024, 3000).ContainsAnyExcept((byte)'x'))
+                continue;
             disk.FlipBit(Checkpoint, offset + 100, 3);
             CheckpointCheckReport report = CheckpointCheck.Check(disk, Checkpoint, _ => { });
             disk.FlipBit(Checkpoint, offset + 100, 3);

@@ -151,6 +151,21 @@ public sealed partial class RaftQueueClient : IDisposable
     public Task<Job?> CancelAsync(string id, CancellationToken cancellationToken = default) =>
         FindAsync(new ApiRequest(HttpMethod.Delete, JobPath(id)), "job_not_found", ClientJson.Default.Job, cancellationToken);
 
+    /// <summary>
+    /// Cancels a job immediately, even if it is running, and returns it, or returns null if it does not exist. The job's permits,
+    /// group and unique key are freed, although its handler continues until the worker notices that the lease has ended.
+    /// </summary>
+    /// <exception cref="RaftQueueException">
+    /// The job has already succeeded or is dead (<c>wrong_state</c>), or the cluster version is 1 (<c>upgrade_required</c>).
+    /// </exception>
+    public Task<Job?> ForceCancelAsync(string id, CancellationToken cancellationToken = default) =>
+        FindAsync(
+            new ApiRequest(HttpMethod.Delete, $"{JobPath(id)}?force=true"),
+            "job_not_found",
+            ClientJson.Default.Job,
+            cancellationToken
+        );
+
     /// <summary>Updates a job. Returns the updated job, or null if it does not exist.</summary>
     /// <param name="id">The job id.</param>
     /// <param name="change">The values to change.</param>

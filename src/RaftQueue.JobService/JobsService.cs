@@ -75,12 +75,20 @@ public sealed class JobsService(Node node)
     }
 
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
-    public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion) =>
-        CancelOrRetryAsync(caller, CommandType.Cancel, id, ifVersion, key: null);
+    /// <param name="force">Whether to end the job's lease. Check <see cref="FindForceUnsupportedAsync"/> first.</param>
+    public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion, bool force = false) =>
+        CancelOrRetryAsync(caller, CommandType.Cancel, id, ifVersion, key: null, force);
+
+    /// <summary>
+    /// Returns null if the cluster version of the job's shard has forced cancels, or else the read that found an older version or
+    /// failed.
+    /// </summary>
+    public Task<ReadOutcome?> FindForceUnsupportedAsync(Caller caller, JobId id) =>
+        ShardVersions.FindOlderAsync(node, [id.Shard], ClusterVersions.ForcedLeaseEnds);
 
     /// <summary>Runs a finished job again. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
     public Task<JobOutcome> RetryAsync(Caller caller, JobId id, long? ifVersion, IdempotencyKey? key) =>
-        CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key);
+        CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key, force: false);
 
     public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change) =>
         new(await node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body).ConfigureAwait(false));
@@ -90,11 +98,12 @@ public sealed class JobsService(Node node)
         CommandType type,
         JobId id,
         long? ifVersion,
-        IdempotencyKey? key
+        IdempotencyKey? key,
+        bool force
     )
     {
         using var body = new PooledBuffer(256);
-        CancelOrRetryCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), id, ifVersion);
+        CancelOrRetryCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), id, ifVersion, force);
         return new(await node.SubmitAsync(caller, id.Shard, type, body).ConfigureAwait(false));
     }
 

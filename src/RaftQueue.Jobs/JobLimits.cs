@@ -118,6 +118,18 @@ public static class JobLimits
     /// </summary>
     public const int CommandBytesPerTimer = 32;
 
+    /// <summary>For how long after its due time a timer may overtake a timer backlog.</summary>
+    public const int RecentTimerMs = 1_000;
+
+    /// <summary>
+    /// The number of timers that may overtake a backlog in any entry. Its commands and ticks raise this number by as many timers
+    /// as they may fire from the backlog.
+    /// </summary>
+    public const int MinRecentTimersPerEntry = 64;
+
+    /// <summary>The number of leases that a queue's deletion ends immediately. Its purge begins with the remaining ones.</summary>
+    public const int LeasesEndedByDeletion = 1_000;
+
     /// <summary>The maximum number of secrets of all access tokens.</summary>
     public const int MaxSecrets = 2_000;
 

@@ -151,4 +151,19 @@ internal static class MessagePackJobExtensions
         encoded = default;
         return reader.TryReadNil() || reader.TryReadRaw(out encoded);
     }
+
+    /// <summary>
+    /// Reads an optional field that is set only if its value is <c>true</c>. Any other value is skipped, as it is by a release
+    /// that does not know the field.
+    /// </summary>
+    public static bool TryReadOptionalFlag(this scoped ref MessagePackReader reader, ref int rest, out bool isSet)
+    {
+        isSet = false;
+        if (reader.TryReadAbsent(ref rest))
+            return true;
+        if (!reader.TryReadRaw(out ReadOnlySpan<byte> encoded))
+            return false;
+        isSet = new MessagePackReader(encoded).TryReadBool(out bool value) && value;
+        return true;
+    }
 }

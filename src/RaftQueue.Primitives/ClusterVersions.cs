@@ -27,6 +27,21 @@ public static class ClusterVersions
     /// <summary>The version from which a message between shards is stored only as a receipt, not as an idempotency key.</summary>
     public const byte ReceiptsWithoutKeys = 2;
 
+    /// <summary>The version from which a forced cancel, and the deletion of a queue, end leases immediately.</summary>
+    public const byte ForcedLeaseEnds = 2;
+
+    /// <summary>The version from which a release arms <c>expireAfterMs</c> again.</summary>
+    public const byte ExpiryAfterRelease = 2;
+
+    /// <summary>The version from which a nack can leave its token valid for an ack.</summary>
+    public const byte AckAfterNack = 2;
+
+    /// <summary>The version from which timers that have just become due overtake a timer backlog.</summary>
+    public const byte RecentTimers = 2;
+
+    /// <summary>The version from which a ready job keeps its position when a schedule's next run replaces it.</summary>
+    public const byte ReplaceInPlace = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

@@ -106,10 +106,10 @@ public sealed class DeliveryTests
                 [.. Enumerable.Range(0, 900).Select(_ => new PlainJob { RunAtMs = 1_000_500, ExpireAfterMs = 100 })]
             );
         // Of the jobs that are now due, the timers make 1,000 ready and the lease request another 1,000, which is the most that
-        // each may process in one log entry.
+        // each may process in one log entry. The expiry timers of the last 1,064 overtake that backlog.
         shard.Now = 1_000_700;
         Assert.Empty(shard.Lease("q", 10, pullAheadMs: 5_000));
-        Assert.Equal("q [1600,2000,0,0,0,0,0] oldest 1000500 totals 3600/0/0", shard.Replica.Queue("q"));
+        Assert.Equal("q [536,2000,0,0,1064,0,0] oldest 1000500 totals 3600/0/0", shard.Replica.Queue("q"));
         while (shard.Store.HasDueWork)
             shard.Advance(0);
         Assert.Equal("q [0,0,0,0,3600,0,0] oldest  totals 3600/0/0", shard.Replica.Queue("q"));
@@ -178,12 +178,12 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void ExpiryAppliesOnlyBeforeTheFirstLease()
+    public void ExpiryAppliesOnlyUntilAHandlerHasStarted()
     {
         using var shard = new Shard();
         List<JobId> ids = shard.Enqueue("q", new PlainJob { ExpireAfterMs = 100 }, new PlainJob { ExpireAfterMs = 100 });
         List<LeaseToken> tokens = shard.Lease("q");
-        shard.Run(CommandType.Release, Bodies.Release(tokens));
+        shard.Run(CommandType.Release, Bodies.Release(tokens, started: true));
         shard.Advance(100);
         Assert.Contains("State = Ready", shard.Text(ids[0]), StringComparison.Ordinal);
         Assert.Contains("State = Dead, Reason = Expired", shard.Text(ids[1]), StringComparison.Ordinal);

@@ -257,7 +257,7 @@ public sealed class KeysTests
     }
 
     [Fact]
-    public void AJobThatWasLeasedOnceDoesNotExpireAfterBeingReplaced()
+    public void AJobThatHasStartedDoesNotExpireAfterBeingReplaced()
     {
         using var shard = new Shard();
         var job = new PlainJob
@@ -267,7 +267,7 @@ public sealed class KeysTests
             OnConflict = ConflictChoice.Replace,
         };
         JobId id = shard.Enqueue("q", job)[0];
-        shard.Run(CommandType.Release, Bodies.Release(shard.Lease("q")));
+        shard.Run(CommandType.Release, Bodies.Release(shard.Lease("q"), started: true));
         Assert.Contains(
             "replaced:True",
             shard.Run(CommandType.Enqueue, Bodies.Enqueue("q", true, [job]), single: true),

@@ -136,9 +136,8 @@ public sealed class QueueRemovalTests : IDisposable
         );
         while (_shard.Store.HasDueWork)
             _shard.Advance(0);
-        Assert.Equal(1, _shard.Store.JobCount); // The job whose lease has not expired yet.
-        _shard.Advance(10_000_000);
         Assert.Equal(0, _shard.Store.JobCount);
+        _shard.Advance(10_000_000);
         Assert.InRange(_shard.Replica.Pages.AllocatedPages, 1, pages + 2);
     }
 

@@ -46,6 +46,34 @@ public sealed class ScheduleTests : IDisposable
     }
 
     [Fact]
+    public void AReplacingScheduleRunsWhileTheQueuesLatencyExceedsItsPeriod()
+    {
+        var job = new PlainJob
+        {
+            Key = "report",
+            Until = UniqueUntil.Leased,
+            OnConflict = ConflictChoice.Replace,
+            ExpireAfterMs = 2 * Minute,
+        };
+        Put(new PlainSchedule { EveryMs = Minute, Job = job });
+        ProposeTimes(Start, Times(1, 16, Minute));
+        _shard.Enqueue("a", new(), new(), new());
+        var runs = new List<long?>();
+        for (int minute = 1; minute <= 12; minute++)
+        {
+            _shard.Advance(Minute);
+            List<LeaseToken> leased = _shard.Lease("a");
+            if (_shard.Replica.Snapshot(leased[0].Job) is { Schedule: not null } run)
+                runs.Add((run.ScheduledFor - Start) / Minute);
+            else
+                _shard.Enqueue("a", new PlainJob());
+            _shard.Run(CommandType.Ack, Bodies.Ack(leased));
+        }
+
+        Assert.Equal([4, 8, 12], runs);
+    }
+
+    [Fact]
     public void WithOverlapSkipNothingIsFiredWhileTheLastJobIsUnfinished()
     {
         Put(new PlainSchedule { EveryMs = Minute, SkipsOverlap = true });

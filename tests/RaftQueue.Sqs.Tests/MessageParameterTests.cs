@@ -67,6 +67,23 @@ public sealed class MessageParameterTests(TestNode node) : IClassFixture<TestNod
         AssertError("MessageNotInflight", await _http.ChangeVisibilityAsync("landed", message, 5));
     }
 
+    [Theory]
+    [InlineData("visible", "")]
+    [InlineData("visible.fifo", ""","MessageGroupId":"g","MessageDeduplicationId":"1" """)]
+    public async Task AReceiptHandleDeletesAMessageThatItMadeVisible(string queue, string fields)
+    {
+        Reply sent = await _http.JsonAsync("SendMessage", $$"""{"QueueUrl":"{{queue}}","MessageBody":"m"{{fields}}}""");
+        JsonNode message = await _http.FailNextAsync(queue);
+
+        Reply deleted = await _http.JsonAsync(
+            "DeleteMessage",
+            $$"""{"QueueUrl":"{{queue}}","ReceiptHandle":"{{message["ReceiptHandle"]}}"}"""
+        );
+
+        Assert.Equal(200, deleted.Status);
+        Assert.Equal("succeeded", (string?)(await _http.GetReplyAsync($"/v1/jobs/{sent.Json["MessageId"]}")).Json["state"]);
+    }
+
     [Fact]
     public async Task ALateFifoDeleteIsASuccessForDependents()
     {

@@ -53,9 +53,11 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   /**
    * Cancels a job and returns it, or `undefined` if it does not exist. A running job stays `leased`, with `cancelRequested` set,
    * until its handler ends. The call fails with the code `wrong_state` if the job has succeeded or is dead.
+   *
+   * With `force`, a running job is cancelled immediately, which frees its permits, its group and its unique key.
    */
-  async cancelJob(id: string, { signal }: CallOptions = {}): Promise<Job | undefined> {
-    const job = await this.#find<Job>({ method: "DELETE", path: jobPath(id), signal });
+  async cancelJob(id: string, { force, signal }: CallOptions & { force?: boolean } = {}): Promise<Job | undefined> {
+    const job = await this.#find<Job>({ method: "DELETE", path: jobPath(id) + (force ? "?force=true" : ""), signal });
     return job && decodePayload(job);
   }
 

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -177,7 +178,7 @@ public sealed partial class JobModel
         return true;
     }
 
-    public string Cancel(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null)
+    public string Cancel(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null, bool force = false)
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
@@ -191,7 +192,10 @@ public sealed partial class JobModel
             return Head(ResultCode.VersionMismatch);
         if (job.State is JobState.Succeeded or JobState.Dead)
             return Head(ResultCode.WrongState);
-        TryCancel(job);
+        if (force && job.State == JobState.Leased && Supports(ClusterVersions.ForcedLeaseEnds))
+            ForceCancel(job);
+        else
+            TryCancel(job);
         string answer = Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]), isRepeatable: true);
         TrimAfterFinish();
         return answer;
@@ -228,7 +232,11 @@ public sealed partial class JobModel
         if (job.BorrowsGroupSlot)
             TakeSlot(job);
         job.State = JobState.Leased;
+        job.LeaseTurn = ++_leaseTurn;
+        job.DiesAtIfReleased =
+            Supports(ClusterVersions.ExpiryAfterRelease) && job is { HasBegun: false, Runs: 0 } ? job.DiesAt : null;
         job.DiesAt = null;
+        job.AllowsLateAck = false;
         job.StartedThisRun = true;
         job.Attempt++;
         job.Version++;
@@ -344,7 +352,14 @@ public sealed partial class JobModel
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
         bool keepsPosition = runAt <= Now && !holder.AwaitsDependencies && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
-        if (!keepsPosition || holder.HasGroupSlot)
+        int priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
+        bool staysReady =
+            _firing is not null
+            && runAt <= Now
+            && holder is { State: JobState.Ready, AwaitsDependencies: false }
+            && holder.Priority == priority
+            && Supports(ClusterVersions.ReplaceInPlace);
+        if (!staysReady && (!keepsPosition || holder.HasGroupSlot))
             RemoveFromLists(holder);
         if (holder.Attempt == 0 && !keepsPosition)
             LeaveGroup(holder);
@@ -355,7 +370,7 @@ public sealed partial class JobModel
         holder.PayloadKind = spec.PayloadKind;
         holder.ContentType = ContentTypeOf(holder.Queue, spec);
         holder.Spec = holder.Spec with { Content = holder.Queue.Settings.Complete(spec.Content) };
-        holder.Priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
+        holder.Priority = priority;
         holder.Given = holder.Given with { Priority = spec.Priority };
         holder.FiredBy = _firing;
         holder.Log = owner != 0 && owner != holder.Owner ? ModelLog.Empty : holder.Log;
@@ -364,11 +379,13 @@ public sealed partial class JobModel
         holder.ReplacedAt.Add(Index);
         holder.Retrying = false;
         holder.ScheduledFor = _firing is null ? null : _firedFor;
-        if (keepsPosition)
+        if (staysReady)
+            Coverage.Add("ready jobs that a schedule replaced in place");
+        else if (keepsPosition)
             MakeDueInPlace(holder);
         else
             WaitUntil(holder, runAt, retry: false);
-        holder.DiesAt = holder.StartedThisRun ? null : holder.RunAt + holder.Spec.ExpireAfterMs;
+        holder.DiesAt = holder.StartedThisRun ? null : runAt + holder.Spec.ExpireAfterMs;
         OnJobChanged(holder);
         if (end is { } state)
             Finish(holder, state, JobReason.Dependency);

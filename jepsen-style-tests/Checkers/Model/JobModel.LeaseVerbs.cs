@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -9,6 +10,8 @@ public sealed partial class JobModel
     /// The due time that a change gave the job of the current call after its lease had expired, or 0. A late call keeps it.
     /// </summary>
     private long _postponedUntil;
+
+    private long _leaseTurn;
 
     public string Ack(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "ack", (job, item) =>
@@ -24,19 +27,23 @@ public sealed partial class JobModel
         EndLeases(items, key, "nack", (job, item) =>
         {
             EndAttempt(job, "nack", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Failed, item.Text);
+            job.AllowsLateAck = item.AllowsAck && Supports(ClusterVersions.AckAfterNack);
+            job.RunAtBeforeExpiry = job.RunAt;
             if (!EndsWithFailure(job, item.Dead))
                 BackOff(job, item.DelayMs, _postponedUntil);
         });
 
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
-        EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item.DelayMs ?? 0, item.Text));
+        EndLeases(items, key, "release", (job, item) =>
+            ReturnToQueue(job, "release", item.DelayMs ?? 0, item.Text, item.Started)
+        );
 
     /// <summary>
     /// Returns jobs to their queues because the node that requested the leases could not deliver them to its client. Clients
     /// cannot send this command.
     /// </summary>
     public string Revoke(IReadOnlyList<ModelItem> items) =>
-        EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0, null));
+        EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0, null, started: false));
 
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "reschedule", (job, item) =>
@@ -151,7 +158,7 @@ public sealed partial class JobModel
         return Accept(key, Rows(rows), isRepeatable: true);
     }
 
-    private void ReturnToQueue(ModelJob job, string by, long delayMs, string? reason)
+    private void ReturnToQueue(ModelJob job, string by, long delayMs, string? reason, bool started)
     {
         EndAttempt(
             job,
@@ -160,6 +167,13 @@ public sealed partial class JobModel
             HasJobLogs && !job.CancelRequested ? reason : null
         );
         job.Attempt--;
+        if (job is { DiesAtIfReleased: not null, CancelRequested: false })
+        {
+            job.HasBegun = job.StartedThisRun = started;
+            job.DiesAt = started ? null : job.DiesAtIfReleased;
+            Coverage.Add(started ? "releases that ended an expiry" : "releases that armed an expiry again");
+        }
+
         if (job.CancelRequested)
         {
             job.Version--;
@@ -218,7 +232,7 @@ public sealed partial class JobModel
         bool allowsLateCall =
             job.State is JobState.Scheduled or JobState.Ready
             || (job.State == JobState.Dead && verb == "ack" && !job.IsInTransit);
-        if (!allowsLateCall || job.EndedBy != Expiry)
+        if (!allowsLateCall || !(job.EndedBy == Expiry || (job.AllowsLateAck && verb == "ack")))
             return false;
         isLate = verb != "extend" || (SlotsLeft(job.Queue) > 0 && Limits.HavePermits(job, starts: false) && job.LatestEnd > Now);
         if (!isLate)
@@ -240,6 +254,9 @@ public sealed partial class JobModel
         job.FinishedAt = null;
         job.RunAt = job.RunAtBeforeExpiry;
         job.EndedBy = null;
+        job.AllowsLateAck = false;
+        job.HasBegun &= job.DiesAtIfReleased is null;
+        job.LeaseTurn = ++_leaseTurn;
         ModelAttempt attempt = job.Attempts[^1];
         attempt.EndedAt = null;
         attempt.Outcome = default;
@@ -254,5 +271,15 @@ public sealed partial class JobModel
     {
         if (job.EndedBy == Expiry)
             job.EndedBy = null;
+        job.AllowsLateAck = false;
+    }
+
+    private void ForceCancel(ModelJob job)
+    {
+        job.CancelRequested = true;
+        EndAttempt(job, "force", AttemptOutcome.Cancelled, null);
+        job.Version--;
+        Finish(job, JobState.Cancelled, JobReason.None);
+        Coverage.Add("leases ended by force");
     }
 }

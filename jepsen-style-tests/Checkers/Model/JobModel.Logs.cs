@@ -13,6 +13,8 @@ public sealed partial class JobModel
     /// <summary>Applies the rules of a cluster version from now on, unless a higher version already applies.</summary>
     public void RaiseClusterVersion(byte version) => _clusterVersion = Math.Max(_clusterVersion, version);
 
+    private bool Supports(byte version) => _clusterVersion >= version;
+
     private void AppendLog(ModelJob job, ModelItem item, bool endsLease)
     {
         if (HasJobLogs)

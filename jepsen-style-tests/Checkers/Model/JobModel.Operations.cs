@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -62,7 +63,17 @@ public sealed partial class JobModel
         Begin(CommandType.DeleteQueue, BulkAction.Delete, queue, new ModelFilter());
         queue.IsDeleted = true;
         _queues.Remove(name);
+        DeleteLeased(queue, JobLimits.LeasesEndedByDeletion);
         return Accept(key, "");
+    }
+
+    /// <summary>Deletes up to <paramref name="max"/> leased jobs of a deleted queue, oldest lease first.</summary>
+    private void DeleteLeased(ModelQueue queue, int max)
+    {
+        if (!Supports(ClusterVersions.ForcedLeaseEnds))
+            return;
+        IEnumerable<ModelJob> leased = _jobs.Values.Where(job => job.Queue == queue && job.State == JobState.Leased);
+        leased.OrderBy(job => job.LeaseTurn).Take(max).ToList().ForEach(Delete);
     }
 
     private ModelOperation Begin(CommandType type, BulkAction action, ModelQueue? queue, ModelFilter filter, string? to = null)
@@ -131,6 +142,8 @@ public sealed partial class JobModel
                 EndOperation(operation);
             else if (operation.Pending.Contains(sequence))
                 Process(operation, _jobs[sequence]);
+            else if (operation.Type == CommandType.DeleteQueue && _jobs[sequence].State == JobState.Leased)
+                DeleteLeased(operation.Queue!, max: 1);
         }
 
         foreach (ModelQueue queue in _queues.Values.Where(IsGone).ToList())
@@ -161,6 +174,8 @@ public sealed partial class JobModel
     {
         foreach (ModelJob job in operation.Selected.Where(job => !job.IsRemoved && operation.Pending.Contains(job.Sequence)))
             Process(operation, job);
+        if (operation.Type == CommandType.DeleteQueue)
+            DeleteLeased(operation.Queue!, int.MaxValue);
         operation.DoneAt = Index;
         foreach (
             ModelOperation done in _running.FindAll(one =>

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -9,6 +10,7 @@ public sealed partial class JobModel
     private int _timersAllowed; // The total for the current entry so far.
     private int _claimBudget; // The number of purged or cancelled jobs that the current lease request may still end.
     private int _timerBudget; // The part of that total that has not been used.
+    private int _recentTimerBudget; // The number of timers that may still overtake a backlog in the current entry.
 
     /// <summary>
     /// Whether timers are still due after this log entry has fired as many as it may. During
@@ -26,6 +28,7 @@ public sealed partial class JobModel
         bool continuesBacklog = HasTimerBacklog;
         Limits.Now = Now = Math.Max(Now, now);
         _timerBudget = _timersAllowed = continuesBacklog ? 0 : MaxTimersPerEntry;
+        _recentTimerBudget = JobLimits.MinRecentTimersPerEntry + _timerBudget;
         _finishedSnapshots.Clear();
         FireDueTimers();
         if (HasTimerBacklog && !continuesBacklog)
@@ -50,6 +53,7 @@ public sealed partial class JobModel
         int more = Math.Min(wanted, MaxTimersPerEntry - _timersAllowed);
         _timersAllowed += more;
         _timerBudget += more;
+        _recentTimerBudget += more;
         FireDueTimers();
         if (type == CommandType.Tick && more > 0 && HasTimerBacklog)
             Backlog.Entries++;
@@ -61,37 +65,71 @@ public sealed partial class JobModel
         while (_timerBudget > 0 && NextTimerAt <= Now)
         {
             _timerBudget--;
-            (long Time, int Kind, ulong Sequence, Int128 Key) due = _timers.Min;
-            switch (due.Kind)
-            {
-                case KeyEnds:
-                    _timers.Remove(due);
-                    _keys.Remove(due.Key);
-                    break;
-                case Trims:
-                    ContinueTrimming(_everyQueue[(int)due.Key], due);
-                    break;
-                case PermitAvailable:
-                    AwaitPermit(_everyQueue[(int)due.Key]);
-                    break;
-                case GroupConcurrencyRaised:
-                    AdmitNext(_everyQueue[(int)due.Key], due);
-                    break;
-                case NotifyDependents:
-                    NotifyNext(due);
-                    TrimAfterFinish();
-                    break;
-                case OperationExpires:
-                    _timers.Remove(due);
-                    _operations.Remove(due.Sequence);
-                    break;
-                case ScheduleIsDue:
-                    Fire(_schedules.Values.First(schedule => schedule.Number == due.Sequence));
-                    break;
-                default:
-                    FireTimer(_jobs[due.Sequence], due.Kind);
-                    break;
-            }
+            Fire(_timers.Min);
+        }
+
+        while (_recentTimerBudget > 0 && Supports(ClusterVersions.RecentTimers) && HasTimerBacklog && RecentTimer() is { } recent)
+        {
+            _recentTimerBudget--;
+            Coverage.Add("timers that overtook a backlog");
+            if (recent.Kind == BecomesDueAt)
+                FireTimer(_jobs[_jobs[recent.Sequence].Queue.FirstDue(Now)!.Value], BecomesDueAt);
+            else
+                Fire(recent);
+        }
+    }
+
+    /// <summary>
+    /// Returns the timer that became due last, unless it is too old to overtake a backlog or has the same time and kind as the
+    /// earliest timer. Of a queue's scheduled jobs, and of its retries, only the first counts.
+    /// </summary>
+    private (long Time, int Kind, ulong Sequence, Int128 Key)? RecentTimer()
+    {
+        var recent = _timers.GetViewBetween((Now - JobLimits.RecentTimerMs + 1, 0, 0, 0), (Now, int.MaxValue, 0, 0));
+        foreach ((long Time, int Kind, ulong Sequence, Int128 Key) timer in recent.Reverse())
+        {
+            if ((timer.Time, timer.Kind) == (_timers.Min.Time, _timers.Min.Kind))
+                break;
+            if (timer.Kind != BecomesDueAt || IsFirstScheduled(_jobs[timer.Sequence]))
+                return timer;
+        }
+
+        return null;
+    }
+
+    private static bool IsFirstScheduled(ModelJob job) => job.Queue.Waiting(job.Retrying).Min.Sequence == job.Sequence;
+
+    private void Fire((long Time, int Kind, ulong Sequence, Int128 Key) due)
+    {
+        switch (due.Kind)
+        {
+            case KeyEnds:
+                _timers.Remove(due);
+                _keys.Remove(due.Key);
+                break;
+            case Trims:
+                ContinueTrimming(_everyQueue[(int)due.Key], due);
+                break;
+            case PermitAvailable:
+                AwaitPermit(_everyQueue[(int)due.Key]);
+                break;
+            case GroupConcurrencyRaised:
+                AdmitNext(_everyQueue[(int)due.Key], due);
+                break;
+            case NotifyDependents:
+                NotifyNext(due);
+                TrimAfterFinish();
+                break;
+            case OperationExpires:
+                _timers.Remove(due);
+                _operations.Remove(due.Sequence);
+                break;
+            case ScheduleIsDue:
+                Fire(_schedules.Values.First(schedule => schedule.Number == due.Sequence));
+                break;
+            default:
+                FireTimer(_jobs[due.Sequence], due.Kind);
+                break;
         }
     }
 }

@@ -332,6 +332,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         EndLease(job, by);
         job.EndedBy = by;
+        job.HasBegun |= outcome is AttemptOutcome.Failed or AttemptOutcome.Expired && job.DiesAtIfReleased is not null;
         job.Version++;
         if (outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
             job.Attempts.RemoveAll(earlier => earlier.Outcome == AttemptOutcome.Rescheduled);

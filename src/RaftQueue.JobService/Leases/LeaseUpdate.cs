@@ -30,6 +30,12 @@ public ref struct LeaseUpdate
 
     public bool Dead;
 
+    /// <inheritdoc cref="NackItem.AllowsAck"/>
+    public bool AllowsAck;
+
+    /// <inheritdoc cref="ReleaseItem.Started"/>
+    public bool Started;
+
     /// <summary>The jobs to enqueue atomically, as an array of <see cref="FollowUp"/> items. Empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
@@ -54,6 +60,7 @@ public ref struct LeaseUpdate
                     Error = Error,
                     DelayMs = Job.DelayMs,
                     Dead = Dead,
+                    AllowsAck = AllowsAck,
                     Logs = Logs,
                     FollowUps = FollowUps,
                 }.Write(writer);
@@ -73,6 +80,7 @@ public ref struct LeaseUpdate
                     Lease = lease,
                     DelayMs = Job.DelayMs,
                     Reason = Error,
+                    Started = Started,
                 }.Write(writer);
                 break;
             default:

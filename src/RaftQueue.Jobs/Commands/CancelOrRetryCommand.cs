@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ]</c>. The envelope holds the idempotency key, and
-/// the slot and sequence number identify the job.
+/// Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ; force ]</c>. The envelope holds the idempotency
+/// key, and the slot and sequence number identify the job.
 /// </summary>
 public ref struct CancelOrRetryCommand
 {
@@ -17,12 +17,23 @@ public ref struct CancelOrRetryCommand
     /// <summary>The required job version, or null for any version.</summary>
     public long? IfVersion;
 
-    public static void Write(in MessagePackWriter writer, in CommandEnvelope envelope, in JobId id, long? ifVersion)
+    /// <summary>Whether a cancel ends the job's lease instead of asking its worker to stop.</summary>
+    public bool Force;
+
+    public static void Write(
+        in MessagePackWriter writer,
+        in CommandEnvelope envelope,
+        in JobId id,
+        long? ifVersion,
+        bool force = false
+    )
     {
-        envelope.WriteStart(writer, RequiredFields);
+        RecordWriter record = envelope.WriteStart(writer, RequiredFields);
         writer.WriteInt64(id.Slot);
         writer.WriteUInt64(id.Sequence);
         writer.WriteInt64OrNil(ifVersion);
+        if (record.BeginOptional(force))
+            writer.WriteBool(true);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out CancelOrRetryCommand command)
@@ -32,6 +43,7 @@ public ref struct CancelOrRetryCommand
             && reader.TryReadInt64(out command.Slot)
             && reader.TryReadUInt64(out command.Sequence)
             && reader.TryReadInt64OrNil(out command.IfVersion)
+            && reader.TryReadOptionalFlag(ref rest, out command.Force)
             && reader.TryEndRecord(rest);
     }
 }

@@ -184,7 +184,9 @@ internal sealed class BulkOperations(
             // as the scan finds them, which keeps the set of jobs awaiting processing small.
             bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
             long searchedBefore = _state.Text.SearchedBytes;
-            if (mayProcess && operation.Selection.TryFirst(out JobSelection.Entry next))
+            if (record.Type == CommandType.DeleteQueue && TryDeleteLeased(record))
+                spent += JobPoints;
+            else if (mayProcess && operation.Selection.TryFirst(out JobSelection.Entry next))
                 spent += Process(operation, next, share - spent);
             else if (record.Phase == OperationPhase.Scanning)
                 spent += _scan.Step(operation, filter, share - spent);
@@ -194,6 +196,14 @@ internal sealed class BulkOperations(
         }
 
         return spent;
+    }
+
+    private bool TryDeleteLeased(in OperationRecord deletion)
+    {
+        ulong sequence = lifecycle.DeleteOldestLeased(_queues.At(deletion.Queue));
+        if (sequence != 0)
+            _entry.Output.OperationSteps?.Add((deletion.Number, sequence));
+        return sequence != 0;
     }
 
     private int End(RunningOperation operation)

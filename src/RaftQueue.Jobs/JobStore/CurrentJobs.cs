@@ -115,6 +115,18 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
         states.MakeReady(queue, first.Value, ref job);
     }
 
+    /// <summary>Makes the queue's earliest due job or retry ready. Returns false if none is due.</summary>
+    public bool TryPromoteEarliest(QueueState queue)
+    {
+        bool scheduled = queue.Scheduled.Entries.TryFirst(out TreeEntry first) && first.Time <= _entry.Now;
+        bool retry = queue.Retries.Entries.TryFirst(out TreeEntry second) && second.Time <= _entry.Now;
+        if (!scheduled && !retry)
+            return false;
+        bool takeRetry = !scheduled || (retry && (second.Time, second.Sequence).CompareTo((first.Time, first.Sequence)) < 0);
+        Promote(queue, takeRetry ? queue.Retries : queue.Scheduled);
+        return true;
+    }
+
     /// <summary>Returns the slot of the job that holds a unique key at the entry's timestamp, or 0 if there is none.</summary>
     public long FindHolder(QueueState queue, ReadOnlySpan<byte> key)
     {

@@ -450,12 +450,52 @@ internal sealed class Enqueues(
         bool isBlocked = dependsOn is not null && HasUnmetDependencies(job);
         bool keepsPosition = runAt <= _entry.Now && !isBlocked;
         long turn = keepsPosition && job is { State: JobState.Blocked, AwaitsDependencies: false } ? job.Previous : 0L;
-        states.Leave(queue, slot, ref job);
+        // If every run of a schedule sent its waiting job to the back, the job would never start while the queue's latency
+        // exceeds the schedule's period.
+        bool staysReady =
+            schedule is not null
+            && keepsPosition
+            && job.State == JobState.Ready
+            && job.Priority == (spec.Priority ?? 0)
+            && _state.Supports(ClusterVersions.ReplaceInPlace);
+        if (staysReady)
+            _operations.BeforeChange(slot, job);
+        else
+            states.Leave(queue, slot, ref job);
         if (job.Attempt == 0 && !keepsPosition)
             states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);
+        if (!staysReady)
+            job.RunAt = runAt;
+        ReplaceContent(slot, ref job, spec, schedule, scheduledForMs, owner, dependsOn);
+        if (!job.Has(JobFlags.Started) && _jobs.Rare(job).ExpireAfterMs is { } expireAfterMs)
+            states.ArmExpiryAt(slot, ref job, runAt + expireAfterMs);
+        if (staysReady)
+            _jobs.Save(slot, job);
+        else if (isBlocked)
+            states.Await(queue, slot, ref job);
+        else if (turn != 0)
+            states.Groups.WaitForTurn(queue, slot, ref job, turn);
+        else
+            states.Wait(queue, slot, ref job, retry: false);
+        if (end is { } state)
+            lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
+        return true;
+    }
+
+    /// <summary>Gives a job the payload, content, priority and origin of the job that replaces it. Does not save it.</summary>
+    /// <param name="dependsOn">The job's new stored dependencies, or null to keep them.</param>
+    private void ReplaceContent(
+        long slot,
+        ref JobRecord job,
+        scoped in JobSpec spec,
+        byte[]? schedule,
+        long scheduledForMs,
+        ulong owner,
+        byte[]? dependsOn
+    )
+    {
         job.SetPrioritySource(spec.ProducerSettings);
-        job.RunAt = runAt;
         int district = _state.DistrictOf(job.RunAt);
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
         states.CountForSchedule(job, -1);
@@ -477,18 +517,7 @@ internal sealed class Enqueues(
         states.CountForSchedule(job, 1);
         job.Priority = (byte)(spec.Priority ?? 0);
         JobLifecycle.InvalidateExpiredToken(ref job);
-        if (!job.Has(JobFlags.Started))
-            states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         job.Version++;
-        if (isBlocked)
-            states.Await(queue, slot, ref job);
-        else if (turn != 0)
-            states.Groups.WaitForTurn(queue, slot, ref job, turn);
-        else
-            states.Wait(queue, slot, ref job, retry: false);
-        if (end is { } state)
-            lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
-        return true;
     }
 
     /// <summary>

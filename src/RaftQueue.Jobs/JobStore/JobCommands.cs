@@ -1,6 +1,7 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -28,7 +29,10 @@ internal sealed class JobCommands(
         {
             if (job.State is JobState.Succeeded or JobState.Dead)
                 return ResultCode.WrongState;
-            lifecycle.TryCancel(queue, command.Slot, ref job);
+            if (command.Force && job.State == JobState.Leased && _state.Supports(ClusterVersions.ForcedLeaseEnds))
+                lifecycle.ForceCancel(queue, command.Slot, ref job);
+            else
+                lifecycle.TryCancel(queue, command.Slot, ref job);
         }
         // Retrying the job's dependency may already have returned this job to the blocked state, in which case it needs no retry
         // of its own.
@@ -172,7 +176,7 @@ internal sealed class JobCommands(
         states.DisarmExpiry(slot, ref job);
         job.Priority = (byte)priority;
         job.RunAt = runAt;
-        if (job.LastEnd == LeaseEnd.Expiry)
+        if (job.LastEnd is LeaseEnd.Expiry or LeaseEnd.NackAllowingAck)
             // After a lease has expired, `Time` holds the due time that is restored if the worker still releases the job. Update
             // it too, so that a late release does not undo the new due time.
             job.Time = runAt;

@@ -19,6 +19,28 @@ public sealed partial class JobStore
             Fire(kind, timer);
             _lifecycle.TrimAfterFinish();
         }
+
+        if (_entry.TimersLeft == 0 && _state.Supports(ClusterVersions.RecentTimers))
+            FireRecent();
+    }
+
+    /// <summary>
+    /// During a timer backlog, fires the timers that became due last, newest first. Otherwise, everything that follows from a
+    /// request or is due in another queue, such as unblocking a dependent, would wait until the whole backlog is processed.
+    /// </summary>
+    private void FireRecent()
+    {
+        while (_entry.RecentTimersLeft > 0 && _timers.TryRecent(_entry.Now, out TreeEntry timer))
+        {
+            _entry.RecentTimersLeft--;
+            TimerKind kind = Timers.KindOf(timer);
+            // The scheduled jobs and the retries of a queue have separate timers, but must become ready in one order.
+            if (kind == TimerKind.Due)
+                _current.TryPromoteEarliest(_queues.At((uint)(timer.Value >> 1)));
+            else
+                Fire(kind, timer);
+            _lifecycle.TrimAfterFinish();
+        }
     }
 
     /// <summary>

@@ -190,16 +190,8 @@ internal sealed class LeaseRequests(
     /// </summary>
     private void CatchUp(QueueState queue, scoped ref LeaseBudget budget)
     {
-        while (budget.Promotions > 0)
-        {
-            bool scheduled = queue.Scheduled.Entries.TryFirst(out TreeEntry first) && first.Time <= _entry.Now;
-            bool retry = queue.Retries.Entries.TryFirst(out TreeEntry second) && second.Time <= _entry.Now;
-            if (!scheduled && !retry)
-                return;
-            bool takeRetry = !scheduled || (retry && (second.Time, second.Sequence).CompareTo((first.Time, first.Sequence)) < 0);
-            current.Promote(queue, takeRetry ? queue.Retries : queue.Scheduled);
+        while (budget.Promotions > 0 && current.TryPromoteEarliest(queue))
             budget.Promotions--;
-        }
     }
 
     /// <summary>

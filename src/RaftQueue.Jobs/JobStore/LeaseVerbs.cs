@@ -91,16 +91,19 @@ internal sealed class LeaseVerbs(
 
     private void Nack(scoped in NackItem item, in MessagePackWriter writer)
     {
+        LeaseEnd end = item.AllowsAck && _state.Supports(ClusterVersions.AckAfterNack) ? LeaseEnd.NackAllowingAck : LeaseEnd.Nack;
         if (!TryEnd(item.Lease, LeaseEnd.Nack, item.FollowUps, writer, out JobRecord job, out QueueState queue))
             return;
         long slot = item.Lease.Slot;
-        lifecycle.EndAttempt(queue, ref job, LeaseEnd.Nack, AttemptOutcome.Failed, item.Error);
+        lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Failed, item.Error);
         _logs.Append(job, item.Logs, endsLease: true);
         if (!_wasLate)
             lifecycle.CountFailure(queue);
         if (!lifecycle.TryFinishFailed(queue, slot, ref job, item.Dead))
         {
             states.Leave(queue, slot, ref job);
+            if (end == LeaseEnd.NackAllowingAck)
+                job.Time = job.RunAt;
             lifecycle.WaitForRetry(queue, slot, ref job, item.DelayMs, _postponedUntilMs);
         }
 
@@ -153,11 +156,13 @@ internal sealed class LeaseVerbs(
         job.Attempt--;
         if (lifecycle.TryFinishCancelled(queue, slot, ref job))
             return;
-        if (item.DelayMs > 0 || job.RunAt > _entry.Now)
+        bool waits = item.DelayMs > 0 || job.RunAt > _entry.Now;
+        if (item.DelayMs > 0)
+            job.RunAt = Math.Max(_postponedUntilMs, _entry.Now + item.DelayMs.Value);
+        states.Leave(queue, slot, ref job);
+        RearmExpiry(slot, ref job, item.Started);
+        if (waits)
         {
-            if (item.DelayMs > 0)
-                job.RunAt = Math.Max(_postponedUntilMs, _entry.Now + item.DelayMs.Value);
-            states.Leave(queue, slot, ref job);
             lifecycle.SaveRun(ref job, _state.DistrictOf(job.RunAt));
             // A job that was leased before its due time gives up its place in its group when it is released, so that it does not
             // block jobs of the group that are already due.
@@ -167,10 +172,24 @@ internal sealed class LeaseVerbs(
         }
         else
         {
-            states.Leave(queue, slot, ref job);
             lifecycle.SaveRun(ref job);
             states.Return(queue, slot, ref job);
         }
+    }
+
+    /// <summary>Restores the deadline of a released job, unless any of its work may have been done.</summary>
+    private void RearmExpiry(long slot, ref JobRecord job, bool handlerStarted)
+    {
+        if (_jobs.Run.ExpiresAt == 0)
+            return;
+        if (handlerStarted)
+        {
+            job.Set(JobFlags.HasBegun);
+            return;
+        }
+
+        job.Clear(JobFlags.Started);
+        states.ArmExpiryAt(slot, ref job, _jobs.Run.ExpiresAt);
     }
 
     private void Reschedule(scoped in RescheduleItem item, in MessagePackWriter writer)
@@ -236,7 +255,8 @@ internal sealed class LeaseVerbs(
         }
 
         bool live = TryReinstate(lease, end, out job, out queue);
-        bool repeat = !live && job.Sequence != 0 && lease.Fence != 0 && job.Fence == lease.Fence && job.LastEnd == end;
+        LeaseEnd lastEnd = job.LastEnd == LeaseEnd.NackAllowingAck ? LeaseEnd.Nack : job.LastEnd;
+        bool repeat = !live && job.Sequence != 0 && lease.Fence != 0 && job.Fence == lease.Fence && lastEnd == end;
         _entry.MixOutcome(
             live ? 1UL
             : repeat ? 2UL
@@ -299,7 +319,8 @@ internal sealed class LeaseVerbs(
         isLate = false;
         if (TryLoadActive(lease, out job, out queue))
             return true;
-        bool expired = lease.Fence != 0 && job.Fence == lease.Fence && job.LastEnd == LeaseEnd.Expiry;
+        bool acceptsLateCall = job.LastEnd == LeaseEnd.Expiry || (job.LastEnd == LeaseEnd.NackAllowingAck && end == LeaseEnd.Ack);
+        bool expired = lease.Fence != 0 && job.Fence == lease.Fence && acceptsLateCall;
         bool mayBeUndone =
             job.State is JobState.Scheduled or JobState.Ready
             || (job.State == JobState.Dead && end == LeaseEnd.Ack && !job.IsMoveInFlight);

@@ -6,8 +6,8 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Configures, pauses and deletes queues. A deleted queue and its jobs disappear immediately for all clients, and its name can be
-/// reused. A purge then frees their pages. It skips leased jobs, which are removed when their token is used or their lease
-/// expires.
+/// reused. A purge then frees their pages. Leased jobs go first, because they hold permits. In cluster version 1, they remain
+/// until their token is used or their lease expires.
 /// </summary>
 internal sealed class QueueCommands(
     ShardState state,
@@ -75,6 +75,9 @@ internal sealed class QueueCommands(
         PutSettings(queue, default, default);
         bulk.BeginPurge(CommandType.DeleteQueue, queue);
         _queues.MarkDeleted(queue);
+        int ended = 0;
+        while (ended < JobLimits.LeasesEndedByDeletion && lifecycle.DeleteOldestLeased(queue) != 0)
+            ended++;
         _entry.MixOutcome(queue.Page.Value);
         return ResultCode.Ok;
     }

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Views;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -28,6 +29,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// <param name="leaseKey">The slot of the lease request's idempotency key, or 0 if there is none.</param>
     public void Grant(QueueState queue, long slot, ref JobRecord job, long leaseMs, ReadOnlySpan<byte> worker, long leaseKey)
     {
+        bool mayExpireAgain = job.Has(JobFlags.Expires) && !job.Has(JobFlags.HasBegun) && job.Runs == 0;
+        long expiresAt = mayExpireAgain && _state.Supports(ClusterVersions.ExpiryAfterRelease) ? job.Time : 0L;
         // Acquire the permits first: removing the job from its wait list checks whether permits remain for the next job.
         _states.Limited.AcquirePermits(job, starts: true);
         _states.Leave(queue, slot, ref job);
@@ -48,6 +51,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             ReleaseKey(slot, ref job);
         _jobs.Run.Load(job.Run);
         _jobs.Run.Begin(job.Attempt, worker, _entry.Now, leaseKey);
+        _jobs.Run.ExpiresAt = expiresAt;
         job.Run = _jobs.Run.Save(job.Run);
         _jobs.PushBack(ref queue.Record.Leased, slot, ref job);
         _states.Enter(queue, slot, job);
@@ -69,6 +73,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.LastEnd = end;
         job.Version++;
         EndLease(job);
+        if (outcome is AttemptOutcome.Failed or AttemptOutcome.Expired && _jobs.Run.ExpiresAt != 0)
+            job.Set(JobFlags.HasBegun);
         if (outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
             _jobs.Run.RemoveRescheduled();
         _jobs.Run.End(outcome, error, _entry.Now);
@@ -164,6 +170,14 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         return true;
     }
 
+    /// <summary>Cancels a leased job without waiting for its worker. Every later call with the lease's token fails.</summary>
+    public void ForceCancel(QueueState queue, long slot, ref JobRecord job)
+    {
+        job.Set(JobFlags.CancelRequested);
+        EndAttempt(queue, ref job, LeaseEnd.None, AttemptOutcome.Cancelled, default);
+        Finish(queue, slot, ref job, JobState.Cancelled, JobReason.None, runLoaded: true);
+    }
+
     /// <summary>
     /// Finishes the job as cancelled if that was requested during the attempt that has just ended. Returns whether it did.
     /// </summary>
@@ -257,6 +271,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _states.Enter(queue, slot, job);
         _jobs.Run.Load(job.Run);
         _jobs.Run.Resume();
+        if (_jobs.Run.ExpiresAt != 0)
+            job.Clear(JobFlags.HasBegun); // The failure that is being undone was the job's first.
         SaveRun(ref job);
         _jobs.Save(slot, job);
     }
@@ -269,6 +285,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     {
         if (job.LastEnd == LeaseEnd.Expiry)
             job.LastEnd = LeaseEnd.None;
+        else if (job.LastEnd == LeaseEnd.NackAllowingAck)
+            job.LastEnd = LeaseEnd.Nack;
     }
 
     /// <summary>Marks the job as dead because it was not leased in time.</summary>
@@ -333,6 +351,20 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow))
             ReleaseKey(slot, ref job);
         Evict(queue, slot, ref job);
+    }
+
+    /// <summary>
+    /// Deletes the job with the oldest lease in a queue that has been deleted, which frees its permits and ends its dependents'
+    /// wait. Returns the job's sequence number, or 0 if the queue has no such job.
+    /// </summary>
+    public ulong DeleteOldestLeased(QueueState queue)
+    {
+        long slot = queue.Record.Leased.Head;
+        if (slot == 0 || !_state.Supports(ClusterVersions.ForcedLeaseEnds))
+            return 0;
+        JobRecord job = _jobs.Load(slot);
+        Delete(queue, slot, ref job);
+        return job.Sequence;
     }
 
     /// <summary>

@@ -252,10 +252,14 @@ internal sealed class StateChanges : JobStorePart
     /// </summary>
     public void ArmExpiry(long slot, ref JobRecord job, long? expireAfterMs)
     {
-        if (expireAfterMs is not { } after)
-            return;
+        if (expireAfterMs is { } after)
+            ArmExpiryAt(slot, ref job, job.RunAt + after);
+    }
+
+    public void ArmExpiryAt(long slot, ref JobRecord job, long deadlineMs)
+    {
         job.Set(JobFlags.Expires);
-        job.Time = job.RunAt + after;
+        job.Time = deadlineMs;
         _timers.Insert(TimerKind.Expiry, job.Time, job.Sequence, slot);
     }
 

@@ -21,6 +21,9 @@ internal sealed class EntryContext : IDisposable
     /// <summary>The number of timers that may still fire in this entry.</summary>
     public int TimersLeft { get; set; }
 
+    /// <summary>The number of timers that may still overtake a timer backlog in this entry.</summary>
+    public int RecentTimersLeft { get; set; }
+
     /// <summary>The size of the step that bulk operations take at the end of this entry, or 0 if they do not advance.</summary>
     public int StepPercent { get; private set; }
 
@@ -44,6 +47,7 @@ internal sealed class EntryContext : IDisposable
     {
         (Index, Now, Output) = (index, nowMs, output);
         TimersLeft = _timersAllowed = StepPercent = 0;
+        RecentTimersLeft = JobLimits.MinRecentTimersPerEntry;
         Outcome = 0;
     }
 
@@ -53,6 +57,7 @@ internal sealed class EntryContext : IDisposable
         count = Math.Min(count, JobLimits.TimersPerEntry - _timersAllowed);
         _timersAllowed += count;
         TimersLeft += count;
+        RecentTimersLeft += count;
     }
 
     /// <summary>Makes bulk operations take a step at the end of this entry. Of several requests, the largest applies.</summary>

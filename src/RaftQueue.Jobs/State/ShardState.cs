@@ -118,6 +118,9 @@ internal sealed class ShardState
     /// <summary>Whether the cluster version has job logs and merged releases. An earlier version ignores their fields.</summary>
     public bool HasJobLogs => Root.ClusterVersion >= ClusterVersions.JobLogs;
 
+    /// <summary>Returns whether the rules of one of the <see cref="ClusterVersions"/> apply.</summary>
+    public bool Supports(byte version) => Root.ClusterVersion >= version;
+
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 
     /// <summary>

@@ -227,6 +227,37 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return TryFirstOf(next, out entry);
     }
 
+    /// <summary>Finds the largest entry up to and including <paramref name="time"/>. Returns false if there is none.</summary>
+    public bool TryLastThrough(long time, out TreeEntry entry)
+    {
+        TreeKey above = TreeKey.From(new TreeEntry(Math.Min(time, TreeEntry.MaxTime), TreeEntry.MaxSequence, TreeEntry.MaxValue));
+        entry = default;
+        uint root = Root(out int height);
+        return root != 0 && TryLastThrough(above, root, height - 1, out entry);
+    }
+
+    private bool TryLastThrough(in TreeKey key, uint page, int level, out TreeEntry entry)
+    {
+        uint child;
+        uint previousChild;
+        using (PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read))
+        {
+            TreeNode node = new(handle);
+            int last = node.CountThrough(key) - 1;
+            if (level == 0)
+            {
+                entry = last < 0 ? default : node.Key(last).ToEntry();
+                return last >= 0;
+            }
+
+            (child, previousChild) = (node.Child(last), last > 0 ? node.Child(last - 1) : 0);
+        }
+
+        // A separator outlives the entry that it was copied from, so all entries of the child may be above the key.
+        return TryLastThrough(key, child, level - 1, out entry)
+            || (previousChild != 0 && TryLastThrough(key, previousChild, level - 1, out entry));
+    }
+
     /// <summary>
     /// Copies the smallest entries up to and including <paramref name="time"/>, as many as fit, and returns their number.
     /// </summary>

@@ -23,6 +23,11 @@ internal static class JobEndpoints
         "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
         + "or one of its dependencies was deleted or expired before it succeeded (see dependencies).";
 
+    private static readonly Problem UpgradeRequired = new(
+        ProblemCode.UpgradeRequired,
+        "Ending a lease with force requires cluster version 2. Update all nodes, and then run 'raftqueue cluster upgrade'."
+    );
+
     // The service decides whether the role suffices for the particular job.
     private static readonly AccessPolicy ReadJob = new(Roles.Read | Roles.Enqueue);
     private static readonly AccessPolicy ReadDependencies = new(Roles.Read | Roles.Enqueue | Roles.Work);
@@ -116,13 +121,17 @@ internal static class JobEndpoints
 
     private static async Task<Problem?> CancelAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown)
-            return unknown;
+        var query = new QueryParameters(context.Http.Request);
+        bool force = query.Bool("force");
+        if (query.End() is { } error)
+            return error;
         if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        return await context.RespondAsync(context.Services.Jobs.CancelAsync(context.Caller, id, version), WriteJobAsync);
+        if (force && await context.Services.Jobs.FindForceUnsupportedAsync(context.Caller, id) is { } older)
+            return older.Decided ? UpgradeRequired : Outcomes.NotApplied(NotAppliedReason.NoLeader);
+        return await context.RespondAsync(context.Services.Jobs.CancelAsync(context.Caller, id, version, force), WriteJobAsync);
     }
 
     private static async Task<Problem?> RetryAsync(RequestContext context)

@@ -214,11 +214,12 @@ internal static class Finishing
         for (int i = 0; i < handles.Count; i++)
         {
             // A visibility timeout of zero nacks the message. The zero delay then makes it available again immediately, without a
-            // backoff.
+            // backoff, and the receipt handle can delete it until it is received again.
             var update = new LeaseUpdate
             {
                 LeaseMs = leaseMs(i),
                 Job = new JobSpec { DelayMs = 0 },
+                AllowsAck = true,
             };
             batch.Add(Encoding.UTF8.GetBytes(handles[i]), update);
         }

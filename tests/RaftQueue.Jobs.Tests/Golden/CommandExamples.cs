@@ -101,7 +101,9 @@ internal static class CommandExamples
             (CommandType.Nack, [Bodies.Nack(Tokens, logs: [new("line")])]),
             (CommandType.Extend, [Bodies.Extend(Tokens, 1, logs: [new("line")])]),
             (CommandType.Reschedule, [Bodies.Reschedule(Tokens, logs: [new("line")])]),
-            (CommandType.Release, [Bodies.Release(Tokens, reason: "reason")]),
+            (CommandType.Release, [Bodies.Release(Tokens, reason: "reason"), Bodies.Release(Tokens, started: true)]),
+            (CommandType.Nack, [Bodies.Nack(Tokens, allowsAck: true)]),
+            (CommandType.Cancel, [Bodies.ForceCancel(Id)]),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfAccess() =>

@@ -84,12 +84,14 @@ public sealed partial class ModelRun
         (int, int)? key = Key(choices, 7);
         List<ModelFollowUp> followUps = FollowUps(choices);
         List<ModelLog.Line> logs = Logs(choices);
-        Add(CommandType.Nack, Bodies.Nack(tokens, error, delay, dead, key, followUps, logs), () =>
+        bool allowsAck = choices.OneIn(3);
+        Add(CommandType.Nack, Bodies.Nack(tokens, error, delay, dead, key, followUps, logs, allowsAck), () =>
             _model.Nack(Items(tokens, token => new(token)
                     {
                         Text = error,
                         DelayMs = delay,
                         Dead = dead,
+                        AllowsAck = allowsAck,
                         Logs = logs,
                         FollowUps = followUps,
                     }), key)
@@ -119,8 +121,14 @@ public sealed partial class ModelRun
         long? delay = choices.OneIn(3) ? choices.Of(0, 400) : null;
         (int, int)? key = Key(choices, 11);
         string? reason = choices.OneIn(2) ? "no handler" : null;
-        Add(CommandType.Release, Bodies.Release(tokens, delay, key, reason), () =>
-            _model.Release(Items(tokens, token => new(token) { DelayMs = delay, Text = reason }), key)
+        bool started = choices.OneIn(3);
+        Add(CommandType.Release, Bodies.Release(tokens, delay, key, reason, started), () =>
+            _model.Release(Items(tokens, token => new(token)
+                    {
+                        DelayMs = delay,
+                        Text = reason,
+                        Started = started,
+                    }), key)
         );
     }
 

@@ -246,7 +246,9 @@ public sealed partial class ModelRun : IDisposable
     {
         JobId id = AnyJob(choices);
         long? version = choices.OneIn(4) ? 1 + choices.Below(4) : null;
-        Add(CommandType.Cancel, Bodies.CancelOrRetry(id, version), () => _model.Cancel(id.Sequence, version));
+        bool force = choices.OneIn(3);
+        byte[] body = force ? Bodies.ForceCancel(id, version) : Bodies.CancelOrRetry(id, version);
+        Add(CommandType.Cancel, body, () => _model.Cancel(id.Sequence, version, force: force));
     }
 
     private JobId AnyJob(Choices choices) =>

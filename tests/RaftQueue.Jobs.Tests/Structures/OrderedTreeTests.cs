@@ -42,6 +42,12 @@ public sealed class OrderedTreeTests
                     TreeEntry expected = model.GetViewBetween(entry, Entry(range)).FirstOrDefault(e => e != entry);
                     Assert.Equal(expected, next);
                     Assert.Equal(found, expected != default);
+                    var through = new TreeEntry(entry.Time, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+                    SortedSet<TreeEntry> earlier = model.GetViewBetween(default, through);
+                    Assert.Equal(
+                        (earlier.Overlaps([earlier.Max]), earlier.Max),
+                        (tree.TryLastThrough(entry.Time, out TreeEntry last), last)
+                    );
                 }
                 else if (choice < (growing ? 8 : 4))
                 {

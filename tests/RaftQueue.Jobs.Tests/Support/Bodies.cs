@@ -64,7 +64,8 @@ public static class Bodies
         bool dead = false,
         (int Key, int Body)? idempotency = null,
         IReadOnlyList<ModelFollowUp>? followUps = null,
-        IReadOnlyList<ModelLog.Line>? logs = null
+        IReadOnlyList<ModelLog.Line>? logs = null,
+        bool allowsAck = false
     ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new NackItem
             {
                 Lease = LeaseReference.Of(token),
@@ -72,6 +73,7 @@ public static class Bodies
                 Error = Utf8(error),
                 DelayMs = delayMs,
                 Dead = dead,
+                AllowsAck = allowsAck,
                 FollowUps = ModelFollowUp.Encode(followUps ?? []),
             }.Write(writer));
 
@@ -93,12 +95,14 @@ public static class Bodies
         IReadOnlyList<LeaseToken> tokens,
         long? delayMs = null,
         (int Key, int Body)? idempotency = null,
-        string? reason = null
+        string? reason = null,
+        bool started = false
     ) => Tokens(tokens, idempotency, (LeaseToken token, in MessagePackWriter writer) => new ReleaseItem
             {
                 Lease = LeaseReference.Of(token),
                 DelayMs = delayMs,
                 Reason = Utf8(reason),
+                Started = started,
             }.Write(writer));
 
     public static byte[] Reschedule(
@@ -125,6 +129,17 @@ public static class Bodies
     /// <summary>Encodes the body of a cancel or retry command.</summary>
     public static byte[] CancelOrRetry(JobId id, long? ifVersion = null, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) => CancelOrRetryCommand.Write(writer, Envelope(idempotency), id, ifVersion));
+
+    public static byte[] ForceCancel(JobId id, long? ifVersion = null) =>
+        Command.Encode((in MessagePackWriter writer) => CancelOrRetryCommand.Write(writer, default, id, ifVersion, force: true));
+
+    public static Dependency DependencyOn(JobId job) =>
+        new()
+        {
+            Sequence = job.Sequence,
+            Slot = job.Slot,
+            Shard = job.Shard.Value,
+        };
 
     public static byte[] Change(
         JobId id,

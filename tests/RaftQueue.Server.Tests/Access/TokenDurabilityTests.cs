@@ -100,6 +100,7 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
         Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
         Assert.Equal("upgrade_required", await Admin.OutcomeAsync("DELETE /v1/tokens/early"));
         Assert.Equal("upgrade_required", await Admin.OutcomeAsync($"GET /v1/jobs/{new JobId(1, default, 1)}/flow"));
+        Assert.Equal("upgrade_required", await Admin.OutcomeAsync($"DELETE /v1/jobs/{new JobId(1, default, 1)}?force=true"));
         refused = await Admin.SendAsync("POST /v1/jobs/bulk", """{"action":"delete","filter":{"errorContains":"a"}}""");
         Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
         await Admin.OkAsync("GET /v1/jobs?payloadContains=a");

@@ -86,6 +86,21 @@ public sealed partial class JobsTests(Chromium chromium, LocalCluster cluster) :
     }
 
     [Fact]
+    public async Task TheLeaseOfAJobThatIgnoresItsCancellationCanBeEnded()
+    {
+        await cluster.PostAsync("v1/queues/stuck/jobs", "{}");
+        string id = (await LeaseAsync("stuck"))[0].GetProperty("id").GetString()!;
+        (await cluster.CommandAsync("job", "cancel", id)).Ok();
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "End lease" }).ClickAsync();
+            await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "End lease" }).ClickAsync();
+            await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Retry", Exact = true })).ToBeVisibleAsync();
+            Assert.Equal(1, await cluster.CountAsync("stuck", "cancelled"));
+        });
+    }
+
+    [Fact]
     public async Task RetryingJobsAreListedAndCancelledSeparately()
     {
         await cluster.PostAsync("v1/queues/flaky/jobs", """{"jobs":[{"type":"Sync"},{"type":"Later","delayMs":600000}]}""");

@@ -142,6 +142,12 @@ class ResultTests(Case):
         token = api("POST", "leases", {"queues": [self.queue]})["jobs"][0]["lease"]["token"]
         api("POST", f"leases/{verb}", {verb + "s": [{"token": token, **fields}]})
 
+    async def test_force_cancels_a_running_job(self):
+        job_id = await self.enqueue()
+        await self.client._request("POST", "/v1/leases", f'{{"queues":["{self.queue}"]}}'.encode())
+        self.assertEqual("leased", (await self.client.cancel_job(job_id)).state)
+        self.assertEqual("cancelled", (await self.client.cancel_job(job_id, force=True)).state)
+
     async def test_each_way_to_end_has_its_own_error(self):
         job_id = await self.enqueue()
         with self.assertRaises(raftqueue.ResultTimeoutError):

@@ -17,6 +17,14 @@ describe("jobs", { concurrency: true }, () => {
     await assert.rejects(client.waitForResult(id), JobCancelledError);
   });
 
+  test("force cancels a running job", async () => {
+    const queue = uniqueName();
+    const { id } = await client.enqueue(queue, {});
+    await api("POST", "leases", { queues: [queue] });
+    assert.equal((await client.cancelJob(id)).state, "leased");
+    assert.equal((await client.cancelJob(id, { force: true })).state, "cancelled");
+  });
+
   test("a binary payload comes back as bytes", async () => {
     const payload = Uint8Array.from({ length: 200_000 }, (_, i) => i);
     const { id } = await client.enqueue(uniqueName(), { payload, contentType: "image/png" });

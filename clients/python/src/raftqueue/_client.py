@@ -128,12 +128,15 @@ class AsyncClient:
         """Returns what the job's attempts have logged."""
         return parse_log(await self._request("GET", path_of("jobs", job_id) + "/logs"))
 
-    async def cancel_job(self, job_id: str) -> Job:
+    async def cancel_job(self, job_id: str, *, force: bool = False) -> Job:
         """Cancels a job. A running job stays `leased`, with `cancel_requested`, until its handler stops.
+
+        With `force`, a running job is cancelled immediately, which frees its permits, its group and its unique key.
 
         Fails with the code `wrong_state` if the job has already succeeded or died.
         """
-        return Job(**job_fields(await self._request("DELETE", path_of("jobs", job_id))))
+        path = path_of("jobs", job_id) + ("?force=true" if force else "")
+        return Job(**job_fields(await self._request("DELETE", path)))
 
     async def wait_for_result(self, job_id: str, timeout: Duration | None = None) -> Any:
         """Waits until a job has succeeded, and returns its result. Without `timeout`, there is no time limit.

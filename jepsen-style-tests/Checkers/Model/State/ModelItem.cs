@@ -24,6 +24,12 @@ public sealed record ModelItem(LeaseToken Token)
     /// <summary>For nacks: whether the job dies without further retries.</summary>
     public bool Dead { get; init; }
 
+    /// <summary>For nacks: whether the token can still ack the job afterwards.</summary>
+    public bool AllowsAck { get; init; }
+
+    /// <summary>For releases: whether the handler had begun.</summary>
+    public bool Started { get; init; }
+
     /// <summary>For reschedules: the kind of the new payload, or null to keep the payload.</summary>
     public PayloadKind? PayloadKind { get; init; }
 

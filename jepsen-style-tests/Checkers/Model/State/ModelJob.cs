@@ -253,6 +253,18 @@ public sealed class ModelJob
 
     public bool StartedThisRun { get; set; }
 
+    /// <summary>The deadline that applies again if the last lease is released, or null if none does.</summary>
+    public long? DiesAtIfReleased { get; set; }
+
+    /// <summary>Whether the job has failed, or was released with <c>started</c>, at a time when it could have expired.</summary>
+    public bool HasBegun { get; set; }
+
+    /// <summary>Whether the last lease ended with a nack after which its token can still ack the job.</summary>
+    public bool AllowsLateAck { get; set; }
+
+    /// <summary>A number that orders leased jobs by the time at which their lease was granted or restored.</summary>
+    public long LeaseTurn { get; set; }
+
     public long RemoveAt { get; set; }
 
     /// <summary>How long the job is retained after it finishes. If null, the cluster default at that time applies.</summary>

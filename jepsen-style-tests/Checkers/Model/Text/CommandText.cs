@@ -51,7 +51,7 @@ internal static class CommandText
                 return Lease(model, frame.Body);
             case CommandType.Cancel:
                 Require.Readable(CancelOrRetryCommand.TryRead(frame.Body, out CancelOrRetryCommand cancel));
-                return model.Cancel(cancel.Sequence, cancel.IfVersion, KeyOf(cancel.Envelope));
+                return model.Cancel(cancel.Sequence, cancel.IfVersion, KeyOf(cancel.Envelope), cancel.Force);
             case CommandType.Retry:
                 Require.Readable(CancelOrRetryCommand.TryRead(frame.Body, out CancelOrRetryCommand retry));
                 return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope));
@@ -386,6 +386,7 @@ internal static class CommandText
                     Text = ViewText.Text(nack.Error),
                     DelayMs = nack.DelayMs,
                     Dead = nack.Dead,
+                    AllowsAck = nack.AllowsAck,
                     FollowUps = Plain(nack.FollowUps),
                     Logs = ModelLog.DecodeLines(nack.Logs),
                 };
@@ -399,7 +400,12 @@ internal static class CommandText
                 };
             case CommandType.Release or CommandType.Revoke:
                 Require.Readable(ReleaseItem.TryRead(ref reader, out ReleaseItem release));
-                return new ModelItem(TokenOf(release.Lease)) { DelayMs = release.DelayMs, Text = ViewText.Text(release.Reason) };
+                return new ModelItem(TokenOf(release.Lease))
+                {
+                    DelayMs = release.DelayMs,
+                    Text = ViewText.Text(release.Reason),
+                    Started = release.Started,
+                };
             default:
                 Require.Readable(RescheduleItem.TryRead(ref reader, out RescheduleItem reschedule));
                 return new ModelItem(TokenOf(reschedule.Lease))

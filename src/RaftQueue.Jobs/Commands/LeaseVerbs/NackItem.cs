@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ; logs ]</c>.
+/// One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ; logs, allowsAck ]</c>.
 /// </summary>
 public ref struct NackItem : ILeaseVerbItem<NackItem>
 {
@@ -26,6 +26,12 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
     /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> Logs;
 
+    /// <summary>
+    /// Whether the token can still ack the job afterwards, like the token of an expired lease. SQS requires this of a receipt
+    /// handle whose visibility timeout was set to zero.
+    /// </summary>
+    public bool AllowsAck;
+
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
 
     readonly LeaseReference ILeaseVerbItem<NackItem>.Lease => Lease;
@@ -40,6 +46,8 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
         writer.WriteRawOrNil(FollowUps);
         if (record.BeginOptional(!Logs.IsEmpty))
             writer.WriteRaw(Logs);
+        if (record.BeginOptional(AllowsAck))
+            writer.WriteBool(true);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out NackItem item)
@@ -52,6 +60,7 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
             && reader.TryReadBool(out item.Dead)
             && FollowUp.TryReadAll(ref reader, out item.FollowUps)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
+            && reader.TryReadOptionalFlag(ref rest, out item.AllowsAck)
             && reader.TryEndRecord(rest);
     }
 }

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ; reason ]</c>.</summary>
+/// <summary>One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ; reason, started ]</c>.</summary>
 public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 1;
@@ -14,6 +14,9 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 
     /// <summary>Why the job is released, in at most <see cref="JobLimits.MaxErrorBytes"/> bytes of UTF-8, or empty.</summary>
     public ReadOnlySpan<byte> Reason;
+
+    /// <summary>Whether the handler had begun, so that the job no longer expires.</summary>
+    public bool Started;
 
     private bool _isReasonInvalid;
 
@@ -28,6 +31,8 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
         writer.WriteInt64OrNil(DelayMs);
         if (record.BeginOptional(!Reason.IsEmpty))
             writer.WriteString(Reason);
+        if (record.BeginOptional(Started))
+            writer.WriteBool(true);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ReleaseItem item)
@@ -37,6 +42,7 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
             && LeaseReference.TryRead(ref reader, out item.Lease)
             && reader.TryReadDurationOrNil(out item.DelayMs)
             && (reader.TryReadAbsent(ref rest) || TryReadReason(ref reader, out item.Reason, out item._isReasonInvalid))
+            && reader.TryReadOptionalFlag(ref rest, out item.Started)
             && reader.TryEndRecord(rest);
     }
 

@@ -37,6 +37,12 @@ internal enum JobFlags : ushort
     /// </summary>
     Returned = 1 << 10,
 
+    /// <summary>
+    /// The job has <c>expireAfterMs</c>, and has failed or was released after its handler had begun. A release therefore never
+    /// arms its expiry again, not even after a retry.
+    /// </summary>
+    HasBegun = 1 << 11,
+
     /// <summary>The job has a group, which is stored in its <see cref="RareFields"/>.</summary>
     Grouped = 1 << 12,
 

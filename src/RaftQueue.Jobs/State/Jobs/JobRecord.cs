@@ -47,8 +47,8 @@ internal struct JobRecord
 
     /// <summary>
     /// A time whose meaning depends on the state. For an unstarted job with <see cref="JobFlags.Expires"/> it is the deadline;
-    /// for a leased job, the end of the lease; for a finished job, the end of its retention; and for a job that waits after an
-    /// expired lease, the previous <see cref="RunAt"/>.
+    /// for a leased job, the end of the lease; for a finished job, the end of its retention; and for a job that waits while the
+    /// token of its last lease is still valid, the previous <see cref="RunAt"/>.
     /// </summary>
     public UInt48 Time;
 

@@ -15,4 +15,7 @@ internal enum LeaseEnd : byte
 
     /// <summary>The attempt took longer than the job's <c>timeoutMs</c>.</summary>
     Timeout = 7,
+
+    /// <summary>A nack after which the token can still ack the job (see <see cref="Commands.NackItem.AllowsAck"/>).</summary>
+    NackAllowingAck = 8,
 }

@@ -14,11 +14,12 @@ namespace RaftQueue.Jobs.State;
 /// </remarks>
 internal sealed class RunData(BlobStore blobs)
 {
-    private const int HeaderBytes = 1 + sizeof(ulong) + (4 * VarInt.MaxBytes);
+    private const int HeaderBytes = 1 + sizeof(ulong) + (5 * VarInt.MaxBytes);
 
-    // The first byte holds the attempt count and flags for whether Log, StartedAt and LeaseKey are set.
+    // The first byte holds the attempt count and flags for whether Log, ExpiresAt, StartedAt and LeaseKey are set.
     private const byte CountMask = 0x0f;
     private const byte HasLog = 1 << 4;
+    private const byte HasExpiry = 1 << 5;
     private const byte HasStarted = 1 << 6;
     private const byte HasLeaseKey = 1 << 7;
     private const byte HasRepeats = 1 << 3; // in the outcome of an attempt
@@ -45,6 +46,12 @@ internal sealed class RunData(BlobStore blobs)
     /// The slot of the record that stores the idempotency key of the request that took the current lease, or 0 if there is none.
     /// </summary>
     public long LeaseKey { get; private set; }
+
+    /// <summary>
+    /// The deadline from <c>expireAfterMs</c>, in Unix milliseconds, that applies again if the last lease is released. 0 if none
+    /// does.
+    /// </summary>
+    public long ExpiresAt { get; set; }
 
     public int AttemptCount { get; private set; }
 
@@ -94,6 +101,7 @@ internal sealed class RunData(BlobStore blobs)
         _hasStarted = false;
         FinishedAt = 0;
         LeaseKey = 0;
+        ExpiresAt = 0;
         Log = default;
         AttemptCount = 0;
         _progress = default;
@@ -257,6 +265,8 @@ internal sealed class RunData(BlobStore blobs)
         int offset = Log.IsNone ? 1 : 1 + sizeof(ulong);
         if ((bytes[0] & HasLeaseKey) != 0)
             LeaseKey = (long)VarInt.Read(bytes, ref offset);
+        if ((bytes[0] & HasExpiry) != 0)
+            ExpiresAt = (long)VarInt.Read(bytes, ref offset);
         ulong finished = VarInt.Read(bytes, ref offset);
         int progress = (int)VarInt.Read(bytes, ref offset);
         int result = (int)VarInt.Read(bytes, ref offset);
@@ -302,6 +312,12 @@ internal sealed class RunData(BlobStore blobs)
 
         if (LeaseKey != 0)
             VarInt.Write(bytes, ref offset, (ulong)LeaseKey);
+        if (ExpiresAt != 0)
+        {
+            bytes[0] |= HasExpiry;
+            VarInt.Write(bytes, ref offset, (ulong)ExpiresAt);
+        }
+
         VarInt.Write(bytes, ref offset, EncodeEnd(StartedAt, FinishedAt));
         VarInt.Write(bytes, ref offset, (ulong)_progress.Length);
         VarInt.Write(bytes, ref offset, (ulong)_result.Length);

@@ -161,6 +161,16 @@ internal sealed class Timers(OrderedTree tree)
         return true;
     }
 
+    /// <summary>
+    /// Finds the timer that became due last, if that was within <see cref="JobLimits.RecentTimerMs"/> and its time or kind
+    /// differs from that of the earliest timer.
+    /// </summary>
+    public bool TryRecent(long now, out TreeEntry entry) =>
+        Tree.TryLastThrough(now, out entry)
+        && entry.Time > now - JobLimits.RecentTimerMs
+        && tree.TryFirst(out TreeEntry first)
+        && (entry.Time != first.Time || KindOf(entry) != KindOf(first));
+
     /// <summary>Copies the earliest due timers and returns their number.</summary>
     public int CopyDue(long now, Span<TreeEntry> into) => Tree.CopyThrough(now, into);
 

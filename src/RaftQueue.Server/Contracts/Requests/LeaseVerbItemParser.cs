@@ -16,7 +16,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         [LeaseVerb.Ack] = new("token", "result", "then", "logs"),
         [LeaseVerb.Nack] = new("token", "error", "delayMs", "dead", "then", "logs"),
         [LeaseVerb.Extend] = new("token", "leaseMs", "progress", "logs"),
-        [LeaseVerb.Release] = new("token", "delayMs", "reason"),
+        [LeaseVerb.Release] = new("token", "delayMs", "reason", "started"),
         [LeaseVerb.Reschedule] = new(
             "token",
             "delayMs",
@@ -121,6 +121,9 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 break;
             case "dead":
                 draft.Update.Dead = FieldReading.Bool(ref reader, _errors, name) ?? false;
+                break;
+            case "started":
+                draft.Update.Started = FieldReading.Bool(ref reader, _errors, name) ?? false;
                 break;
             case "leaseMs":
                 draft.Update.LeaseMs = FieldReading.Integer(ref reader, _values, name, limits.MinLeaseMs, limits.MaxLeaseMs);

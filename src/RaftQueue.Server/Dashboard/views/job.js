@@ -65,6 +65,11 @@ function Buttons({ job, path, refresh }) {
       : 'The job will not run unless you retry it.',
     yes: 'Cancel job',
   };
+  const force = {
+    title: 'End this lease now?',
+    text: 'The job will be cancelled and its permits, group and unique key freed, although its worker may still be running it.',
+    yes: 'End lease',
+  };
   const again = {
     title: 'Run this job again?', text: 'The job has already succeeded. Its side effects will be repeated.', yes: 'Run again',
   };
@@ -73,7 +78,9 @@ function Buttons({ job, path, refresh }) {
     ${(job.state === 'dead' || job.state === 'cancelled') && html`<${Action} key="retry" kind="main" press=${retry}>Retry<//>`}
     ${job.state === 'succeeded' && html`<${Action} key="again" press=${retry} question=${again}>Run again<//>`}
     ${!job.finishedAt && !job.cancelRequested
-      && html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`}`;
+      && html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`}
+    ${job.state === 'leased' && job.cancelRequested
+      && html`<${Action} key="force" kind="danger" press=${act('DELETE', `${path}?force=true`)} question=${force}>End lease<//>`}`;
 }
 
 /** The job's metadata. Fields without a value are omitted. */

@@ -24,6 +24,11 @@ internal static class JobCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
 
+    private static readonly Option<bool> Force = new("--force")
+    {
+        Description = "End the lease of a running job now, which frees its permits, its group and its unique key.",
+    };
+
     private const int MaxIdsShown = 20;
 
     public static Command Build()
@@ -31,7 +36,12 @@ internal static class JobCommand
         Command command = ClientCommand.Build("job", "Show a job.", [Ids, Wait], ShowAllAsync);
         command.Add(JobLogsCommand.Build());
         command.Add(
-            BuildChange("cancel", "Cancel a job. A running job is asked to stop.", static (run, id) => run.Client.CancelAsync(id))
+            BuildChange(
+                "cancel",
+                "Cancel a job. A running job is asked to stop.",
+                static (run, id) => run.Parsed.GetValue(Force) ? run.Client.ForceCancelAsync(id) : run.Client.CancelAsync(id),
+                Force
+            )
         );
         command.Add(
             BuildChange(

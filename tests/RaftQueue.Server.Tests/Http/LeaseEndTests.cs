@@ -1,0 +1,62 @@
+using System.Text.Json.Nodes;
+using RaftQueue.Server.Tests.Access;
+
+namespace RaftQueue.Server.Tests.Http;
+
+/// <summary>Tests forced cancels, and the expiry of released jobs.</summary>
+public sealed class LeaseEndTests(SecuredCluster cluster) : IClassFixture<SecuredCluster>
+{
+    private ApiClient Admin => cluster.Admin;
+
+    [Theory]
+    [InlineData("DELETE /v1/jobs/$id?force=true", "cancelled")]
+    [InlineData("DELETE /v1/queues/$queue?force=true", "dead")]
+    public async Task ForceEndsALeaseForAllShards(string request, string dependentState)
+    {
+        (string queue, string other) = (cluster.NewQueue(0), cluster.NewQueue(1));
+        string limited = $$"""{"limits":["{{queue}}"]}""";
+        await Admin.OkAsync($"PUT /v1/limits/{queue}", """{"concurrency":1,"scope":"cluster"}""");
+        string id = await EnqueueAsync(queue, limited);
+        string token = await LeaseAsync(queue);
+        string dependent = await EnqueueAsync(other, $$"""{"dependsOn":["{{id}}"]}""");
+        await EnqueueAsync(other, limited);
+
+        await Admin.OkAsync(
+            request.Replace("$id", id, StringComparison.Ordinal).Replace("$queue", queue, StringComparison.Ordinal)
+        );
+
+        await LeaseAsync(other);
+        Assert.Equal(dependentState, await FinalStateAsync(dependent));
+        JsonNode ack = await Admin.OkAsync("POST /v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
+        Assert.Equal("lease_lost", (string?)ack["results"]![0]!["status"]);
+    }
+
+    [Fact]
+    public async Task AReleasedJobExpiresUnlessItsHandlerHadStarted()
+    {
+        string queue = cluster.NewQueue();
+        string started = await EnqueueAsync(queue, """{"expireAfterMs":3000}""");
+        string startedToken = await LeaseAsync(queue);
+        string unstarted = await EnqueueAsync(queue, """{"expireAfterMs":3000}""");
+
+        await Admin.OkAsync(
+            "POST /v1/leases/release",
+            $$"""{"releases":[{"token":"{{await LeaseAsync(queue)}}"},{"token":"{{startedToken}}","started":true}]}"""
+        );
+
+        Assert.Equal("dead", await FinalStateAsync(unstarted));
+        Assert.Equal("ready", (string?)(await Admin.OkAsync($"GET /v1/jobs/{started}"))["state"]);
+    }
+
+    private async Task<string?> FinalStateAsync(string id) =>
+        (string?)(await Admin.OkAsync($"GET /v1/jobs/{id}?waitMs=20000"))["state"];
+
+    private async Task<string> EnqueueAsync(string queue, string job) =>
+        (string)(await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", job))["id"]!;
+
+    private async Task<string> LeaseAsync(string queue)
+    {
+        JsonNode reply = await Admin.OkAsync("POST /v1/leases", $$"""{"queues":["{{queue}}"],"leaseMs":600000,"waitMs":20000}""");
+        return (string)Assert.Single(reply["jobs"]!.AsArray())!["lease"]!["token"]!;
+    }
+}

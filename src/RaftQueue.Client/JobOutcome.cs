@@ -43,6 +43,9 @@ public abstract record JobOutcome
     internal sealed record Success(JsonText? Result) : JobOutcome
     {
         public static Success WithoutResult { get; } = new(Result: null);
+
+        /// <summary>The result to store instead if the server rejects <see cref="Result"/>.</summary>
+        public JsonText? FallbackResult { get; init; }
     }
 
     internal sealed record Failure(string Error, TimeSpan? Delay, bool Final) : JobOutcome

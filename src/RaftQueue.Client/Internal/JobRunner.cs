@@ -173,7 +173,7 @@ internal sealed class JobRunner(
             return true;
         }
 
-        if (isInvalid && !result.IsForbidden && outcome is JobOutcome.Success { Result: not null })
+        if (isInvalid && !result.IsForbidden && outcome is JobOutcome.Success { Result: not null } success)
         {
             // The server rejected the job's result as invalid. Report the error and ack again without the result, so that the
             // completed work is not repeated.
@@ -183,7 +183,7 @@ internal sealed class JobRunner(
                     $"The result of job {job.Run.Job.Id} was discarded: {result.Detail}"
                 )
             );
-            job.Outcome = JobOutcome.Done() with { FollowUps = outcome.FollowUps };
+            job.Outcome = JobOutcome.Done(success.FallbackResult) with { FollowUps = outcome.FollowUps };
             return true;
         }
 

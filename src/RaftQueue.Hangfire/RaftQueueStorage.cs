@@ -13,9 +13,11 @@ namespace RaftQueue.Hangfire;
 public sealed class RaftQueueStorage : JobStorage
 {
     /// <summary>Creates a storage that uses <paramref name="client"/>, which it does not dispose.</summary>
+    /// <exception cref="NotSupportedException">An unsupported extension, such as Hangfire.Console, is configured.</exception>
     public RaftQueueStorage(RaftQueueClient client)
     {
         ArgumentNullException.ThrowIfNull(client);
+        UnsupportedExtensions.ThrowIfConfigured();
         Client = client;
         Locks = new ConcurrencyLimits(this);
         CreationFilters.Install();

@@ -23,6 +23,31 @@ public sealed class ClientTests(Cluster cluster)
         Assert.Equal(id, Assert.Single(await JobsAsync()).Id);
     }
 
+    /// <summary>The migration guide distinguishes the storages by this length, because an id may have only digits.</summary>
+    [Fact]
+    public async Task AnIdHas26Characters()
+    {
+        await using App app = await App.StartAsync(cluster.Options);
+        Assert.Equal(26, app.Client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, "")).Length);
+    }
+
+    [Theory]
+    [InlineData(2 << 20)]
+    [InlineData(9 << 20)]
+    public async Task TheErrorForLargeArgumentsNamesTheRemedies(int length)
+    {
+        await using App app = await App.StartAsync(cluster.Options);
+        string large = new('x', length);
+        Action[] calls =
+        [
+            () => app.Client.Enqueue<Jobs>(Key, jobs => jobs.Say(Key, large)),
+            () => app.Recurring.AddOrUpdate<Jobs>(Key, Key, jobs => jobs.Say(Key, large), Cron.Never()),
+        ];
+        Assert.All(calls, call =>
+            Assert.Matches("Jobs.Say.*database.*PayloadBytes", Assert.ThrowsAny<Exception>(call).GetBaseException().Message)
+        );
+    }
+
     [Fact]
     public async Task HangfiresOwnRetriesDoNotRepeatAnUnknownOutcome()
     {

@@ -9,7 +9,13 @@ namespace RaftQueue.Hangfire.Tests;
 [Collection(HangfireCollection.Name)]
 public sealed class ComparisonTests(ComparisonTests.Outcomes outcomes) : IClassFixture<ComparisonTests.Outcomes>
 {
-    private static readonly Scenario[] Scenarios = [.. JobScenarios.All, .. FilterScenarios.All, .. Differences.All];
+    private static readonly Scenario[] Scenarios =
+    [
+        .. JobScenarios.All,
+        .. FilterScenarios.All,
+        .. WaitingScenarios.All,
+        .. Differences.All,
+    ];
 
     public static TheoryData<string> Names() => new(Scenarios.Select(scenario => scenario.Name));
 
@@ -63,7 +69,7 @@ public sealed class ComparisonTests(ComparisonTests.Outcomes outcomes) : IClassF
 
         private static void Configure(BackgroundJobServerOptions options)
         {
-            App.Configure(options, "critical", "default", "a", "b", "c", "d");
+            App.Configure(options, "critical", "default", "a", "b", "c", "d", "f");
             options.WorkerCount = 32;
             options.SchedulePollingInterval = TimeSpan.FromMilliseconds(100);
         }

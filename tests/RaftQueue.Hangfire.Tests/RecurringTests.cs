@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Hangfire.Common;
 using Hangfire.InMemory;
 using Hangfire.Storage;
@@ -124,6 +125,66 @@ public sealed class RecurringTests : IAsyncLifetime
         }
 
         Assert.Equal(runs, await Queue.RunDueJobsAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task AWaitingRunKeepsItsPlaceInTheQueue(bool wasStoredWithReplace)
+    {
+        if (wasStoredWithReplace)
+        {
+            RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "report"), Cron.Minutely());
+            ScheduleInfo stored = (await Queue.Client.GetScheduleAsync("hangfire:report"))!;
+            var job = new NewJob
+            {
+                Payload = JsonText.Parse(JsonNode.Parse(stored.Job!.Value.Text)!["payload"]!.ToJsonString()),
+                Unique = new(stored.Name) { Until = UniqueUntil.Leased, OnConflict = UniqueConflict.Replace },
+            };
+            await Queue.Client.PutScheduleAsync(stored.Name, new(stored.Queue) { Cron = stored.Cron, Job = job });
+        }
+
+        for (int minute = 1; minute <= 3; minute++)
+        {
+            RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, "report"), Cron.Minutely());
+            _time.Advance(TimeSpan.FromMinutes(1));
+            BackgroundJob.Enqueue<Jobs>(jobs => jobs.Say(Key, $"{minute}"));
+        }
+
+        await Queue.RunDueJobsAsync();
+        Assert.Equal("report, 1, 2, 3", _trace.ToString());
+    }
+
+    [Fact]
+    public async Task AWaitingRunAbsorbsNeitherAChangedJobNorATrigger()
+    {
+        foreach (string argument in (string[])["old", "old", "new", "new"])
+        {
+            RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Say(Key, argument), Cron.Minutely());
+            _time.Advance(TimeSpan.FromMinutes(1));
+        }
+
+        RecurringJob.TriggerJob("report");
+        await Queue.RunDueJobsAsync();
+        Assert.Equal("old, new, new", _trace.ToString());
+    }
+
+    [Fact]
+    public async Task AFilterThatPostponesJobsDoesNotHideTheirQueue()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.InOfficeHours(Key), Cron.Hourly());
+        BackgroundJob.Schedule<Jobs>(jobs => jobs.InOfficeHours(Key), TimeSpan.FromHours(1));
+        Assert.Equal("critical", (await Queue.Client.GetScheduleAsync("hangfire:report"))!.Queue);
+        Assert.Equal("critical", Assert.Single(Queue.Jobs).Queue);
+    }
+
+    [Fact]
+    public async Task StateFiltersSeeARunEnterItsFirstState()
+    {
+        RecurringJob.AddOrUpdate<Jobs>("report", jobs => jobs.Transitions(Key, false), Cron.Hourly());
+        _time.Advance(TimeSpan.FromHours(1));
+        await Queue.RunDueJobsAsync();
+        Assert.Equal(">Enqueued, Enqueued>Processing, Processing>Succeeded", _trace.ToString());
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using Hangfire.InMemory;
 using Hangfire.Server;
 using Hangfire.States;
+using Hangfire.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
@@ -48,6 +49,33 @@ public sealed class WorkerTests(Cluster cluster)
         await cluster.Admin.RetryAsync(id);
         await app.WaitForAsync(child, "Succeeded");
         Assert.Equal("retry 0, retry 1, retry 2, retry 2, child", _trace.ToString());
+    }
+
+    [Fact]
+    public async Task AnotherInstanceReadsTheParametersOfARunningJobButCannotSetThem()
+    {
+        await using App app = await App.StartAsync(cluster.Options, Key);
+        string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.WaitAsync(Key, null!, CancellationToken.None));
+        using IStorageConnection other = new RaftQueueStorage(cluster.Admin).GetConnection();
+        await Eventually.TrueAsync(() => other.GetJobParameter(id, "Starts") == "1");
+        Assert.Throws<NotSupportedException>(() => other.SetJobParameter(id, "Starts", "0"));
+    }
+
+    [Fact]
+    public async Task ADiscardedResultIsReported()
+    {
+        await using App app = await App.StartAsync(cluster.Options, Key);
+        string id = app.Client.Enqueue<Jobs>(Key, jobs => jobs.Produce(2 << 20));
+        string reader = app.Client.ContinueJobWith<Jobs>(id, Key, jobs => jobs.Consume(Key, null));
+        Assert.Contains(
+            $"result of job {id}",
+            (await cluster.WaitForAsync(reader, job => job.IsFinished)).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Contains("ResultBytes", (await cluster.Admin.GetJobAsync(id))!.Result?.Text, StringComparison.Ordinal);
+        Assert.Contains(app.Log.From(LogLevel.Warning), line =>
+            line.Text.Contains($"{id} was discarded", StringComparison.Ordinal)
+        );
     }
 
     [Fact]

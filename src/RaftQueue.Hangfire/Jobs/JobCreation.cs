@@ -40,10 +40,7 @@ internal sealed class JobCreation(StorageConnection connection)
     public static void LogAfterEnqueue(string id, string problem, Exception? exception = null) =>
         LogProvider
             .GetLogger("RaftQueue.Hangfire")
-            .Log(global::Hangfire.Logging.LogLevel.Error, () => $"Job {id} is enqueued and will run, but {problem}", exception);
-
-    public static string QueueOf(HangfireJob job, EnqueuedState state) =>
-        state.Queue == EnqueuedState.DefaultQueue ? job.Queue ?? state.Queue : state.Queue;
+            .Log(global::Hangfire.Logging.LogLevel.Error, () => $"Job {id} is enqueued, but {problem}", exception);
 
     /// <summary>
     /// Returns the parameters of a job that is being created through this connection, or null for any other job.
@@ -68,8 +65,9 @@ internal sealed class JobCreation(StorageConnection connection)
         if (_unknownOutcome is not null)
             throw _unknownOutcome;
         Unsupported.ThrowIfInTransaction();
+        UnsupportedExtensions.ThrowIfConfigured();
         var parameters = new Dictionary<string, string?>(given, StringComparer.Ordinal);
-        IState state = Elect(job, parameters, context.InitialState ?? TriggeredState(context), current: null);
+        IState state = Elect<IState>(job, parameters, context.InitialState ?? TriggeredState(context), current: null);
         if (state is DeletedState)
             return null;
         (string queue, NewJob newJob) = Translate(job, parameters, state);
@@ -86,6 +84,10 @@ internal sealed class JobCreation(StorageConnection connection)
         {
             _unknownOutcome = exception;
             throw;
+        }
+        catch (RaftQueueException exception) when (exception.Code == "payload_too_large")
+        {
+            throw Unsupported.LargeArguments(newJob, exception);
         }
     }
 
@@ -113,27 +115,13 @@ internal sealed class JobCreation(StorageConnection connection)
         return true;
     }
 
-    /// <summary>Runs the election filters for a job that does not exist yet. They may add to its parameters.</summary>
-    public IState Elect(HangfireJob job, Dictionary<string, string?> parameters, IState candidate, string? current)
-    {
-        using IWriteOnlyTransaction transaction = connection.CreateWriteTransaction();
-        var pending = new BackgroundJob(PendingId, job, DateTime.UtcNow, parameters);
-        var context = new ElectStateContext(
-            new ApplyStateContext(connection.Storage, connection, transaction, pending, candidate, current)
-        );
-        CreationFilters.ForgetElection();
-        foreach (IElectStateFilter filter in FiltersOf<IElectStateFilter>(job))
-        {
-            // The cluster starts continuations itself.
-            if (filter is ContinuationsSupportAttribute)
-                continue;
-            _parameters[PendingId] = parameters;
-            filter.OnStateElection(context);
-        }
-
-        _parameters.Remove(PendingId);
-        return context.CandidateState;
-    }
+    /// <summary>
+    /// Returns the queue that the election filters choose for a job when it stops waiting. A job needs its queue from the start,
+    /// so they are asked now. Any other state that they elect is ignored, because the worker repeats the election when the job
+    /// is due.
+    /// </summary>
+    public string ElectQueue(HangfireJob job, Dictionary<string, string?> parameters, EnqueuedState candidate, string? current) =>
+        QueueOf(job, Elect(job, parameters, candidate, current));
 
     /// <summary>Returns the RaftQueue job for a method call, without its queue and due time.</summary>
     public NewJob Describe(HangfireJob job, JobPayload payload)
@@ -154,6 +142,9 @@ internal sealed class JobCreation(StorageConnection connection)
     public static IEnumerable<T> FiltersOf<T>(HangfireJob job) =>
         JobFilterProviders.Providers.GetFilters(job).Select(filter => filter.Instance).OfType<T>();
 
+    private static string QueueOf(HangfireJob job, EnqueuedState state) =>
+        state.Queue == EnqueuedState.DefaultQueue ? job.Queue ?? state.Queue : state.Queue;
+
     private static DependencyFailureBehavior? FailureBehaviorOf(JobContinuationOptions options) =>
         options switch
         {
@@ -172,28 +163,53 @@ internal sealed class JobCreation(StorageConnection connection)
             : throw Unsupported.Feature("creating a job without a state", "Use IBackgroundJobClient.Create.");
 
     /// <summary>
-    /// A job needs its queue from the start, so the elections that Hangfire would hold when the job stops waiting are held now.
+    /// Runs the election filters for a job that does not exist yet. They may add to its parameters, and may elect any state of
+    /// type <typeparamref name="T"/>.
     /// </summary>
+    private T Elect<T>(HangfireJob job, Dictionary<string, string?> parameters, T candidate, string? current)
+        where T : class, IState
+    {
+        using IWriteOnlyTransaction transaction = connection.CreateWriteTransaction();
+        var pending = new BackgroundJob(PendingId, job, DateTime.UtcNow, parameters);
+        var context = new ElectStateContext(
+            new ApplyStateContext(connection.Storage, connection, transaction, pending, candidate, current)
+        );
+        CreationFilters.ForgetElection();
+        foreach (IElectStateFilter filter in FiltersOf<IElectStateFilter>(job))
+        {
+            // The cluster starts continuations itself.
+            if (filter is ContinuationsSupportAttribute)
+                continue;
+            _parameters[PendingId] = parameters;
+            filter.OnStateElection(context);
+            context.CandidateState = candidate = context.CandidateState as T ?? candidate;
+        }
+
+        _parameters.Remove(PendingId);
+        return candidate;
+    }
+
     private (string Queue, NewJob Job) Translate(HangfireJob job, Dictionary<string, string?> parameters, IState state)
     {
         var awaiting = state as AwaitingState;
-        if (awaiting is not null)
-            state = Elect(job, parameters, awaiting.NextState, awaiting.Name);
-        var scheduled = state as ScheduledState;
+        IState next = awaiting?.NextState ?? state;
+        string queue = next switch
+        {
+            EnqueuedState enqueued when awaiting is null => QueueOf(job, enqueued),
+            EnqueuedState enqueued => ElectQueue(job, parameters, enqueued, state.Name),
 
-        // Hangfire moves a scheduled job that names its queue there without an election, so [Queue] does not override it.
-        if (scheduled is not null)
-            state = job.Queue is null
-                ? Elect(job, parameters, new EnqueuedState(), scheduled.Name)
-                : new EnqueuedState(job.Queue);
-        if (state is not EnqueuedState enqueued)
-            throw Unsupported.Feature($"the state {state.Name} for a new job", "Use Enqueue, Schedule or ContinueJobWith.");
+            // Hangfire moves a scheduled job that names its queue there without an election, so [Queue] does not override it.
+            ScheduledState => job.Queue ?? ElectQueue(job, parameters, new EnqueuedState(), next.Name),
+            _ => throw Unsupported.Feature($"the state {next.Name} for a new job", "Use Enqueue, Schedule or ContinueJobWith."),
+        };
+        if (state is not EnqueuedState)
+            parameters[JobParameters.WaitingState] = state.Name;
         NewJob newJob = Describe(job, JobPayload.Of(job, parameters)) with
         {
-            Delay = scheduled is null ? null : StateChange.DelayOf(scheduled),
+            Delay = next is ScheduledState ? StateChange.DelayOf(next) : null,
             DependsOn = awaiting is null ? null : [awaiting.ParentId],
             OnDependencyFailure = awaiting is null ? null : FailureBehaviorOf(awaiting.Options),
         };
-        return (QueueOf(job, enqueued), newJob);
+        return (queue, newJob);
     }
 }

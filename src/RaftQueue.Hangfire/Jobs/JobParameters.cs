@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Hangfire;
@@ -10,7 +11,7 @@ namespace RaftQueue.Hangfire;
 /// A job's parameters, including Hangfire's retry count. A worker cannot change the payload of a job that it fails or releases,
 /// so the parameters that were set after creation are saved in the last line of the attempt's error or reason. That line is
 /// written atomically with the outcome and arrives with the next lease. An expired lease has no such line, so a crash does not
-/// count as a retry.
+/// count as a retry. A running or succeeded attempt has no such line either, and publishes its parameters as the job's progress.
 /// </summary>
 internal sealed class JobParameters
 {
@@ -24,6 +25,20 @@ internal sealed class JobParameters
     /// never changes its queue here, so the parameter is always set, and the filter needs no request and no role to store it.
     /// </summary>
     public const string OriginalQueue = "OriginalQueue";
+
+    /// <summary>
+    /// The state in which the job's filters last saw it, if that was not Enqueued and the cluster will make the job ready without
+    /// them. The worker that leases the job runs the filters for that transition.
+    /// </summary>
+    public const string WaitingState = "RaftQueue.State";
+
+    /// <summary>The result that a job has if the cluster rejected its own.</summary>
+    public static readonly JsonText DiscardedResult = JsonText.Parse(
+        """{"discarded":"The cluster rejected this job's result, which may exceed Limits:ResultBytes."}"""
+    );
+
+    /// <summary>The number of the last of the <see cref="JobPayload.Edits"/> that a run has seen.</summary>
+    private const string SeenEdit = "RaftQueue.Edit";
 
     private const string Marker = "\nJob parameters: ";
 
@@ -40,11 +55,21 @@ internal sealed class JobParameters
     {
         _initial = new(payload?.Parameters ?? [], StringComparer.Ordinal);
         _initial.TryAdd(OriginalQueue, Serialize(job.Queue));
-        _saved = job.Attempts.Reverse().Select(each => Parse(each.Error ?? each.Reason)).FirstOrDefault(each => each is not null)
-            ?? [];
+        Dictionary<string, int> edits = payload?.Edits ?? [];
+        _saved = new(StringComparer.Ordinal);
+        Restore(
+            job.Attempts.Reverse().Select(each => Parse(each.Error ?? each.Reason)).FirstOrDefault(each => each is not null),
+            edits
+        );
+
+        // In a lease, the progress is that of an earlier attempt, whose line is more recent.
+        if (job is { State: JobState.Succeeded } or { State: JobState.Leased, Lease.Token: null })
+            Restore(ParseProgress(job), edits);
+        if (edits.Count > 0)
+            _saved[SeenEdit] = edits.Values.Max().ToString(CultureInfo.InvariantCulture);
 
         // [FromResult] and [FromException] read these parameters if the application calls UseResultsInContinuations.
-        if (job.Dependencies is [{ State: JobState.Succeeded, Result: { } result }])
+        if (job.Dependencies is [{ State: JobState.Succeeded, Result: { } result }] && result != DiscardedResult)
             _initial["AntecedentResult"] = result.Text;
         else if (job.Dependencies is [{ State: JobState.Dead or JobState.Cancelled }])
             _initial["AntecedentException"] = Serialize(new ExceptionInfo(new OperationCanceledException()));
@@ -81,8 +106,11 @@ internal sealed class JobParameters
         {
             var changed = new Dictionary<string, string?>(_saved, StringComparer.Ordinal) { [name] = value };
 
-            // The retry count must always fit, because otherwise a failure could not be recorded.
-            if (name != "RetryCount" && JsonSerializer.SerializeToUtf8Bytes(changed, JobPayload.Json).Length > MaxSavedBytes)
+            // These parameters must always fit, because otherwise a failure could not be recorded.
+            if (
+                name is not ("RetryCount" or WaitingState)
+                && JsonSerializer.SerializeToUtf8Bytes(changed, JobPayload.Json).Length > MaxSavedBytes
+            )
             {
                 throw Unsupported.Feature(
                     $"more than {MaxSavedBytes} bytes of parameters that are set while a job runs ({name})",
@@ -91,6 +119,16 @@ internal sealed class JobParameters
             }
 
             _saved = changed;
+        }
+    }
+
+    /// <summary>Returns the saved parameters as the progress of the given attempt.</summary>
+    public JsonText ToProgress(int attempt)
+    {
+        lock (_lock)
+        {
+            var parameters = _saved.Where(each => each.Key != WaitingState).ToDictionary(StringComparer.Ordinal);
+            return JsonText.From(new Progress(attempt, parameters), JobPayload.Json);
         }
     }
 
@@ -121,4 +159,30 @@ internal sealed class JobParameters
             return null; // The marker is part of an exception's message.
         }
     }
+
+    /// <summary>The cluster keeps the progress of an attempt until a later one reports its own.</summary>
+    private static Dictionary<string, string?>? ParseProgress(QueueJob job)
+    {
+        try
+        {
+            Progress? progress = JsonSerializer.Deserialize<Progress>(job.Progress?.Text ?? "null", JobPayload.Json);
+            return progress?.Attempt == job.Attempt ? progress.Parameters : null;
+        }
+        catch (JsonException)
+        {
+            return null; // The job is not a Hangfire job.
+        }
+    }
+
+    private void Restore(Dictionary<string, string?>? saved, Dictionary<string, int> edits)
+    {
+        int seen = int.TryParse(saved?.GetValueOrDefault(SeenEdit), CultureInfo.InvariantCulture, out int edit) ? edit : 0;
+        foreach ((string name, string? value) in saved ?? [])
+        {
+            if (edits.GetValueOrDefault(name) <= seen)
+                _saved[name] = value;
+        }
+    }
+
+    private sealed record Progress(int Attempt, Dictionary<string, string?> Parameters);
 }

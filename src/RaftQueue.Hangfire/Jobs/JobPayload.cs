@@ -36,6 +36,12 @@ internal sealed record JobPayload(string Type, string Method, string[] Parameter
     /// <summary>The job parameters at creation, as Hangfire serialized them.</summary>
     public Dictionary<string, string?>? Parameters { get; init; }
 
+    /// <summary>
+    /// The parameters that a client changed after a run had set them, each with the number of that edit. The edit overrides the
+    /// value of any run that had not seen it.
+    /// </summary>
+    public Dictionary<string, int>? Edits { get; init; }
+
     /// <summary>Set in a schedule's job, and therefore in the jobs that the schedule fires.</summary>
     public RecurringJob? Recurring { get; init; }
 

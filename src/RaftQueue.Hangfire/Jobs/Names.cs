@@ -16,10 +16,13 @@ internal static class Names
     {
         if (prefix.Length + id.Length <= MaxLength && id.All(IsAllowed))
             return prefix + id;
-        string hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(id)), 0, HashBytes);
+        string hash = Hash(id);
         IEnumerable<char> readable = id.Select(c => IsAllowed(c) ? c : '_').Take(MaxLength - prefix.Length - hash.Length - 1);
         return $"{prefix}{string.Concat(readable)}.{hash}";
     }
+
+    public static string Hash(string text) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, HashBytes);
 
     private static bool IsAllowed(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or ':' or '-';
 }

@@ -32,6 +32,7 @@ internal static class StoredJob
         return data;
     }
 
+    /// <summary>Ignores a continuation's dead parent, for which <see cref="Continuations.StateNameAsync"/> accounts.</summary>
     public static string StateNameOf(QueueJob job) =>
         job.State switch
         {
@@ -41,18 +42,12 @@ internal static class StoredJob
             JobState.Leased => job.CancelRequested ? DeletedState.StateName : ProcessingState.StateName,
             JobState.Succeeded => SucceededState.StateName,
             JobState.Cancelled => DeletedState.StateName,
-
-            // A continuation that died with its parent is restored when the parent is retried, so it is still waiting.
-            JobState.Dead when job.Reason == "dependency" => IsParentRemoved(job)
-                ? DeletedState.StateName
-                : AwaitingState.StateName,
             JobState.Dead => FailedState.StateName,
             _ => throw new InvalidOperationException($"Job {job.Id} has the unknown state {job.State}."),
         };
 
-    public static StateData StateOf(QueueJob job)
+    public static StateData StateOf(QueueJob job, string name)
     {
-        string name = StateNameOf(job);
         string? error = job.Error is null ? null : JobParameters.RemoveFrom(job.Error);
         string?[] exception = error?.Split('\n')[0].TrimEnd().Split(": ", 2) ?? [];
         (string Key, string? Value)[] fields = name switch
@@ -85,12 +80,19 @@ internal static class StoredJob
     {
         while (await client.GetJobAsync(id).ConfigureAwait(false) is { } job && PayloadOf(job) is { } payload)
         {
-            if (job.State == JobState.Leased || new JobParameters(job, payload).IsSetByRun(name))
+            if (job.State == JobState.Leased)
             {
                 throw Unsupported.Feature(
-                    $"setting the parameter {name} of job {id}, which is running elsewhere or has set that parameter itself",
+                    $"setting the parameter {name} of job {id}, which is running elsewhere",
                     "Set it in the job or in one of its filters, or keep it in your own database."
                 );
+            }
+
+            if (new JobParameters(job, payload).IsSetByRun(name))
+            {
+                Dictionary<string, int> edits = payload.Edits ?? new(StringComparer.Ordinal);
+                edits[name] = edits.Values.DefaultIfEmpty().Max() + 1;
+                payload = payload with { Edits = edits };
             }
 
             var parameters = new Dictionary<string, string?>(payload.Parameters ?? [], StringComparer.Ordinal) { [name] = value };
@@ -109,14 +111,10 @@ internal static class StoredJob
         throw new InvalidOperationException($"Job {id} does not exist, or is not a Hangfire job.");
     }
 
-    private static JobPayload? PayloadOf(QueueJob job) =>
+    public static JobPayload? PayloadOf(QueueJob job) =>
         job.PayloadHidden
             ? throw new InvalidOperationException($"Reading or changing job {job.Id} needs a token with \"payloads\": true.")
             : JobPayload.Parse(job.Payload?.Text);
-
-    /// <summary>Only the error distinguishes a removed dependency from a dead one.</summary>
-    private static bool IsParentRemoved(QueueJob job) =>
-        job.Error?.EndsWith("no longer exists", StringComparison.Ordinal) == true;
 
     private static string? Format(DateTimeOffset? time) =>
         time is { } value ? JobHelper.SerializeDateTime(value.UtcDateTime) : null;

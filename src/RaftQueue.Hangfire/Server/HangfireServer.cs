@@ -31,6 +31,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
 
     public HangfireServer(RaftQueueStorage storage, BackgroundJobServerOptions options, IServiceProvider services)
     {
+        UnsupportedExtensions.ThrowIfConfigured();
         if (services.GetService<IBackgroundProcess>() is { } process)
         {
             throw Unsupported.Feature(
@@ -175,7 +176,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
     {
         LogLevel level = error is RaftQueueException { Status: 0 or 429 or >= 500 } ? LogLevel.Warning : LogLevel.Error;
         if (_errors.ShouldLog(error.Message))
-            _logger.Log(level, "A request for queues {Queues} failed; still trying: {Error}", QueueNames, error.Message);
+            _logger.Log(level, "The server for queues {Queues} continues after an error: {Error}", QueueNames, error.Message);
     }
 
     private void LogUnconfirmed(JobRun run, JobOutcome outcome, LeaseResult result)

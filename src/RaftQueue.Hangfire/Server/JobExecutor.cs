@@ -24,6 +24,12 @@ internal sealed class JobExecutor
     /// </summary>
     private static readonly TimeSpan UnloadableRunLifetime = TimeSpan.FromHours(1);
 
+    /// <summary>The longest interval at which a continuation checks its failed parent.</summary>
+    private static readonly TimeSpan MaxParentCheckInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>The lease that remains for the ack after the parameters of a successful run have been stored.</summary>
+    private static readonly TimeSpan AckLease = TimeSpan.FromSeconds(30);
+
     private readonly ConcurrentDictionary<string, bool> _warnings = new(StringComparer.Ordinal);
 
     /// <summary>Hangfire caches a string for each execution id forever, so all jobs of a server share one.</summary>
@@ -42,12 +48,16 @@ internal sealed class JobExecutor
         _logger = logger;
         _filters = options.FilterProvider ?? services.GetService<IJobFilterProvider>() ?? JobFilterProviders.Providers;
         JobActivator activator = options.Activator ?? services.GetService<JobActivator>() ?? JobActivator.Current;
+        var guarded = new OutcomeGuard(_filters, logger);
         IBackgroundJobPerformer performer = services.GetService<IBackgroundJobPerformer>()
-            ?? new BackgroundJobPerformer(_filters, activator, options.TaskScheduler);
+            ?? new BackgroundJobPerformer(guarded, activator, options.TaskScheduler);
         _worker = new HangfireWorker(
             options.Queues,
             new AbortingPerformer(performer),
-            services.GetService<IBackgroundJobStateChanger>() ?? new BackgroundJobStateChanger(_filters)
+            new FailFastStateChanger(
+                services.GetService<IBackgroundJobStateChanger>() ?? new BackgroundJobStateChanger(guarded),
+                logger
+            )
         );
         ServerId = $"{options.ServerName ?? Environment.MachineName}:{Environment.ProcessId}";
     }
@@ -61,6 +71,8 @@ internal sealed class JobExecutor
         if (payload is null || data.LoadException is not null)
             return ReleaseUnloadable(run.Job, payload, data.LoadException.InnerException!);
         var leased = new LeasedJob(run, payload, data);
+        if (await CheckParentAsync(leased, data.Job).ConfigureAwait(false) is { } withoutRun)
+            return withoutRun;
         using IDisposable capture = JobLoggerProvider.BeginCapture(run);
         _storage.Running[leased.JobId] = leased;
         try
@@ -71,13 +83,58 @@ internal sealed class JobExecutor
         {
             return JobOutcome.Release(reason: leased.Parameters.AppendTo("The application is stopping."));
         }
+        catch (Exception exception) when (leased.LastChange is null && !leased.IsAborted)
+        {
+            // A filter has thrown before the job started. The next attempt needs the parameters to run that filter again.
+            return JobOutcome.Failed(leased.Parameters.AppendTo(exception.ToString()));
+        }
         finally
         {
             _storage.Running.TryRemove(KeyValuePair.Create(leased.JobId, leased));
         }
 
         // A failure turns the cancellation request of a deleted job into its final state.
-        return leased.IsAborted ? JobOutcome.Failed("cancelled") : await OutcomeOfAsync(leased).ConfigureAwait(false);
+        return leased.IsAborted ? JobOutcome.Failed("cancelled") : await OutcomeOfAsync(run, leased).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the outcome of a continuation that must not run, or null if the job may run.</summary>
+    private async Task<JobOutcome?> CheckParentAsync(LeasedJob leased, HangfireJob call)
+    {
+        if (leased.Job.Dependencies is not [var parent])
+            return null;
+        if (
+            parent.Result == JobParameters.DiscardedResult
+            && call.Method.GetParameters().Any(each => each.IsDefined(typeof(FromResultAttribute), inherit: true))
+        )
+        {
+            return JobOutcome.Dead(
+                leased.Parameters.AppendTo(
+                    $"[FromResult] needs the result of job {parent.Id}, which the cluster rejected. Keep large results in your "
+                        + "database and return their id, or raise the setting Limits:ResultBytes on all nodes."
+                )
+            );
+        }
+
+        string reason = $"The job waits until its parent {parent.Id} has succeeded or been deleted.";
+        try
+        {
+            if (!await Continuations.MustWaitAsync(_storage.Client, leased.Job).ConfigureAwait(false))
+                return null;
+        }
+        catch (RaftQueueException exception)
+        {
+            string problem = exception.IsAccessDenied
+                ? "To detect that a failed parent was deleted, the worker's token needs the role read for the parent's queue."
+                : $"The parent could not be read ({exception.Code}).";
+            WarnOnce(leased.Job, problem);
+            reason += $" {problem}";
+        }
+
+        TimeSpan delay = QueueWorker.GetReleaseDelay(leased.Job);
+        return JobOutcome.Release(
+            delay < MaxParentCheckInterval ? delay : MaxParentCheckInterval,
+            leased.Parameters.AppendTo(reason)
+        );
     }
 
     /// <summary>Hangfire blocks a thread until the job has finished, even if the method is asynchronous.</summary>
@@ -93,10 +150,9 @@ internal sealed class JobExecutor
         {
             try
             {
-                leased.RunClientFilters(_storage, _filters);
                 LeasedJob.OfThread = leased;
                 var properties = new Dictionary<string, object>(StringComparer.Ordinal);
-                if (leased.LastChange is null)
+                if (leased.RunMissedFilters(_storage, _filters))
                     _worker.Execute(
                         new(ServerId, _storage, properties, _executionId, cancellationToken, cancellationToken, default)
                     );
@@ -109,7 +165,7 @@ internal sealed class JobExecutor
         }
     }
 
-    private async Task<JobOutcome> OutcomeOfAsync(LeasedJob leased)
+    private async Task<JobOutcome> OutcomeOfAsync(JobRun run, LeasedJob leased)
     {
         StateChange change = leased.LastChange!;
         IState state = change.State!;
@@ -118,7 +174,7 @@ internal sealed class JobExecutor
         WarnOfIgnoredSettings(leased.Job, change);
         return state switch
         {
-            SucceededState => JobOutcome.Done(ResultOf(state)),
+            SucceededState => await SucceedAsync(run, ResultOf(state)).ConfigureAwait(false),
             FailedState => JobOutcome.Dead(text),
             DeletedState => await DeleteAsync(leased.Job, text).ConfigureAwait(false),
             EnqueuedState or ScheduledState => failure is null
@@ -133,6 +189,30 @@ internal sealed class JobExecutor
         !succeeded.SerializeData().TryGetValue("Result", out string? result) ? (JsonText?)null
         : JobPayload.IsJson(result) ? JsonText.Parse(result)
         : JsonText.FromString(result);
+
+    /// <summary>An ack cannot carry the run's parameters, and a short run has not reported them as progress.</summary>
+    private async Task<JobOutcome> SucceedAsync(JobRun run, JsonText? result)
+    {
+        if (run.Progress is { } parameters && await TryReportAsync(run, parameters).ConfigureAwait(false) is { } error)
+            _logger.LogWarning("The parameters that job {JobId} has set may be lost: {Error}", run.Job.Id, error);
+        return new JobOutcome.Success(result) { FallbackResult = JobParameters.DiscardedResult };
+    }
+
+    /// <summary>Returns why the progress was not confirmed, or null if it was.</summary>
+    private async Task<string?> TryReportAsync(JobRun run, JsonText progress)
+    {
+        try
+        {
+            LeaseResult result = await _storage
+                .Client.ExtendAsync(new Extend(run.Token, AckLease, progress))
+                .ConfigureAwait(false);
+            return result.Status == LeaseStatus.Ok ? null : result.Detail ?? result.Status.ToString();
+        }
+        catch (RaftQueueException exception)
+        {
+            return exception.Message;
+        }
+    }
 
     /// <summary>A lease cannot end in a cancellation, but any failure does once a cancellation has been requested.</summary>
     private async Task<JobOutcome> DeleteAsync(QueueJob job, string reason)

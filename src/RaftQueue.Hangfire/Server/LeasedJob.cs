@@ -1,3 +1,4 @@
+using Hangfire;
 using Hangfire.Client;
 using Hangfire.Common;
 using Hangfire.States;
@@ -12,9 +13,13 @@ namespace RaftQueue.Hangfire;
 /// </summary>
 internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) : IFetchedJob
 {
+    /// <summary>The waiting state of a job that a schedule fired, which has had no state for the filters.</summary>
+    private const string Created = "Created";
+
     [ThreadStatic]
     private static LeasedJob? s_ofThread;
 
+    private readonly Lock _progressLock = new();
     private volatile StateChange? _change;
     private volatile bool _isDeleted;
 
@@ -31,7 +36,7 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
 
     public JobParameters Parameters { get; } = new(run.Job, payload);
 
-    /// <summary>The last state change that was committed, or null before the job has entered the Processing state.</summary>
+    /// <summary>The last state change that was committed, or null before the first one of this attempt.</summary>
     public StateChange? LastChange => _change;
 
     /// <summary>Whether the job was deleted or its lease was lost, so that this attempt must not change its state.</summary>
@@ -51,7 +56,10 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
     {
         get
         {
-            IState state = IsAborted ? new DeletedState() : _change?.State ?? new EnqueuedState();
+            IState state = IsAborted
+                ? new DeletedState()
+                : _change?.State
+                    ?? (WaitingState == ScheduledState.StateName ? new ScheduledState(TimeSpan.Zero) : new EnqueuedState());
             return new StateData
             {
                 Name = state.Name,
@@ -61,35 +69,50 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
         }
     }
 
-    public void Apply(StateChange change) => _change = change;
+    private string? WaitingState => Parameters.ToDictionary().GetValueOrDefault(JobParameters.WaitingState);
+
+    public void Apply(StateChange change)
+    {
+        _change = change;
+        string? waiting = (change.State as ScheduledState)?.Name;
+        if (waiting != WaitingState)
+            Parameters.Set(JobParameters.WaitingState, waiting);
+    }
+
+    /// <summary>Sets a parameter, which other processes see after the next report of the job's progress.</summary>
+    public void SetParameter(string name, string? value)
+    {
+        lock (_progressLock)
+        {
+            Parameters.Set(name, value);
+            run.Progress = Parameters.ToProgress(Job.Attempt);
+        }
+    }
+
+    /// <summary>
+    /// Runs the filters that could not run when the cluster created the job or made it ready. Returns false if they have elected
+    /// a state other than Enqueued. The job fails if a filter needs an unsupported feature.
+    /// </summary>
+    public bool RunMissedFilters(RaftQueueStorage storage, IJobFilterProvider filters)
+    {
+        try
+        {
+            RunClientFilters(storage, filters);
+            if (_change is null)
+                RunStateFilters(storage, filters);
+        }
+        catch (Exception exception) when (Unsupported.IsCauseOf(exception))
+        {
+            Apply(new StateChange(JobId) { State = new FailedState(exception) });
+        }
+
+        return _change?.State is null or EnqueuedState;
+    }
 
     /// <summary>
     /// Records a deletion by this process, which the next lease extension would report too late for a short job.
     /// </summary>
     public void MarkDeleted() => _isDeleted = true;
-
-    /// <summary>
-    /// Runs the client filters for a job that a schedule fired, because the cluster could not run them when it created the job.
-    /// The job is deleted if a filter cancels its creation, and fails if a filter needs an unsupported feature.
-    /// </summary>
-    public void RunClientFilters(RaftQueueStorage storage, IJobFilterProvider filters)
-    {
-        if (payload.Recurring is not { } recurring || Parameters.ToDictionary().ContainsKey(JobParameters.Time))
-            return;
-        using var connection = new AdoptingConnection(storage, this);
-        var context = new CreateContext(storage, connection, loaded.Job, initialState: null);
-        context.Parameters[JobParameters.RecurringJobId] = recurring.Id;
-        context.Parameters[JobParameters.Time] = (Job.ScheduledFor ?? Job.CreatedAt).ToUnixTimeSeconds();
-        try
-        {
-            if (new BackgroundJobFactory(filters).Create(context) is null)
-                Apply(new StateChange(JobId) { State = new DeletedState { Reason = "A client filter cancelled the job." } });
-        }
-        catch (NotSupportedException exception)
-        {
-            Apply(new StateChange(JobId) { State = new FailedState(exception) });
-        }
-    }
 
     // The lease is finished with the attempt's outcome, after Hangfire's worker has returned.
     void IFetchedJob.RemoveFromQueue() { }
@@ -97,6 +120,42 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
     void IFetchedJob.Requeue() { }
 
     void IDisposable.Dispose() { }
+
+    /// <summary>Runs the client filters for a job that a schedule fired, and deletes it if they cancel its creation.</summary>
+    private void RunClientFilters(RaftQueueStorage storage, IJobFilterProvider filters)
+    {
+        if (payload.Recurring is not { } recurring || Parameters.ToDictionary().ContainsKey(JobParameters.Time))
+            return;
+        using var connection = new AdoptingConnection(storage, this);
+        var context = new CreateContext(storage, connection, loaded.Job, initialState: null);
+        context.Parameters[JobParameters.RecurringJobId] = recurring.Id;
+        context.Parameters[JobParameters.Time] = (Job.ScheduledFor ?? Job.CreatedAt).ToUnixTimeSeconds();
+        if (new BackgroundJobFactory(filters).Create(context) is null)
+            Apply(new StateChange(JobId) { State = new DeletedState { Reason = "A client filter cancelled the job." } });
+        else
+            Parameters.Set(JobParameters.WaitingState, Created);
+    }
+
+    /// <summary>In Hangfire, a scheduled job that names its queue goes straight from Scheduled to Processing.</summary>
+    private void RunStateFilters(RaftQueueStorage storage, IJobFilterProvider filters)
+    {
+        if (WaitingState is not { } waiting || (waiting == ScheduledState.StateName && loaded.Job.Queue is not null))
+            return;
+        using var connection = new StorageConnection(storage) { Leased = this };
+        using IWriteOnlyTransaction transaction = connection.CreateWriteTransaction();
+        var job = new BackgroundJob(JobId, loaded.Job, loaded.CreatedAt, Parameters.ToDictionary());
+        new StateMachine(filters).ApplyState(
+            new ApplyStateContext(
+                storage,
+                connection,
+                transaction,
+                job,
+                new EnqueuedState(Job.Queue),
+                waiting == Created ? null : waiting
+            )
+        );
+        transaction.Commit();
+    }
 
     /// <summary>Answers the creation of a job with the job that already exists, which receives the parameters.</summary>
     private sealed class AdoptingConnection(RaftQueueStorage storage, LeasedJob leased) : StorageConnection(storage)
@@ -111,7 +170,7 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
             if (!ReferenceEquals(job, leased.Data.Job))
                 return base.CreateExpiredJob(job, parameters, createdAt, expireIn);
             foreach ((string name, string? value) in parameters.Where(each => each.Key != JobParameters.RecurringJobId))
-                leased.Parameters.Set(name, value);
+                leased.SetParameter(name, value);
             return leased.JobId;
         }
     }

@@ -27,6 +27,11 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
 
     private async Task<QueueJob?> DeleteAsync(QueueJob job)
     {
+        if (job.State == JobState.Dead)
+            await Continuations.CancelDescendantsAsync(_client, job.Id).ConfigureAwait(false);
+        if (Continuations.DiedWithParent(job) && job.Dependencies is [{ State: JobState.Dead or JobState.Cancelled }])
+            return await Continuations.TryCancelDeadAsync(_client, job.Id).ConfigureAwait(false)
+                ?? await RemoveAsync(job).ConfigureAwait(false);
         if (job.State is JobState.Dead or JobState.Succeeded)
             return await RemoveAsync(job).ConfigureAwait(false);
         QueueJob? cancelled;
@@ -43,8 +48,9 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
             return cancelled;
         connection.Storage.Running.GetValueOrDefault(job.Id)?.MarkDeleted();
 
-        // The caller may have required a waiting state, and would take success to mean that the job never started.
-        return job.State == JobState.Leased
+        // The caller may have required a waiting state, and would take success to mean that the job never started. A
+        // continuation whose parent has failed is leased only to be released again.
+        return job.State == JobState.Leased || await Continuations.MustWaitAsync(_client, cancelled).ConfigureAwait(false)
             ? cancelled
             : throw new InvalidOperationException(
                 $"Job {job.Id} started while it was being deleted, and has been asked to stop."
@@ -73,7 +79,7 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
             : throw new InvalidOperationException($"Job {job.Id} was requeued while it was being deleted.");
     }
 
-    private Task<QueueJob?> MoveAsync(QueueJob job)
+    private async Task<QueueJob?> MoveAsync(QueueJob job)
     {
         if (change.Queue is { } queue && queue != job.Queue && queue != EnqueuedState.DefaultQueue)
         {
@@ -83,16 +89,27 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
             );
         }
 
-        string from = StoredJob.StateNameOf(job);
-        if (job.IsFinished && from != AwaitingState.StateName && change.State is EnqueuedState)
-            return _client.RetryAsync(job.Id);
-        bool isWaiting =
-            job.State is JobState.Ready or JobState.Scheduled || (job.State == JobState.Blocked && job.Dependencies.Count == 0);
-        if (isWaiting)
-            return _client.ChangeAsync(job.Id, new JobChange { Delay = StateChange.DelayOf(change.State!) });
-        throw Unsupported.Feature(
-            $"changing job {job.Id} from {from} to {change.State!.Name}",
-            "Delete the job and create a new one."
-        );
+        string from = await Continuations.StateNameAsync(_client, job).ConfigureAwait(false);
+        bool isMovable = job.IsFinished ? change.State is EnqueuedState : job.State != JobState.Leased;
+        if (!isMovable || from == AwaitingState.StateName)
+        {
+            throw Unsupported.Feature(
+                $"changing job {job.Id} from {from} to {change.State!.Name}",
+                "Delete the job and create a new one."
+            );
+        }
+
+        // The filters have just seen the new state, so the worker must continue from there.
+        string? waiting = (change.State as ScheduledState)?.Name;
+        if (
+            new JobParameters(job, StoredJob.PayloadOf(job)).ToDictionary().GetValueOrDefault(JobParameters.WaitingState)
+            != waiting
+        )
+            await StoredJob.SetParameterAsync(_client, job.Id, JobParameters.WaitingState, waiting).ConfigureAwait(false);
+        return job.IsFinished
+            ? await _client.RetryAsync(job.Id).ConfigureAwait(false)
+            : await _client
+                .ChangeAsync(job.Id, new JobChange { Delay = StateChange.DelayOf(change.State!) })
+                .ConfigureAwait(false);
     }
 }

@@ -91,6 +91,7 @@ internal sealed class RecurringJobs(StorageConnection connection)
         if (changes.ContainsKey("LastExecution"))
             return;
         Unsupported.ThrowIfInTransaction();
+        UnsupportedExtensions.ThrowIfConfigured();
         var fields = new Dictionary<string, string>(FindObserved(id) ?? [], StringComparer.Ordinal);
         foreach ((string name, string value) in changes)
             fields[name] = value;
@@ -102,7 +103,14 @@ internal sealed class RecurringJobs(StorageConnection connection)
                 ? string.IsNullOrEmpty(fields.GetValueOrDefault("NextExecution"))
                 : FindObserved(id)?.ContainsKey("NextExecution") != true;
         NewSchedule schedule = ScheduleOf(id, fields, isNever);
-        Blocking.Wait(() => _client.PutScheduleAsync(NameOf(id), schedule));
+        try
+        {
+            Blocking.Wait(() => _client.PutScheduleAsync(NameOf(id), schedule));
+        }
+        catch (RaftQueueException exception) when (exception.Code == "payload_too_large")
+        {
+            throw Unsupported.LargeArguments(schedule.Job!, exception);
+        }
     }
 
     public void Remove(string id)
@@ -144,13 +152,7 @@ internal sealed class RecurringJobs(StorageConnection connection)
         {
             [JobParameters.RecurringJobId] = SerializationHelper.Serialize(id, SerializationOption.User),
         };
-        IState state = connection.Creation.Elect(job, parameters, new EnqueuedState(fields["Queue"]), current: null);
-        if (state is not EnqueuedState enqueued)
-            throw Unsupported.Feature(
-                $"the state {state.Name} for a recurring job",
-                "Let its election filters keep it Enqueued."
-            );
-
+        string queue = connection.Creation.ElectQueue(job, parameters, new EnqueuedState(fields["Queue"]), current: null);
         var misfire = (MisfireHandlingMode)int.Parse(fields.GetValueOrDefault("Misfire", "0"), CultureInfo.InvariantCulture);
         JobPayload payload = JobPayload.Of(job, parameters) with
         {
@@ -161,17 +163,21 @@ internal sealed class RecurringJobs(StorageConnection connection)
                 isNever ? new(fields["Cron"], fields["TimeZoneId"]) : null
             ),
         };
-        var schedule = new NewSchedule(JobCreation.QueueOf(job, enqueued))
+        var schedule = new NewSchedule(queue)
         {
             Missed = Enum.GetValues<MissedRuns>().Single(missed => MisfireOf(missed) == misfire),
             Job = connection.Creation.Describe(job, payload) with
             {
-                // The cluster also fires while the application is down. Unless every run is wanted, the runs that no worker
-                // has started collapse into the latest one.
+                // The cluster also fires while the application is down. Unless every run is wanted, a run that no worker has
+                // started absorbs the following ones, and keeps its place in the queue. The key depends on the call, so that
+                // a run with outdated arguments absorbs none with the new ones.
                 Unique =
                     misfire == MisfireHandlingMode.Strict
                         ? null
-                        : new UniqueOptions(NameOf(id)) { Until = UniqueUntil.Leased, OnConflict = UniqueConflict.Replace },
+                        : new UniqueOptions($"{NameOf(id)}:{Names.Hash(payload.ToInvocationData().SerializePayload())}")
+                        {
+                            Until = UniqueUntil.Leased,
+                        },
             },
         };
 

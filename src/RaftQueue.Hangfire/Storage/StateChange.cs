@@ -20,13 +20,13 @@ internal sealed class StateChange(string jobId)
 
     /// <summary>
     /// Returns the time until a state is due. A delay, unlike a point in time, does not depend on the cluster's clock agreeing
-    /// with this machine's.
+    /// with this machine's. It is limited to the longest delay that the cluster accepts.
     /// </summary>
     public static TimeSpan DelayOf(IState state)
     {
         if (state is not ScheduledState { EnqueueAt: var due })
             return TimeSpan.Zero;
         TimeSpan delay = (due.Kind == DateTimeKind.Local ? due.ToUniversalTime() : due) - DateTime.UtcNow;
-        return delay > TimeSpan.Zero ? delay : TimeSpan.Zero;
+        return TimeSpan.FromTicks(Math.Clamp(delay.Ticks, 0, JobCreation.Forever.Ticks));
     }
 }

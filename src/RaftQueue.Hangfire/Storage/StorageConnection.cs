@@ -17,8 +17,8 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
 
     public RecurringJobs Recurring => field ??= new RecurringJobs(this);
 
-    /// <summary>The job that Hangfire's worker fetched through this connection, or null for a client's connection.</summary>
-    public LeasedJob? Leased { get; private set; }
+    /// <summary>The job that this connection's worker has leased, or null for a client's connection.</summary>
+    public LeasedJob? Leased { get; set; }
 
     public override IWriteOnlyTransaction CreateWriteTransaction() => new StorageTransaction(this);
 
@@ -53,14 +53,18 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
     {
         if (Leased?.JobId == jobId)
             return Leased.Data;
-        return Read(jobId) is { } job ? StoredJob.DataOf(job) : null;
+        if (Read(jobId) is not { } job)
+            return null;
+        JobData data = StoredJob.DataOf(job);
+        data.State = StateNameOf(job);
+        return data;
     }
 
     public override StateData? GetStateData(string jobId)
     {
         if (Leased?.JobId == jobId)
             return Leased.StateData;
-        return Read(jobId) is { } job ? StoredJob.StateOf(job) : null;
+        return Read(jobId) is { } job ? StoredJob.StateOf(job, StateNameOf(job)) : null;
     }
 
     public override string? GetJobParameter(string id, string name)
@@ -79,7 +83,7 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
         try
         {
             if (FindRunning(id) is { } running)
-                running.Parameters.Set(name, value);
+                running.SetParameter(name, value);
             else
                 Blocking.Wait(() => StoredJob.SetParameterAsync(storage.Client, id, name, value));
         }
@@ -140,6 +144,8 @@ internal class StorageConnection(RaftQueueStorage storage) : JobStorageConnectio
     public override int RemoveTimedOutServers(TimeSpan timeOut) => throw Unsupported.Server();
 
     private LeasedJob? FindRunning(string jobId) => Leased?.JobId == jobId ? Leased : storage.Running.GetValueOrDefault(jobId);
+
+    private string StateNameOf(QueueJob job) => Blocking.Wait(() => Continuations.StateNameAsync(storage.Client, job));
 
     private QueueJob? Read(string jobId)
     {

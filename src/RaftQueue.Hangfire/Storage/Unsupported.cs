@@ -1,12 +1,25 @@
 using System.Transactions;
+using RaftQueue.Client;
 
 namespace RaftQueue.Hangfire;
 
 /// <summary>The errors for Hangfire features that RaftQueue does not have. Each names an alternative.</summary>
 internal static class Unsupported
 {
+    private const string Source = "RaftQueue.Hangfire";
+
     public static NotSupportedException Feature(string feature, string alternative) =>
-        new($"RaftQueue's Hangfire storage does not support {feature}. {alternative}");
+        new($"RaftQueue's Hangfire storage does not support {feature}. {alternative}") { Source = Source };
+
+    /// <summary>Returns whether an exception is, or was caused by, one of these errors.</summary>
+    public static bool IsCauseOf(Exception exception) => exception.GetBaseException() is NotSupportedException { Source: Source };
+
+    public static NotSupportedException LargeArguments(NewJob job, RaftQueueException rejection) =>
+        Feature(
+            $"arguments as large as those of {job.Type}",
+            "Keep the data in your database and pass its id, or raise the setting Limits:PayloadBytes on all nodes. "
+                + $"The cluster responded: {rejection.Message}"
+        );
 
     public static NotSupportedException Monitoring() =>
         Feature(

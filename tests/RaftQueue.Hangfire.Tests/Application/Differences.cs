@@ -1,4 +1,5 @@
 using System.Transactions;
+using Hangfire.Common;
 using Hangfire.States;
 using Hangfire.Storage;
 using static RaftQueue.Hangfire.Tests.FilterScenarios;
@@ -23,16 +24,6 @@ internal static class Differences
             string id = await run.FailedAsync();
             return $"{run.Client.Delete(id)} {run.App.StateOf(id)}";
         });
-        yield return new("`OnAnyFinishedState` after the parent has failed", "Awaiting", "Succeeded", async run =>
-        {
-            string parent = await run.FailedAsync();
-            string child = run.Client.ContinueJobWith<Jobs>(
-                parent,
-                jobs => jobs.Say(run.Key, "child"),
-                JobContinuationOptions.OnAnyFinishedState
-            );
-            return await run.OneOfAsync(child, "Awaiting", "Succeeded");
-        });
         yield return new("`Requeue` of a deleted parent", "Deleted", "Succeeded", async run =>
         {
             string parent = run.Waiting();
@@ -52,11 +43,20 @@ internal static class Differences
                 return run.Detail(id, "Queue") == "unserved" ? "Enqueued" : await run.OneOfAsync(id, "Succeeded");
             }
         );
-        yield return new("Parameters that a successful run sets", "True", "False", async run =>
+        yield return new("`Schedule` for more than 100 years from now", "True", "False", run =>
         {
-            string id = run.Client.Enqueue<Jobs>(jobs => jobs.Remember(run.Key, null!));
-            await run.AfterAsync(id);
-            return run.App.Read(connection => connection.GetJobParameter(id, "Note")) is not null;
+            string id = run.Client.Schedule<Jobs>(jobs => jobs.Say(run.Key, ""), DateTimeOffset.UtcNow.AddYears(200));
+            return Done(JobHelper.DeserializeDateTime(run.Detail(id, "EnqueueAt")) > DateTime.UtcNow.AddYears(101));
+        });
+        yield return new("Arguments of more than 1 MiB", "True", Throws, run =>
+            Done(Try(() => run.Client.Schedule<Jobs>(jobs => jobs.Say(run.Key, new string('x', 2 << 20)), Hour) is not null))
+        );
+        yield return new("A result of more than 1 MiB", "Succeeded Succeeded", "Succeeded Failed", async run =>
+        {
+            string parent = run.Client.Enqueue<Jobs>(jobs => jobs.Produce(2 << 20));
+            string reader = run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Consume(run.Key, null));
+            await run.AfterAsync(run.Client.ContinueJobWith<Jobs>(parent, jobs => jobs.Say(run.Key, "")));
+            return $"{await run.OneOfAsync(parent, "Succeeded", "Failed")} {await run.OneOfAsync(reader, "Succeeded", "Failed")}";
         });
     }
 
@@ -87,12 +87,6 @@ internal static class Differences
                 run.Detail(run.Client.Create<Jobs>(jobs => jobs.Steered(run.Key, "move when applied", null!), state), "Queue")
             );
         });
-        yield return new(
-            "State filters when a job stops waiting",
-            "Enqueued, Processing, Succeeded",
-            "Processing, Succeeded",
-            run => run.AfterAsync(run.Client.Schedule<Jobs>(jobs => jobs.TracedStates(run.Key), TimeSpan.FromMilliseconds(50)))
-        );
         yield return new("A filter elects a custom state", "Review", "Failed", async run =>
             await run.OneOfAsync(Steer(run, "custom state"), "Review", "Failed")
         );
@@ -168,22 +162,6 @@ internal static class Differences
 
     private static IEnumerable<Scenario> UnsupportedStateChanges()
     {
-        yield return new(
-            "`SetJobParameter` from outside a job, while it runs elsewhere or after it has set that parameter",
-            "True",
-            Throws,
-            async run =>
-            {
-                string id = run.Client.Enqueue<Jobs>(jobs => jobs.Fail(run.Key, 99, null!));
-                await run.AfterAsync(id, "Failed");
-                using IStorageConnection connection = run.App.Storage.GetConnection();
-                return Try(() =>
-                {
-                    connection.SetJobParameter(id, "RetryCount", "0");
-                    return true;
-                });
-            }
-        );
         yield return new(
             "`Requeue` or `Reschedule` of a running job or a waiting continuation",
             "True True",

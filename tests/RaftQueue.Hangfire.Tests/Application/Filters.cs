@@ -39,6 +39,61 @@ public sealed class TraceAppliedStatesAttribute : JobFilterAttribute, IApplyStat
     public void OnStateUnapplied(ApplyStateContext context, IWriteOnlyTransaction transaction) { }
 }
 
+/// <summary>Records the transitions of a job after its first state, which races with the start of the job.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class TraceTransitionsAttribute : JobFilterAttribute, IApplyStateFilter
+{
+    public void OnStateApplied(ApplyStateContext context, IWriteOnlyTransaction transaction)
+    {
+        if (context.OldStateName is not null || context.GetJobParameter<string>("RecurringJobId") is not null)
+            Trace.Of(context.BackgroundJob.Job).Add($"{context.OldStateName}>{context.NewState.Name}");
+    }
+
+    public void OnStateUnapplied(ApplyStateContext context, IWriteOnlyTransaction transaction) { }
+}
+
+/// <summary>Postpones a job until the gate of its trace is open.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class OfficeHoursAttribute : JobFilterAttribute, IElectStateFilter
+{
+    public void OnStateElection(ElectStateContext context)
+    {
+        if (context.CandidateState is EnqueuedState && !Trace.Of(context.BackgroundJob.Job).Gate.Task.IsCompleted)
+            context.CandidateState = new ScheduledState(TimeSpan.FromHours(1));
+    }
+}
+
+/// <summary>Uses a counter in the storage at the point that the job's second argument names.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class CountAttribute : JobFilterAttribute, IServerFilter, IElectStateFilter, IApplyStateFilter
+{
+    public void OnPerforming(PerformingContext context) { }
+
+    public void OnPerformed(PerformedContext context)
+    {
+        using IWriteOnlyTransaction transaction = context.Connection.CreateWriteTransaction();
+        Count(context.BackgroundJob, "performed", transaction);
+        transaction.Commit();
+    }
+
+    public void OnStateElection(ElectStateContext context) =>
+        Count(context.BackgroundJob, $"elect {context.CandidateState.Name}", context.Transaction);
+
+    public void OnStateApplied(ApplyStateContext context, IWriteOnlyTransaction transaction) =>
+        Count(context.BackgroundJob, $"apply {context.NewState.Name}", transaction);
+
+    public void OnStateUnapplied(ApplyStateContext context, IWriteOnlyTransaction transaction) =>
+        Count(context.BackgroundJob, $"unapply {context.OldStateName}", transaction);
+
+    private static void Count(BackgroundJob job, string when, IWriteOnlyTransaction transaction)
+    {
+        if (!when.Equals(job.Job.Args[1] as string, StringComparison.Ordinal))
+            return;
+        Trace.Of(job.Job).Add("counting");
+        transaction.IncrementCounter("my-counter");
+    }
+}
+
 /// <summary>Returns a job to its first queue whenever it is enqueued again, as many applications do.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PreserveQueueAttribute : JobFilterAttribute, IApplyStateFilter

@@ -48,6 +48,10 @@ public sealed class Jobs(UnitOfWork work, ILogger<Jobs> logger)
 
     public void Receive(string key, [FromResult] int total) => Trace.Of(key).Add($"received {total}");
 
+    public string Produce(int length) => new('x', length);
+
+    public void Consume(string key, [FromResult] string? text) => Trace.Of(key).Add(text?.Length);
+
     public void Explain(string key, [FromException] ExceptionInfo? error) => Trace.Of(key).Add(error?.Type.Split(',')[0]);
 
     [Queue("critical")]
@@ -147,8 +151,23 @@ public sealed class Jobs(UnitOfWork work, ILogger<Jobs> logger)
     [TraceAppliedStates, AutomaticRetry(Attempts = 1, DelaysInSeconds = [0])]
     public void TracedFailure(string key) => throw new InvalidOperationException(key);
 
-    [TraceAppliedStates]
-    public void TracedStates(string key) => _ = key;
+    [TraceTransitions, AutomaticRetry(Attempts = 2, DelaysInSeconds = [3600])]
+    public void Transitions(string key, bool fails)
+    {
+        if (fails)
+            throw new InvalidOperationException(key);
+    }
+
+    [OfficeHours, Queue("critical")]
+    public void InOfficeHours(string key) => Trace.Of(key).Add("ran");
+
+    [Count, Queue("{0}"), AutomaticRetry(Attempts = 1, DelaysInSeconds = [0])]
+    public void Counted(string key, string when, int failures, PerformContext context)
+    {
+        Trace.Of(key).Add("ran");
+        if (context.GetJobParameter<int>("RetryCount") < failures)
+            throw new InvalidOperationException(when);
+    }
 
     [PreserveQueue, AutomaticRetry(Attempts = 1, DelaysInSeconds = [0])]
     public void FailInItsQueue(string key) => throw new InvalidOperationException(key);

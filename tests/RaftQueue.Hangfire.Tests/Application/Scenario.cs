@@ -69,6 +69,34 @@ public sealed class ScenarioRun(App app)
         return id;
     }
 
+    /// <summary>
+    /// Returns a failed job, <paramref name="steps"/> continuations in a row, and a cleanup job that continues the last of them
+    /// in any finished state. The jobs alternate between two queues, which are in different shards by default.
+    /// </summary>
+    public async Task<string[]> FailedChainAsync(int steps, string even = "d", string odd = "f")
+    {
+        List<string> chain = [Client.Schedule<Jobs>(even, jobs => jobs.FailWithoutRetry(Key), Hour)];
+        for (int step = 0; step <= steps; step++)
+        {
+            (string text, JobContinuationOptions options) =
+                step < steps
+                    ? ($"{step}", JobContinuationOptions.OnlyOnSucceededState)
+                    : ("cleanup", JobContinuationOptions.OnAnyFinishedState);
+            string queue = step % 2 == 0 ? odd : even;
+            chain.Add(Client.ContinueJobWith<Jobs>(chain[^1], queue, jobs => jobs.Say(Key, text), options: options));
+        }
+
+        Client.Requeue(chain[0]);
+        await app.WaitForAsync(chain[0], "Failed");
+
+        // The cluster offers the cleanup job to a worker, which must not run it.
+        if (app.Storage is RaftQueueStorage storage)
+            await Eventually.TrueAsync(async () =>
+                await storage.Client.GetJobAsync(chain[^1]) is { Attempts: [{ EndedAt: not null }, ..] }
+            );
+        return [.. chain];
+    }
+
     public async Task<string> RunningAsync()
     {
         string id = Client.Enqueue<Jobs>(jobs => jobs.WaitAsync(Key, null!, CancellationToken.None));

@@ -1,3 +1,4 @@
+using System.Buffers;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
@@ -68,6 +69,42 @@ public sealed class LeaseService(Node node)
         LeaseVerbResults results = await SubmitAsync(batch, commands, maySubmit).ConfigureAwait(false);
         if (results.CommonFailure is { } failure)
             caller.ThrowIfDenied(failure);
+        return results;
+    }
+
+    /// <summary>
+    /// Like <see cref="FinishAsync"/>, but also reports for each lease that could not be extended whether its job died by the
+    /// expiry. The worker must then finish the job instead of stopping it, and its token may not be allowed to read the job.
+    /// </summary>
+    public async Task<LeaseVerbResults> FinishForWorkerAsync(Caller caller, LeaseVerbBatch batch)
+    {
+        LeaseVerbResults results = await FinishAsync(caller, batch).ConfigureAwait(false);
+        if (batch.Extended is null || results.AreOk)
+            return results;
+        foreach (
+            IGrouping<ShardId, (int Index, LeaseToken Lease)> lost in batch
+                .Extended.Where(each => results.Tokens[each.Index].State == LeaseVerbState.LeaseLost)
+                .GroupBy(each => each.Lease.Job.Shard)
+        )
+        {
+            LeaseToken[] leases = [.. lost.Select(each => each.Lease)];
+            ReadOutcome read = await node.ReadAsync(lost.Key, ReadConsistency.Linearizable, leases, static (store, all, into) =>
+                {
+                    foreach (LeaseToken lease in all)
+                        into.Write([store.AwaitsLateAck(lease) ? (byte)1 : (byte)0]);
+                    return true;
+                })
+                .ConfigureAwait(false);
+            foreach ((int position, (int index, _)) in lost.Index())
+            {
+                // Without the read, the worker must ask again. The extend changed nothing, so repeating it is safe.
+                LeaseVerbResult result = read.Decided
+                    ? new(LeaseVerbState.LeaseLost) { MayFinish = read.Result.Span[position] != 0 }
+                    : new(LeaseVerbState.NotApplied);
+                results.Replace(index, result);
+            }
+        }
+
         return results;
     }
 

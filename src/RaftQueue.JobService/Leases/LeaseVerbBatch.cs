@@ -17,6 +17,9 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
 
     public LeaseVerb Verb => verb;
 
+    /// <summary>For an extend, the tokens that are sent to a shard, with their positions in the batch. Otherwise null.</summary>
+    internal List<(int Index, LeaseToken Lease)>? Extended { get; } = verb == LeaseVerb.Extend ? [] : null;
+
     /// <summary>
     /// The shard of each lease token, in the order in which the tokens were added. Null for a token that is not sent to any shard
     /// because it is malformed or was already rejected.
@@ -35,6 +38,7 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
         if (LeaseToken.TryParse(token, out LeaseToken lease) && lease.Job.Shard.Value < shards)
         {
             shard = lease.Job.Shard;
+            Extended?.Add((_tokenShards.Count, lease));
             TokensOf(lease.Job.Shard).Add(verb, LeaseReference.Of(lease), update);
         }
 

@@ -21,4 +21,9 @@ public readonly record struct LeaseVerbResult(
 {
     /// <summary>Why the command was rejected before it reached the log, if it was.</summary>
     public NotAppliedReason Reason { get; init; }
+
+    /// <summary>
+    /// For an extend of a lost lease, whether an ack still counts. Only <see cref="LeaseService.FinishForWorkerAsync"/> sets it.
+    /// </summary>
+    public bool MayFinish { get; init; }
 }

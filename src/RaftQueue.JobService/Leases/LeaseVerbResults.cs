@@ -45,6 +45,8 @@ public sealed class LeaseVerbResults
 
     public bool AreOk => Array.TrueForAll(_tokens, static token => token.State == LeaseVerbState.Ok);
 
+    internal void Replace(int index, LeaseVerbResult result) => _tokens[index] = result;
+
     private static CommandOutcome? FindCommonFailure(LeaseVerbBatch batch, IReadOnlyList<CommandOutcome> outcomes)
     {
         if (outcomes.Count == 0)

@@ -214,6 +214,15 @@ public sealed partial class JobStore : IDisposable
         return true;
     }
 
+    /// <summary>Returns whether the job died because this lease expired, and an ack would still make it succeed.</summary>
+    public bool AwaitsLateAck(in LeaseToken lease)
+    {
+        _pages.BeginStep();
+        return _state.TryFind(lease.Job, out JobRecord job)
+            && job is { State: JobState.Dead, LastEnd: LeaseEnd.Expiry, IsMoveInFlight: false }
+            && job.Fence == lease.Fence;
+    }
+
     /// <summary>
     /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>, see <see cref="Views.DependencyRow"/>. If the
     /// dependencies' results are too large, the page has fewer rows rather than omitting a result. Returns false, and writes

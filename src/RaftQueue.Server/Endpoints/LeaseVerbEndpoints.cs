@@ -30,7 +30,7 @@ internal static class LeaseVerbEndpoints
         if (context.Parse(request) is { } invalid)
             return invalid;
 
-        Task<LeaseVerbResults> submitted = context.Services.Leases.FinishAsync(context.Caller, request.Batch);
+        Task<LeaseVerbResults> submitted = context.Services.Leases.FinishForWorkerAsync(context.Caller, request.Batch);
         context.ReleaseScratch();
         LeaseVerbResults results = await submitted;
         context.MarkDecided(results.Decided);

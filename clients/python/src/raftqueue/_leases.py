@@ -161,7 +161,8 @@ class Lease:
             job.cancel_requested = result.get("cancelRequested", False)
             self._sent_progress = progress
             self._expires_at = sent_at + result["remainingMs"] / 1000
-        return result["status"] != "lease_lost" or await self._accepts_late_ack()
+        # A job that died because its last lease expired runs nowhere else, and an ack still counts.
+        return result["status"] != "lease_lost" or result.get("mayFinish", False)
 
     async def finish(self, verb: str, fields: Json) -> Json:
         """Ends the lease, and returns the last result. Giving up wastes finished work, so it is retried until it is abandoned."""
@@ -198,16 +199,6 @@ class Lease:
             if isinstance(error, OutcomeUnknownError):  # The rejected batch was not split, so another item may be the cause.
                 raise
             return {"status": "invalid", "detail": str(error)}
-
-    async def _accepts_late_ack(self) -> bool:
-        """Returns whether the job died because its last lease expired. No other worker runs it then, and an ack still counts."""
-        if self._job.attempt < self._job.max_attempts:
-            return False
-        try:
-            job = await self._api.transport.request("GET", f"/v1/jobs/{self._job.id}", timeout_seconds=_URGENT_TIMEOUT_SECONDS)
-        except RaftQueueError as error:
-            return not is_rejection(error)
-        return (job["state"], job.get("error")) == ("dead", "lease expired")
 
     def _schedule_extension(self) -> None:
         now = time.monotonic()

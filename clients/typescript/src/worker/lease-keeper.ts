@@ -1,6 +1,4 @@
 import { after, withTimeout } from "../async.js";
-import { isRejection } from "../transport.js";
-import type { Job } from "../types/jobs.js";
 import type { WorkerContext } from "./context.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
 import { LogBuffer } from "./log-buffer.js";
@@ -79,7 +77,7 @@ export class LeaseKeeper {
   async #check(): Promise<void> {
     const hasNews = this.progress !== undefined || !this.logs.isEmpty;
     if (performance.now() >= this.#extendAt || (hasNews && !this.#isDenied)) {
-      if (!(await this.#extend()) && !(await this.#mayFinishWithoutLease())) {
+      if (!(await this.#extend())) {
         // The handler ended during the request. Its outcome is reported, because a late one may still count.
         if (this.#isStopped) return;
         this.isLost = true;
@@ -97,7 +95,8 @@ export class LeaseKeeper {
     const item = { token: this.#job.lease.token, leaseMs: this.#leaseMs, progress: progress?.value, logs: this.logs.nextBatch() };
     const sentAt = performance.now();
     const result = await withTimeout(CALL_TIMEOUT_MS, deadline, (signal) => leases.send("extend", item, signal));
-    if (result.status === "lease_lost") return false;
+    // A job that died because its last lease expired runs nowhere else, and an ack still counts.
+    if (result.status === "lease_lost") return result.mayFinish === true;
     if (result.status === "invalid") return this.#onRejected(result, progress);
     if (result.status !== "ok") {
       logger.warn(`The lease of job ${this.#job.id} was not extended: ${result.detail ?? result.status}`);
@@ -123,21 +122,5 @@ export class LeaseKeeper {
     if (!this.#isDenied) this.#worker.logger.error(`The lease of job ${this.#job.id} cannot be extended: ${detail}`);
     this.#isDenied = true;
     return performance.now() < this.#expiresAt;
-  }
-
-  /**
-   * A handler may continue if its job died because the lease of its last attempt expired: no other worker will run the job, and
-   * the server still accepts a late ack. It also continues while the state of such a job is unavailable.
-   */
-  async #mayFinishWithoutLease(): Promise<boolean> {
-    if (this.#job.attempt < this.#job.maxAttempts || this.#isDenied) return false;
-    const { transport, deadline } = this.#worker;
-    try {
-      const path = `v1/jobs/${this.#job.id}`;
-      const job = await withTimeout(CALL_TIMEOUT_MS, deadline, (signal) => transport.send<Job>({ method: "GET", path, signal }));
-      return job.state === "dead" && job.error === "lease expired";
-    } catch (error) {
-      return !isRejection(error);
-    }
   }
 }

@@ -20,6 +20,7 @@ export interface LeaseResult {
   detail?: string;
   remainingMs?: number;
   cancelRequested?: boolean;
+  mayFinish?: boolean;
 }
 
 /** Sends the operations on leases in batches. All of them are idempotent, so they need no idempotency keys. */

@@ -57,6 +57,8 @@ internal static class LeaseVerbReplies
         );
         if (result.FollowUps is { } ids)
             WriteIds(reply, ids);
+        if (result.MayFinish)
+            reply.Member("mayFinish"u8, true);
         if (verb != LeaseVerb.Extend || result.State != LeaseVerbState.Ok)
             return;
         reply.Name("expiresAt"u8);

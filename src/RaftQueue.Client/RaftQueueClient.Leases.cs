@@ -8,6 +8,11 @@ public sealed partial class RaftQueueClient
     private readonly LeaseVerb<Release> _release;
     private readonly LeaseVerb<Reschedule> _reschedule;
 
+    internal LeaseVerb<Extend> Extensions => _extend;
+
+    /// <inheritdoc cref="ApiClient.PrepareBlockingCallsAsync"/>
+    internal Task PrepareBlockingCallsAsync() => _api.PrepareBlockingCallsAsync();
+
     /// <summary>
     /// Marks a job as succeeded. Concurrent calls are batched into shared requests, as are calls to the other lease operations.
     /// </summary>

@@ -55,7 +55,8 @@ public sealed record RaftQueueClientOptions
     public TimeSpan RetryMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// A custom HTTP handler, which the client does not dispose. By default, the client connects directly to the servers.
+    /// A custom HTTP handler, which the client does not dispose. By default, the client connects directly to the servers. A
+    /// custom handler is called asynchronously, so lease extensions and Hangfire's calls then depend on the thread pool.
     /// </summary>
     public HttpMessageHandler? Handler { get; init; }
 

@@ -5,6 +5,10 @@ namespace RaftQueue.Client;
 /// intervals of a third of the lease duration. It then acks, nacks, releases or reschedules the job according to the handler's
 /// outcome.
 /// </summary>
+/// <remarks>
+/// Leases are received and extended on dedicated threads, so handlers that exhaust the thread pool do not lose them, unless the
+/// client has a custom <see cref="RaftQueueClientOptions.Handler"/>.
+/// </remarks>
 public sealed class Worker
 {
     internal static readonly TimeSpan ErrorDelay = TimeSpan.FromMilliseconds(500);
@@ -48,11 +52,12 @@ public sealed class Worker
     {
         // Leave the caller's synchronization context. Otherwise continuations would be posted to it, and the next job could start
         // before OnFinished is called for the previous one.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await _client.PrepareBlockingCallsAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, abortToken);
         var running = new HashSet<Task>();
         var done = new PendingOutcomes();
         using var runner = new JobRunner(_client, _options, _handler, done, ended.Token, abortToken);
+        using var receiver = new DedicatedThread("RaftQueue leases");
         long remaining = _options.MaxJobs ?? long.MaxValue;
         TimeSpan wait = _options.StopWhenEmpty ? TimeSpan.Zero : _options.Wait;
         try
@@ -78,14 +83,14 @@ public sealed class Worker
                 // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the
                 // first request after a failure, which checks whether the cluster has recovered.
                 TimeSpan timeout = finished.Count > 0 || _backoff is not null ? TimeSpan.Zero : wait;
-                IReadOnlyList<Job>? jobs = await LeaseAsync((int)Math.Min(free, remaining), timeout, finished, ended.Token)
-                    .ConfigureAwait(false);
+                LeaseRequest request = CreateRequest((int)Math.Min(free, remaining), timeout, finished);
+                RunningJob[]? jobs = await LeaseAsync(request, finished, receiver, runner, ended.Token).ConfigureAwait(false);
                 if (jobs is null)
                     continue;
                 done.Open();
                 runner.Start(jobs, running);
-                remaining -= jobs.Count;
-                if (jobs.Count > 0 || finished.Count > 0 || !_options.StopWhenEmpty)
+                remaining -= jobs.Length;
+                if (jobs.Length > 0 || finished.Count > 0 || !_options.StopWhenEmpty)
                     continue;
                 if (running.Count == 0)
                 {
@@ -111,7 +116,7 @@ public sealed class Worker
     {
         var running = new HashSet<Task>();
         using var runner = new JobRunner(_client, _options, _handler, new PendingOutcomes(), abortToken, abortToken);
-        runner.Start([job], running);
+        runner.Start(runner.Keep([job]), running);
         await Task.WhenAll(running).ConfigureAwait(false);
     }
 
@@ -153,41 +158,50 @@ public sealed class Worker
     private static bool IsTransient(RaftQueueException exception) =>
         exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
 
+    private LeaseRequest CreateRequest(int maxJobs, TimeSpan wait, IReadOnlyList<PendingOutcome> finished) =>
+        new(_options.Queues)
+        {
+            MaxJobs = Math.Min(maxJobs, 1000),
+            Lease = _options.Lease,
+            Wait = wait,
+            Worker = _options.Name,
+            Finish =
+                finished.Count == 0
+                    ? null
+                    : new LeaseItems
+                    {
+                        Acks = Items<Ack>(finished),
+                        Nacks = Items<Nack>(finished),
+                        Reschedules = Items<Reschedule>(finished),
+                    },
+        };
+
     /// <summary>
     /// Sends a lease request that also reports the outcomes of the finished jobs. Returns the leased jobs, or null if the request
     /// failed or was cancelled.
     /// </summary>
-    private async Task<IReadOnlyList<Job>?> LeaseAsync(
-        int maxJobs,
-        TimeSpan wait,
+    private async Task<RunningJob[]?> LeaseAsync(
+        LeaseRequest request,
         IReadOnlyList<PendingOutcome> finished,
+        DedicatedThread receiver,
+        JobRunner runner,
         CancellationToken ended
     )
     {
         IReadOnlyList<LeaseResult>? results = null;
         try
         {
-            var request = new LeaseRequest(_options.Queues)
-            {
-                MaxJobs = Math.Min(maxJobs, 1000),
-                Lease = _options.Lease,
-                Wait = wait,
-                Worker = _options.Name,
-                Finish =
-                    finished.Count == 0
-                        ? null
-                        : new LeaseItems
-                        {
-                            Acks = Items<Ack>(finished),
-                            Nacks = Items<Nack>(finished),
-                            Reschedules = Items<Reschedule>(finished),
-                        },
-            };
-            LeaseReply reply = await _client.FinishAndLeaseAsync(request, ended).ConfigureAwait(false);
-            results = reply.Results;
+            RunningJob[] jobs = await receiver
+                .RunAsync(() =>
+                {
+                    LeaseReply reply = BlockingCalls.Run(() => _client.FinishAndLeaseAsync(request, ended));
+                    results = reply.Results;
+                    return runner.Keep(reply.Jobs);
+                })
+                .ConfigureAwait(false);
             _backoff = null;
             _options.OnLeaseRequest?.Invoke(null);
-            return reply.Jobs;
+            return jobs;
         }
         catch (OperationCanceledException exception) when (ended.IsCancellationRequested)
         {

@@ -35,7 +35,10 @@ public sealed record WorkerOptions
     /// <summary>Called for each finished job, with the server's response. Must not throw.</summary>
     public Action<JobRun, JobOutcome, LeaseResult>? OnFinished { get; init; }
 
-    /// <summary>Called when a request fails after all retries. The worker keeps running. Must not throw.</summary>
+    /// <summary>
+    /// Called when a request fails after all retries. The worker keeps running. Must not throw, and must not block, because it
+    /// may run on the thread that extends leases.
+    /// </summary>
     public Action<RaftQueueException>? OnError { get; init; }
 
     /// <summary>

@@ -15,24 +15,35 @@ namespace Hangfire;
 public static class RaftQueueHangfireServerExtensions
 {
     /// <summary>Adds a server with the registered <see cref="BackgroundJobServerOptions"/>, or with the defaults.</summary>
-    public static IServiceCollection AddRaftQueueHangfireServer(this IServiceCollection services) =>
-        Add(services, provider => provider.GetService<BackgroundJobServerOptions>() ?? new(), storage: null);
+    /// <param name="lease">
+    /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
+    /// </param>
+    public static IServiceCollection AddRaftQueueHangfireServer(this IServiceCollection services, TimeSpan? lease = null) =>
+        Add(services, provider => provider.GetService<BackgroundJobServerOptions>() ?? new(), storage: null, lease);
 
     /// <summary>Adds a server with custom options, such as its queues and worker count.</summary>
+    /// <param name="lease">
+    /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
+    /// </param>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
-        Action<BackgroundJobServerOptions> configure
-    ) => services.AddRaftQueueHangfireServer((_, options) => configure(options));
+        Action<BackgroundJobServerOptions> configure,
+        TimeSpan? lease = null
+    ) => services.AddRaftQueueHangfireServer((_, options) => configure(options), lease: lease);
 
     /// <summary>Adds a server whose options depend on other services.</summary>
     /// <param name="storage">The storage whose jobs the server runs, or null for the one that <c>AddHangfire</c> sets.</param>
+    /// <param name="lease">
+    /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
+    /// </param>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
         Action<IServiceProvider, BackgroundJobServerOptions> configure,
-        RaftQueueStorage? storage = null
+        RaftQueueStorage? storage = null,
+        TimeSpan? lease = null
     )
     {
-        return Add(services, CreateOptions, storage);
+        return Add(services, CreateOptions, storage, lease);
 
         BackgroundJobServerOptions CreateOptions(IServiceProvider provider)
         {
@@ -45,9 +56,12 @@ public static class RaftQueueHangfireServerExtensions
     private static IServiceCollection Add(
         IServiceCollection services,
         Func<IServiceProvider, BackgroundJobServerOptions> options,
-        RaftQueueStorage? storage
+        RaftQueueStorage? storage,
+        TimeSpan? lease
     )
     {
+        if (lease < TimeSpan.FromMilliseconds(100) || lease > TimeSpan.FromHours(12))
+            throw new ArgumentOutOfRangeException(nameof(lease), lease, "A lease must last from 100 ms to 12 hours.");
         object key = new();
         services.AddLogging();
         services.TryAddSingleton<FailingQueues>();
@@ -57,7 +71,7 @@ public static class RaftQueueHangfireServerExtensions
         {
             // Resolving the storage runs the callback of AddHangfire, which also registers the filters and the activator.
             JobStorage current = provider.GetService<JobStorage>() ?? JobStorage.Current;
-            return new HangfireServer(storage ?? AsRaftQueue(current), options(provider), provider);
+            return new HangfireServer(storage ?? AsRaftQueue(current), options(provider), provider) { Lease = lease };
         });
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HangfireServer>(key));
         services.AddSingleton<IFrameworkWorker>(provider => provider.GetRequiredKeyedService<HangfireServer>(key));

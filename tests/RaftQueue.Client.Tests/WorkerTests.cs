@@ -188,11 +188,11 @@ public sealed class WorkerTests
     [Fact]
     public async Task TheLastAttemptContinuesAfterItsLeaseExpired()
     {
-        FakeQueue queue = LastAttemptEndedAs(
-            """
-            "state":"dead","error":"lease expired"
-            """
-        );
+        var queue = new FakeQueue("1")
+        {
+            MaxAttempts = 1,
+            ExtendReply = """{"token":"TOKEN","status":"lease_lost","mayFinish":true}""",
+        };
         await RunAsync(queue, 1, async (_, cancellationToken) =>
         {
             await UntilAsync(() => queue.Calls("extend").Count > 1, cancellationToken);
@@ -200,33 +200,6 @@ public sealed class WorkerTests
         });
         Assert.Single(queue.Calls("ack"));
     }
-
-    [Theory]
-    [InlineData(""" "state":"dead","error":"timeout" """)]
-    [InlineData(""" "state":"cancelled","error":"lease expired","movedTo":{"id":"job2","queue":"dead"} """)]
-    [InlineData(""" "state":"leased","error":"lease expired" """)]
-    [InlineData(null)]
-    public async Task TheLastAttemptIsCancelledWhenItsAckCanNoLongerCount(string? fields)
-    {
-        bool lost = false;
-        await RunAsync(LastAttemptEndedAs(fields), 1, UntilCancelledAsync, (run, _, _) => lost = run.IsLeaseLost);
-        Assert.True(lost);
-    }
-
-    /// <summary>
-    /// Creates a fake queue that reports the lease as lost when the worker extends it. Reading the job returns the JSON
-    /// properties in <c>fields</c>, or 404 if <c>fields</c> is null.
-    /// </summary>
-    private static FakeQueue LastAttemptEndedAs(string? fields) =>
-        new("1")
-        {
-            MaxAttempts = 1,
-            ExtendReply = """{"token":"TOKEN","status":"lease_lost"}""",
-            Before = request =>
-                request.Path != "/v1/jobs/job1" ? null
-                : fields is null ? FakeServers.Problem(404, "job_not_found")
-                : FakeServers.Json(200, $$"""{"id":"job1","queue":"q","createdAt":"2026-01-01T00:00:00.000Z",{{fields}}}"""),
-        };
 
     [Fact]
     public async Task RejectedProgressDoesNotLoseTheLease()

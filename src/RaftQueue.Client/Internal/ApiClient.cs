@@ -13,6 +13,8 @@ namespace RaftQueue.Client;
 /// </summary>
 internal sealed class ApiClient : IDisposable
 {
+    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+
     /// <summary>
     /// How long to wait, after every server has failed once, before calling <c>OnNoResponse</c> to report that the request is
     /// stalled. If no response arrives at all, <c>SilenceNotificationDelay</c> applies instead.
@@ -26,6 +28,9 @@ internal sealed class ApiClient : IDisposable
     private readonly RaftQueueClientOptions _options;
     private readonly Uri[] _servers;
     private readonly HttpClient _http;
+
+    /// <summary>The transport to each server for <see cref="BlockingCalls"/>, or null if a custom handler must be used.</summary>
+    private readonly BlockingTransport[]? _blocking;
     private int _preferred;
     private long _lastResponseAt = Environment.TickCount64;
 
@@ -45,6 +50,12 @@ internal sealed class ApiClient : IDisposable
         };
         if (options.Token is not null)
             _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", options.Token);
+        if (options.Handler is null)
+            _blocking = Array.ConvertAll(_servers, server => new BlockingTransport(
+                server,
+                _http.DefaultRequestHeaders,
+                options.CertificateAuthorities
+            ));
     }
 
     /// <summary>
@@ -52,7 +63,15 @@ internal sealed class ApiClient : IDisposable
     /// </summary>
     public long LastResponseAt => Volatile.Read(ref _lastResponseAt);
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _http.Dispose();
+        foreach (BlockingTransport transport in _blocking ?? [])
+            transport.Dispose();
+    }
+
+    /// <summary>Completes when <see cref="BlockingCalls"/> no longer need the thread pool.</summary>
+    public Task PrepareBlockingCallsAsync() => _blocking is null ? Task.CompletedTask : ResponseReader.PrepareAsync();
 
     /// <summary>Sends the request, retrying until it succeeds. After that, it cannot be sent again.</summary>
     /// <exception cref="RaftQueueException">The server rejected the request, or the retry period elapsed.</exception>
@@ -104,7 +123,7 @@ internal sealed class ApiClient : IDisposable
             if (attempt == _servers.Length - 1)
                 notificationTimer?.Change(FailureNotificationDelay, Timeout.InfiniteTimeSpan);
             if (pause > TimeSpan.Zero)
-                await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+                await BlockingCalls.DelayAsync(pause, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -114,26 +133,22 @@ internal sealed class ApiClient : IDisposable
     private async Task<ApiResponse> SendOnceAsync(ApiRequest request, int index, CancellationToken cancellationToken)
     {
         Uri server = _servers[index];
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(_options.RequestTimeout + request.Wait + request.ProcessingTime);
+        TimeSpan timeout = _options.RequestTimeout + request.Wait + request.ProcessingTime;
         using HttpRequestMessage message = request.ToMessage(server);
         try
         {
-            HttpResponseMessage reply = await _http
-                .SendAsync(message, HttpCompletionOption.ResponseHeadersRead, timeout.Token)
-                .ConfigureAwait(false);
-            var response = new ApiResponse(server) { Status = (int)reply.StatusCode };
-            if (request.IsStream && response.IsSuccess)
-                return response with { Stream = await reply.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false) };
-            using HttpResponseMessage whole = reply;
-            if (request.Destination is { } stream && response.IsSuccess)
+            if (BlockingCalls.IsActive && _blocking is not null && request is { IsStream: false, Destination: null })
             {
-                await CopyAsync(whole, stream, timeout).ConfigureAwait(false);
-                return response;
+                (int status, ArraySegment<byte> body) = _blocking[index].Send(message, timeout, cancellationToken);
+                return WithBody(new ApiResponse(server) { Status = status }, body);
             }
 
-            ArraySegment<byte> body = await ReadBodyAsync(whole.Content, timeout.Token).ConfigureAwait(false);
-            return response with { Body = body, Problem = response.IsSuccess ? null : ReadProblem(body) };
+            Task<ApiResponse> sending = SendThroughHandlerAsync(request, message, server, timeout, cancellationToken);
+
+            // A custom handler is always called asynchronously, because most do not override the synchronous method.
+            if (BlockingCalls.IsActive)
+                BlockingCalls.TryWait(slice => Task.WaitAny([sending], slice) == 0, long.MaxValue, CancellationToken.None);
+            return await sending.ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -163,7 +178,41 @@ internal sealed class ApiClient : IDisposable
         }
     }
 
-    private static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancellationToken)
+    private async Task<ApiResponse> SendThroughHandlerAsync(
+        ApiRequest request,
+        HttpRequestMessage message,
+        Uri server,
+        TimeSpan duration,
+        CancellationToken cancellationToken
+    )
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(duration);
+        HttpResponseMessage reply = await _http
+            .SendAsync(message, HttpCompletionOption.ResponseHeadersRead, timeout.Token)
+            .ConfigureAwait(false);
+        var response = new ApiResponse(server) { Status = (int)reply.StatusCode };
+        if (request.IsStream && response.IsSuccess)
+            return response with { Stream = await reply.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false) };
+        using HttpResponseMessage whole = reply;
+        if (request.Destination is { } stream && response.IsSuccess)
+        {
+            await CopyAsync(whole, stream, timeout).ConfigureAwait(false);
+            return response;
+        }
+
+        return WithBody(response, await ReadBodyAsync(whole.Content, timeout.Token).ConfigureAwait(false));
+    }
+
+    private static ApiResponse WithBody(ApiResponse response, ArraySegment<byte> body) =>
+        response with
+        {
+            Body = body,
+            Problem = response.IsSuccess ? null : ReadProblem(body),
+        };
+
+    /// <summary>Reads a body into an array that is rented from <see cref="ArrayPool{T}.Shared"/>.</summary>
+    public static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancellationToken)
     {
         byte[]? whole = content.Headers.ContentLength is null or > int.MaxValue
             ? await content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)
@@ -231,7 +280,7 @@ internal sealed class ApiClient : IDisposable
     public static SocketsHttpHandler CreateDefaultHandler(X509Certificate2Collection? authorities) =>
         new()
         {
-            ConnectTimeout = TimeSpan.FromSeconds(2),
+            ConnectTimeout = ConnectTimeout,
             PooledConnectionLifetime = TimeSpan.FromMinutes(2),
             AllowAutoRedirect = false,
             UseCookies = false,

@@ -91,6 +91,12 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
             return body.WriteToAsync(stream, cancellationToken);
         }
 
+        protected override void SerializeToStream(Stream stream, TransportContext? context, CancellationToken cancellationToken)
+        {
+            request.WasSent = true;
+            body.WriteTo(stream);
+        }
+
         protected override bool TryComputeLength(out long length)
         {
             length = body.Length;

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace RaftQueue.Client;
 
 /// <summary>
@@ -18,29 +20,38 @@ internal sealed class JobRunner(
     /// <summary>The timeout for all outcomes that are already being reported when the worker is aborted.</summary>
     private readonly ShutdownTimeout _abortTimeout = new(abortToken);
 
-    public void Dispose() => _abortTimeout.Dispose();
+    private readonly Dictionary<string, LeaseKeeper> _keepers = new(StringComparer.Ordinal);
 
-    /// <summary>Starts the jobs of one lease response, and adds a task for each to <paramref name="running"/>.</summary>
-    public void Start(IReadOnlyList<Job> jobs, HashSet<Task> running)
+    public void Dispose()
     {
-        var timer = new KeepAliveTimer(client, options, jobs.Count);
-        foreach (Job job in jobs)
-        {
-            if (job.Lease?.Token is not { } token)
-            {
-                running.Add(
-                    Task.FromException(new RaftQueueException("bad_reply", "The server returned a leased job without a lease."))
-                );
-                continue;
-            }
-
-            var started = new RunningJob(new JobRun(job, token), timer, abortToken);
-            timer.Add(started);
-            running.Add(RunAsync(started));
-        }
-
-        timer.Start();
+        _abortTimeout.Dispose();
+        foreach (LeaseKeeper keeper in _keepers.Values)
+            keeper.Dispose();
     }
+
+    /// <summary>
+    /// Starts to keep the leases of one lease response. Call this on the thread that received the response, because a thread of
+    /// the pool may not become available before the leases expire.
+    /// </summary>
+    public RunningJob[] Keep(IReadOnlyList<Job> jobs)
+    {
+        if (jobs.Any(job => job.Lease?.Token is null))
+            throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
+        return
+        [
+            .. jobs.Select(job => new RunningJob(new JobRun(job, job.Lease!.Token!), client, options, KeeperOf(job), abortToken)),
+        ];
+    }
+
+    /// <summary>Starts the handlers, and adds a task for each job to <paramref name="running"/>.</summary>
+    public void Start(RunningJob[] jobs, HashSet<Task> running)
+    {
+        foreach (RunningJob job in jobs)
+            running.Add(RunAsync(job));
+    }
+
+    private LeaseKeeper KeeperOf(Job job) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(_keepers, job.Queue, out _) ??= new LeaseKeeper(client);
 
     /// <summary>
     /// Runs a job and reports its outcome. Because giving up would waste completed work, the report is retried until the lease is
@@ -101,25 +112,15 @@ internal sealed class JobRunner(
         }
     }
 
-    /// <summary>Runs the handler, sets the job's outcome and stops extending the lease.</summary>
+    /// <summary>Runs the handler and sets the job's outcome.</summary>
     private async Task ProcessAsync(RunningJob job)
     {
-        CancellationToken cancellationToken = job.CancelHandler.Token;
         JobOutcome outcome =
-            ended.IsCancellationRequested ? JobOutcome.Release()
-            : Telemetry.RecordsHandlers ? await HandleAndRecordAsync(job.Run, cancellationToken).ConfigureAwait(false)
-            : await HandleAsync(job.Run, cancellationToken).ConfigureAwait(false);
-        job.Timer.OnHandled(job, outcome);
-        if (job.Keeper is { } keeper)
-        {
-            await keeper.StopAsync().ConfigureAwait(false);
-            if (!job.Run.IsLeaseLost && !outcome.IsRelease)
-                await keeper.ReportFinalProgressAsync(abortToken).ConfigureAwait(false);
-        }
-
-        // A release cannot carry log lines, so they are sent with a last extension.
-        if (outcome.IsRelease && !job.Run.IsLeaseLost && job.Run.Logs?.FinalBatch() is not null)
-            await (job.Keeper ??= job.Timer.CreateKeeper(job)).ReportFinalLogsAsync(_abortTimeout.Token).ConfigureAwait(false);
+            ended.IsCancellationRequested || job.Run.IsLeaseLost ? JobOutcome.Release()
+            : Telemetry.RecordsHandlers ? await HandleAndRecordAsync(job.Run, job.HandlerToken).ConfigureAwait(false)
+            : await HandleAsync(job.Run, job.HandlerToken).ConfigureAwait(false);
+        await job.OnHandledAsync(outcome).ConfigureAwait(false);
+        await job.ReportFinalStateAsync(outcome.IsRelease ? _abortTimeout.Token : abortToken).ConfigureAwait(false);
     }
 
     private ValueTask<JobOutcome> HandleAndRecordAsync(JobRun run, CancellationToken cancellationToken) =>

@@ -26,7 +26,7 @@ internal sealed class LeaseVerb<TItem>(
             MaxItems,
             MaxBytes,
             options.MaxBatchWait,
-            item => 100 + length(item),
+            SizeOf,
             (items, _) => SendAsync(items, canBeSplit: items.Count > 1, CancellationToken.None),
             result => result.IsForbidden
         );
@@ -42,7 +42,15 @@ internal sealed class LeaseVerb<TItem>(
     public Task<IReadOnlyList<LeaseResult>> SendAsync(IReadOnlyList<TItem> items, CancellationToken cancellationToken) =>
         SendAsync(items, canBeSplit: false, cancellationToken);
 
-    private async Task<IReadOnlyList<LeaseResult>> SendAsync(
+    /// <summary>Returns how many of the first items fit into one request, which is at least one.</summary>
+    public int CountThatFit(IEnumerable<TItem> items)
+    {
+        long bytes = 0;
+        return Math.Max(1, items.Take(MaxItems).TakeWhile(item => (bytes += SizeOf(item)) <= MaxBytes).Count());
+    }
+
+    /// <summary>Sends items. If <paramref name="canBeSplit"/> is true, the caller splits a request that is too large.</summary>
+    public async Task<IReadOnlyList<LeaseResult>> SendAsync(
         IReadOnlyList<TItem> items,
         bool canBeSplit,
         CancellationToken cancellationToken
@@ -80,7 +88,9 @@ internal sealed class LeaseVerb<TItem>(
             pending.RemoveAll(i => results[i].Status is not (LeaseStatus.NotApplied or LeaseStatus.Unknown));
             if (pending.Count == 0 || Environment.TickCount64 + delay.TotalMilliseconds >= deadline)
                 break;
-            await Task.Delay(delay * (0.5 + Random.Shared.NextDouble() / 2), cancellationToken).ConfigureAwait(false);
+            await BlockingCalls
+                .DelayAsync(delay * (0.5 + Random.Shared.NextDouble() / 2), cancellationToken)
+                .ConfigureAwait(false);
         }
 
         return results;
@@ -94,6 +104,8 @@ internal sealed class LeaseVerb<TItem>(
     private static bool ShouldOmitDiagnostics(RaftQueueException exception, bool canBeSplit) =>
         (exception.Status == 413 && (!canBeSplit || exception.IsOutcomeUnknown))
         || exception.Errors.Any(error => error.Pointer.Split('/') is [.., "logs" or "reason"]);
+
+    private int SizeOf(TItem item) => 100 + length(item);
 
     private ApiRequest RequestOf(LeaseItems items) =>
         new(HttpMethod.Post, "v1/leases/" + name)

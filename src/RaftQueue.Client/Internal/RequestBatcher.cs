@@ -33,6 +33,10 @@ internal sealed class RequestBatcher<TItem, TResult>(
     {
         if (cancellationToken.IsCancellationRequested)
             return Task.FromCanceled<TResult>(cancellationToken);
+
+        // A shared request is sent on the thread pool, which a blocking call must not wait for.
+        if (BlockingCalls.IsActive)
+            return SendAloneAsync(item);
         Caller caller = cancellationToken.CanBeCanceled ? new CancellableCaller(item, cancellationToken) : new Caller(item);
         bool isIdle;
         lock (_lock)
@@ -48,6 +52,8 @@ internal sealed class RequestBatcher<TItem, TResult>(
             _ = SendFirstAsync(caller);
         return caller.Task;
     }
+
+    private async Task<TResult> SendAloneAsync(TItem item) => (await send([item], null).ConfigureAwait(false))[0];
 
     private async Task SendFirstAsync(Caller caller)
     {
@@ -97,7 +103,7 @@ internal sealed class RequestBatcher<TItem, TResult>(
                     callers[i].Complete(results[i]);
             }
         }
-        catch (RaftQueueException exception) when (callers.Count > 1 && DependsOnContent(exception))
+        catch (RaftQueueException exception) when (callers.Count > 1 && exception.MayDependOnContent)
         {
             rejected = callers;
         }
@@ -112,15 +118,6 @@ internal sealed class RequestBatcher<TItem, TResult>(
         foreach (Caller[] half in rejected.Chunk((rejected.Count + 1) / 2))
             await SendAsync([.. half], startedAt, isSplit: true).ConfigureAwait(false);
     }
-
-    /// <summary>
-    /// Whether the server may accept part of a batch that it rejected. This includes a full queue, which accepts the jobs that
-    /// still fit and any duplicates of unique jobs, and a missing permission, which one job's dependency or follow-up can cause.
-    /// A batch that may have been applied is never split, because its parts would be sent with new idempotency keys.
-    /// </summary>
-    private static bool DependsOnContent(RaftQueueException exception) =>
-        !exception.IsOutcomeUnknown
-        && (exception.Code == "queue_full" || exception.Status is (>= 400 and < 500 and not (401 or 429)) or 501);
 
     /// <summary>Dequeues the callers for the next request. An empty result ends the send loop.</summary>
     private List<Caller> Take()

@@ -54,6 +54,9 @@ internal sealed class RequestBody : IBufferWriter<byte>
         }
     }
 
+    /// <summary>Writes the body for a blocking call, which cannot release it at the same time.</summary>
+    public void WriteTo(Stream stream) => stream.Write(_bytes, 0, Length);
+
     /// <summary>
     /// Returns the array to the pool. If an HTTP handler is still writing it, for example for an abandoned attempt, the array is
     /// left to the garbage collector instead, so that the write never sends another request's bytes.

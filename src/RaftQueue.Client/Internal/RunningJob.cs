@@ -1,27 +1,243 @@
 namespace RaftQueue.Client;
 
 /// <summary>The worker's state for a job, from the lease response until the job's outcome has been reported.</summary>
-internal sealed class RunningJob(JobRun run, KeepAliveTimer timer, CancellationToken abortToken) : IDisposable
+/// <remarks>
+/// The lease is extended for that whole time, at intervals of a third of its duration, and sooner to report progress or log
+/// lines. Extensions continue after the lease expires, because a late one succeeds unless the job has been leased again. The
+/// handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease duration after the expiry,
+/// if the lease expires while the client's token is rejected, or if cancellation of the job is requested.
+/// </remarks>
+internal sealed class RunningJob : IDisposable
 {
-    public JobRun Run => run;
+    /// <summary>The delay between attempts to extend a lease that has already expired.</summary>
+    private const double ExpiredRetryDelayMs = 500;
 
-    public KeepAliveTimer Timer => timer;
+    private static readonly TimeSpan DefaultDuration = TimeSpan.FromSeconds(30);
 
-    /// <summary>The source of the handler's cancellation token.</summary>
-    public CancellationTokenSource CancelHandler { get; } = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
+    /// <summary>How long a final report waits for an extension in flight, which may hang on a dead connection.</summary>
+    private static readonly TimeSpan MaxExtensionWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>The keeper of the job's lease, or null if the job has not needed one.</summary>
-    public LeaseKeeper? Keeper { get; set; }
+    // Orders the end of the handler and the keeper's changes to the handler's token, progress and log.
+    private readonly Lock _lock = new();
+    private readonly RaftQueueClient _client;
+    private readonly WorkerOptions _options;
+    private readonly LeaseKeeper _keeper;
+    private readonly CancellationTokenSource _cancelHandler;
+    private readonly TimeSpan _duration;
+    private volatile bool _isHandled;
+    private Task _cancelling = Task.CompletedTask;
+    private Task _extending = Task.CompletedTask;
+    private JsonText? _reportedProgress;
+    private long _expiresAt;
+
+    // Only the keeper uses the schedule, once the job has been added to it.
+    private long _extendAt;
+    private long _checkFrom;
+
+    /// <summary>Starts to keep the lease of a job that has just been granted.</summary>
+    public RunningJob(JobRun run, RaftQueueClient client, WorkerOptions options, LeaseKeeper keeper, CancellationToken abortToken)
+    {
+        (Run, _client, _options, _keeper) = (run, client, options, keeper);
+        _cancelHandler = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
+        _duration = options.Lease ?? run.Job.Lease!.Remaining ?? DefaultDuration;
+        _expiresAt = BlockingCalls.DeadlineAfter(run.Job.Lease!.Remaining ?? _duration);
+        ScheduleExtension();
+        keeper.Add(this);
+    }
+
+    public JobRun Run { get; }
+
+    public CancellationToken HandlerToken => _cancelHandler.Token;
 
     /// <summary>The outcome to report, or null until the handler has finished.</summary>
     public JobOutcome? Outcome { get; set; }
 
-    /// <inheritdoc cref="LeaseKeeper.IsAbandoned"/>
-    public bool IsAbandoned => (Keeper ??= timer.CreateKeeper(this)).IsAbandoned;
+    /// <summary>The <see cref="Environment.TickCount64"/> by which the keeper must call <see cref="NeedsExtension"/>.</summary>
+    public long CheckAt { get; private set; }
+
+    public double IntervalMs => (_options.ExtendInterval ?? _duration / 3).TotalMilliseconds;
+
+    /// <summary>
+    /// Whether the lease has expired and no node has responded for a full lease duration since, so the job may be running
+    /// elsewhere.
+    /// </summary>
+    public bool IsAbandoned =>
+        Environment.TickCount64 >= Math.Max(Volatile.Read(ref _expiresAt), _client.LastResponseAt) + _duration.TotalMilliseconds;
+
+    /// <summary>
+    /// Records the handler's outcome. From now on, extensions only keep the lease until that outcome has been reported. The task
+    /// completes when the callbacks of the handler's token have run.
+    /// </summary>
+    public Task OnHandledAsync(JobOutcome outcome)
+    {
+        lock (_lock)
+        {
+            (Outcome, _isHandled) = (outcome, true);
+            return _cancelling;
+        }
+    }
+
+    /// <summary>
+    /// Sends what the outcome cannot carry: the log lines of a released job, and the final progress of any other, so that the job
+    /// does not show a stale value such as 45% forever. A short job that never reported progress needs no call.
+    /// </summary>
+    public Task ReportFinalStateAsync(CancellationToken cancellationToken)
+    {
+        bool isNeeded = Outcome!.IsRelease
+            ? Run.Logs?.FinalBatch() is not null
+            : _reportedProgress is not null && Run.Progress != _reportedProgress;
+        return isNeeded && !Run.IsLeaseLost ? SendFinalStateAsync(cancellationToken) : Task.CompletedTask;
+    }
+
+    public bool NeedsExtension(long now)
+    {
+        if (now < _checkFrom)
+            return false;
+        if (CheckAt >= _extendAt || now >= _extendAt)
+            return true;
+        if (!_isHandled && (Run.Progress != _reportedProgress || Run.Logs?.HasUnconfirmed == true))
+            return true;
+        ScheduleCheck(now);
+        return false;
+    }
+
+    /// <summary>
+    /// Returns the next extension. It is sent even if the lease counts as abandoned, because this process may merely have been
+    /// suspended.
+    /// </summary>
+    /// <param name="extending">Completes when the request has ended.</param>
+    public Extend BeginExtension(Task extending)
+    {
+        lock (_lock)
+        {
+            if (_isHandled)
+                return new Extend(Run.Token, _duration);
+            _extending = extending;
+            _reportedProgress = Run.Progress; // If the call fails, the progress is sent with the next extension.
+            return new Extend(Run.Token, _duration, _reportedProgress) { Logs = Run.Logs?.NextBatch() };
+        }
+    }
+
+    public void OnExtended(LeaseResult result, long sentAt)
+    {
+        if (result.Status == LeaseStatus.Ok)
+            Volatile.Write(ref _expiresAt, sentAt + (long)(result.Remaining ?? _duration).TotalMilliseconds);
+        ReportIfInvalid(result);
+        lock (_lock)
+        {
+            if (!_isHandled && result.Status == LeaseStatus.Ok)
+                Run.Logs?.Confirm();
+            if (!_isHandled && result.CancelRequested && !Run.IsCancelRequested)
+            {
+                Run.RequestCancel();
+                CancelHandler();
+            }
+        }
+
+        ContinueIf(result.Status != LeaseStatus.LeaseLost || result.MayFinish);
+    }
+
+    /// <param name="error">The reason, or null if the request timed out.</param>
+    public void OnNotExtended(RaftQueueException? error)
+    {
+        if (error is not null)
+            _options.OnError?.Invoke(error);
+
+        // A cluster that rejects this client still serves other workers, which can lease the job once the lease has expired.
+        ContinueIf(error is { IsAccessDenied: true } ? Environment.TickCount64 < _expiresAt : !IsAbandoned);
+    }
+
+    /// <summary>Gives up the lease, and makes <see cref="OnHandledAsync"/> throw the exception.</summary>
+    public void Fail(Exception exception)
+    {
+        lock (_lock)
+        {
+            ContinueIf(isKept: false);
+            _cancelling = Task.WhenAll(Task.FromException(exception), _cancelling);
+        }
+    }
 
     public void Dispose()
     {
-        Keeper?.Dispose();
-        CancelHandler.Dispose();
+        _keeper.Remove(this);
+        _cancelHandler.Dispose();
+    }
+
+    private async Task SendFinalStateAsync(CancellationToken cancellationToken)
+    {
+        // An extension in flight carries older progress, which must not arrive last.
+        await _extending.WaitAsync(MaxExtensionWait, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(LeaseKeeper.CallTimeoutOf([this]));
+        try
+        {
+            var extend = new Extend(Run.Token, _duration, Run.Progress) { Logs = Run.Logs?.NextBatch() };
+            LeaseResult result = await _client.ExtendAsync(extend, timeout.Token).ConfigureAwait(false);
+            ReportIfInvalid(result);
+            if (result.Status == LeaseStatus.Ok)
+                Run.Logs?.Confirm();
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            // The outcome matters more than the progress and the log, and must not wait any longer.
+        }
+        catch (RaftQueueException exception)
+        {
+            _options.OnError?.Invoke(exception);
+        }
+    }
+
+    /// <summary>
+    /// The server probably rejected the extension because the progress that the handler reported is invalid. The progress is
+    /// cleared, or later extensions would also fail and the lease would expire.
+    /// </summary>
+    private void ReportIfInvalid(LeaseResult result)
+    {
+        if (result.Status != LeaseStatus.Invalid)
+            return;
+        string message = $"The lease of job {Run.Job.Id} was not extended: {result.Detail}";
+        _options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", message));
+        Run.Progress = null;
+    }
+
+    private void ContinueIf(bool isKept)
+    {
+        if (isKept)
+        {
+            ScheduleExtension();
+            return;
+        }
+
+        _keeper.Remove(this);
+        lock (_lock)
+        {
+            // The job's own outcome may have ended the lease, so only the response to that outcome counts.
+            if (_isHandled)
+                return;
+            Run.LoseLease();
+            CancelHandler();
+        }
+    }
+
+    /// <summary>Signals the token at once, but runs its callbacks on the thread pool, where they cannot block the keeper.</summary>
+    private void CancelHandler()
+    {
+        if (!_cancelHandler.IsCancellationRequested)
+            _cancelling = _cancelHandler.CancelAsync();
+    }
+
+    private void ScheduleExtension()
+    {
+        long now = Environment.TickCount64;
+        long remainingMs = _expiresAt - now;
+        _extendAt = now + (long)Math.Clamp(remainingMs > 0 ? remainingMs / 2 : ExpiredRetryDelayMs, 10, Math.Max(10, IntervalMs));
+        ScheduleCheck(now);
+    }
+
+    /// <summary>A check may be up to a tenth of its delay early, so that many jobs share one wakeup and one request.</summary>
+    private void ScheduleCheck(long now)
+    {
+        CheckAt = Math.Min(_extendAt, now + (long)_options.ProgressInterval.TotalMilliseconds);
+        _checkFrom = CheckAt - ((CheckAt - now) / 10);
     }
 }

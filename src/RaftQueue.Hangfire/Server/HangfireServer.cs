@@ -53,6 +53,9 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             );
     }
 
+    /// <summary>The lease duration, or null to use each queue's setting.</summary>
+    public TimeSpan? Lease { get; init; }
+
     private string QueueNames => string.Join(", ", _options.Queues);
 
     public bool Accepts(QueueJob job) =>
@@ -137,6 +140,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             Queues = _options.Queues,
             Concurrency = _options.WorkerCount,
             Name = _executor.ServerId,
+            Lease = Lease,
             // The worker detects a deleted job from the response to a lease extension.
             ExtendInterval = _options.CancellationCheckInterval > TimeSpan.Zero ? _options.CancellationCheckInterval : null,
             OnError = LogError,

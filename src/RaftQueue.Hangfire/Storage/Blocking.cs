@@ -1,11 +1,13 @@
+using RaftQueue.Client;
+
 namespace RaftQueue.Hangfire;
 
 /// <summary>Calls the asynchronous client from Hangfire's synchronous storage interface.</summary>
 internal static class Blocking
 {
-    /// <summary>Avoids the caller's synchronization context, which cannot run continuations while it is blocked.</summary>
-    public static T Wait<T>(Func<Task<T>> call) =>
-        (SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default ? call() : Task.Run(call))
-            .GetAwaiter()
-            .GetResult();
+    /// <summary>
+    /// Makes the requests on the calling thread, which often belongs to the thread pool and must not wait for another thread of
+    /// it. To pause, <paramref name="call"/> must use <see cref="BlockingCalls.DelayAsync"/>.
+    /// </summary>
+    public static T Wait<T>(Func<Task<T>> call) => BlockingCalls.Run(call);
 }

@@ -73,7 +73,7 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
         };
         string operation = await _client.ChangeJobsAsync(filter, BulkAction.Delete).ConfigureAwait(false);
         while (await _client.GetOperationAsync(operation).ConfigureAwait(false) is { State: OperationState.Running })
-            await Task.Delay(RemovalPollInterval).ConfigureAwait(false);
+            await BlockingCalls.DelayAsync(RemovalPollInterval, CancellationToken.None).ConfigureAwait(false);
         return await _client.GetJobAsync(job.Id).ConfigureAwait(false) is null
             ? job
             : throw new InvalidOperationException($"Job {job.Id} was requeued while it was being deleted.");

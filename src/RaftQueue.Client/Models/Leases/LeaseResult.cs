@@ -56,6 +56,12 @@ public sealed record LeaseResult
     public bool CancelRequested { get; init; }
 
     /// <summary>
+    /// For an extend with the status <see cref="LeaseStatus.LeaseLost"/>, whether the worker should still finish the job. The job
+    /// died because this lease of its last attempt expired, so no other worker runs it, and an ack still makes it succeed.
+    /// </summary>
+    public bool MayFinish { get; init; }
+
+    /// <summary>
     /// Whether the token lacks a permission. A shard rejects all its items of a request together, so the cause may be another
     /// item.
     /// </summary>

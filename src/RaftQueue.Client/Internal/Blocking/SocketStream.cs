@@ -1,0 +1,129 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace RaftQueue.Client;
+
+/// <summary>
+/// A TCP connection whose operations block until a deadline. It polls a non-blocking socket, because .NET implements the
+/// timeout of a connect and all cancellation on the thread pool. An operation that times out or is cancelled throws
+/// <see cref="OperationCanceledException"/>.
+/// </summary>
+internal sealed class SocketStream : SequentialStream
+{
+    private readonly Socket _socket;
+
+    private SocketStream(AddressFamily family) =>
+        _socket = new Socket(family, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, Blocking = false };
+
+    /// <summary>The <see cref="Environment.TickCount64"/> at which operations time out.</summary>
+    public long Deadline { get; set; }
+
+    public CancellationToken CancellationToken { get; set; }
+
+    /// <summary>Whether the peer has neither closed the connection nor sent anything that is still unread.</summary>
+    public bool IsIdle => !_socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);
+
+    /// <summary>Connects to the first of the addresses that accepts the connection.</summary>
+    /// <exception cref="SocketException">No address accepted the connection.</exception>
+    public static SocketStream Connect(IPAddress[] addresses, int port, long deadline, CancellationToken cancellationToken)
+    {
+        foreach ((int index, IPAddress address) in addresses.Index())
+        {
+            SocketStream? stream = null;
+            try
+            {
+                stream = new SocketStream(address.AddressFamily) { Deadline = deadline, CancellationToken = cancellationToken };
+                stream.Connect(new IPEndPoint(address, port));
+                return stream;
+            }
+            catch (Exception exception)
+            {
+                stream?.Dispose();
+                if (exception is not SocketException || index == addresses.Length - 1)
+                    throw;
+            }
+        }
+
+        throw new SocketException((int)SocketError.HostNotFound);
+    }
+
+    /// <summary>Closes both directions, which ends a read that another thread is waiting in.</summary>
+    public void Interrupt()
+    {
+        try
+        {
+            _socket.Shutdown(SocketShutdown.Both);
+        }
+        catch (SocketException)
+        {
+            // The connection has already ended, so no read is waiting.
+        }
+    }
+
+    public override int Read(Span<byte> buffer)
+    {
+        while (true)
+        {
+            int count = _socket.Receive(buffer, SocketFlags.None, out SocketError error);
+            if (IsDone(error, SelectMode.SelectRead))
+                return count;
+        }
+    }
+
+    public override void Write(ReadOnlySpan<byte> buffer)
+    {
+        while (!buffer.IsEmpty)
+        {
+            int count = _socket.Send(buffer, SocketFlags.None, out SocketError error);
+            if (IsDone(error, SelectMode.SelectWrite))
+                buffer = buffer[count..];
+        }
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+            _socket.Dispose();
+        base.Dispose(disposing);
+    }
+
+    private void Connect(IPEndPoint endPoint)
+    {
+        try
+        {
+            _socket.Connect(endPoint);
+        }
+        catch (SocketException exception) when (exception.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
+        {
+            // Windows reports a failed connect only as an error, and other systems also as a writable socket.
+            Wait(slice =>
+            {
+                List<Socket> writable = [_socket];
+                List<Socket> failed = [_socket];
+                Socket.Select(checkRead: null, writable, failed, slice);
+                return writable.Count + failed.Count > 0;
+            });
+            if (_socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error) is int error and not 0)
+                throw new SocketException(error);
+        }
+    }
+
+    /// <summary>Returns true if an operation has succeeded. Otherwise waits until the operation can be repeated.</summary>
+    private bool IsDone(SocketError error, SelectMode mode)
+    {
+        if (error == SocketError.Success)
+            return true;
+        if (error != SocketError.WouldBlock)
+            throw new IOException("The connection failed.", new SocketException((int)error));
+
+        // Poll returns false at once for a connection that has only an error to report.
+        Wait(slice => _socket.Poll(slice, mode) || _socket.Poll(TimeSpan.Zero, SelectMode.SelectError));
+        return false;
+    }
+
+    private void Wait(Func<TimeSpan, bool> isReady)
+    {
+        if (!BlockingCalls.TryWait(isReady, Deadline, CancellationToken))
+            throw new OperationCanceledException(CancellationToken);
+    }
+}

@@ -11,6 +11,7 @@ internal sealed record Script(
     JsonElement? Progress = null,
     string? Log = null,
     string? Gate = null,
+    bool Starve = false,
     bool IgnoreCancellation = false,
     string[]? Then = null,
     string? Outcome = null,
@@ -38,6 +39,8 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
             context.Progress = JsonText.From(progress);
         if (job.Log is not null)
             logger.LogInformation("{Line}", job.Log);
+        if (job.Starve)
+            Starve(job.Gate!, context.Job.Id);
         try
         {
             while (job.Gate is not null && !File.Exists(job.Gate))
@@ -60,5 +63,19 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
             "reschedule" => JobOutcome.Reschedule(TimeSpan.FromMilliseconds(job.DelayMs)),
             _ => JobOutcome.Done(JsonText.From(new { context.Fence })),
         };
+    }
+
+    /// <summary>The pool adds threads far too slowly to get past this many blocking work items.</summary>
+    private static void Starve(string gate, string id)
+    {
+        for (int i = 0; i < 1500; i++)
+            ThreadPool.QueueUserWorkItem(_ => WaitForGate());
+        Events.Print(new { Event = "starved", Id = id });
+
+        void WaitForGate()
+        {
+            while (!File.Exists(gate))
+                Thread.Sleep(50);
+        }
     }
 }

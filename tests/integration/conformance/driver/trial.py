@@ -39,9 +39,9 @@ class Trial:
         self.cluster.call("PUT", f"/v1/queues/{queue}", {"defaults": {"retry": {"backoff": "fixed", "baseMs": HOUR_MS}}})
         return queue
 
-    def new_token(self):
-        """Returns the name and secret of a token that may only enqueue and work, and only in this trial's queues."""
-        token = {"name": uuid.uuid4().hex, "roles": ["enqueue", "work"], "queues": [f"{self._name}.*"]}
+    def new_token(self, roles=("enqueue", "work")):
+        """Returns the name and secret of a token that has only these roles, and only in this trial's queues."""
+        token = {"name": uuid.uuid4().hex, "roles": roles, "queues": [f"{self._name}.*"]}
         return token["name"], self.cluster.call("POST", "/v1/tokens", token)["token"]
 
     def proxy(self, node=-1):
@@ -65,10 +65,10 @@ class Trial:
         """Returns the description of an enqueue call for a producer."""
         return {"name": name, "queue": self.queue, "payload": {"name": name} | (payload or {})} | options
 
-    def enqueue(self, *, queue=None, job_type="task", gated=False, **payload):
+    def enqueue(self, *, queue=None, job_type="task", gated=False, options=None, **payload):
         """Enqueues a job without the client under test. The handler of a gated job runs until `open_gate` is called."""
         payload |= {"name": f"job{len(self._jobs)}"} | ({"gate": str(self._directory / "gate")} if gated else {})
-        job = {"payload": payload} | ({"type": job_type} if job_type else {})
+        job = {"payload": payload} | ({"type": job_type} if job_type else {}) | (options or {})
         self._jobs.append(self.cluster.enqueue(queue or self.queue, job))
         return self._jobs[-1]
 

@@ -129,7 +129,56 @@ def token_revoked(t):
     require(f"the worker backs off ({rejected} rejected requests)", rejected <= 10 + 10 * (time.monotonic() - revoked_at))
 
 
+def thread_pool_starved(t):
+    """While the pool is exhausted, the worker must also connect to another node, and keep a job that it is granted there."""
+    proxies = [t.proxy().open(), t.proxy()]
+    first = t.enqueue(gated=True, starve=True)
+    worker = t.worker(servers=[proxy.url for proxy in proxies], concurrency=2, lease_ms=SHORT_LEASE_MS)
+    worker.await_event("starved", id=first)
+    proxies[1].open()
+    proxies[0].close()
+    second = t.enqueue(gated=True)
+
+    granted = t.await_job(second, "the second job is leased", lambda job: "lease" in job)
+    until_ms = milliseconds(granted["lease"]["expiresAt"]) + SHORT_LEASE_MS
+    for job_id in first, second:
+        claim = f"the lease of job {job_id} is extended"
+        t.await_job(job_id, claim, lambda job: "lease" in job and milliseconds(job["lease"]["expiresAt"]) > until_ms)
+    t.open_gate()
+    t.expect_one_attempt(first)
+    t.expect_one_attempt(second)
+    expect("the cancellations", worker.events("cancelled"), [])
+
+
+def work_role_only(t):
+    """A last attempt must continue if its lease expired during an outage, and must be cancelled if it timed out."""
+
+    def lost_extensions():
+        results = [exchange.response.get("results", []) for exchange in proxy.exchanges if exchange.path.endswith("/extend")]
+        return sum(result["status"] == "lease_lost" for each in results for result in each)
+
+    proxy = t.proxy().open()
+    outlasting = t.enqueue(gated=True, options={"maxAttempts": 1})
+    proxy.before = lambda exchange: (503, {"status": 503, "code": "no_leader"}) if exchange.path.endswith("/extend") else None
+    worker = t.worker(servers=[proxy.url], token=t.new_token(["work"]), concurrency=2, lease_ms=SHORT_LEASE_MS)
+    worker.await_event("started", id=outlasting)
+    t.await_state(outlasting, "dead")
+    proxy.before = lambda exchange: None
+    until("the worker learns of the expiry", lambda: lost_extensions() >= 2 or worker.events("cancelled"))
+    expect("the cancellations after the outage", worker.events("cancelled"), [])
+
+    timing_out = t.enqueue(gated=True, options={"maxAttempts": 1, "timeoutMs": SHORT_LEASE_MS})
+    worker.await_event("cancelled", id=timing_out)
+    t.open_gate()
+    t.expect_one_attempt(outlasting)
+    worker.stop()
+    expect("the error of the job that timed out", t.await_state(timing_out, "dead")["error"], "timeout")
+    expect("the forbidden requests", [exchange.path for exchange in proxy.exchanges if exchange.status == 403], [])
+
+
 SCENARIOS = [
+    thread_pool_starved,
+    work_role_only,
     lease_lost,
     token_revoked,
     lease_extended,

@@ -81,6 +81,18 @@ def is_gate_closed(job):
     return "gate" in job.payload and not os.path.exists(job.payload["gate"])
 
 
+def starve(job):
+    """Occupies every thread of the event loop's default executor, as many calls of `asyncio.to_thread` would."""
+
+    def wait_for_gate():
+        while is_gate_closed(job):
+            time.sleep(0.2)
+
+    for _ in range(100):
+        asyncio.get_running_loop().run_in_executor(None, wait_for_gate)
+    emit("starved", id=job.id)
+
+
 def finish(job):
     for queue in job.payload.get("then", []):
         job.then(queue, {"name": job.payload["name"], "fence": job.fence})
@@ -98,6 +110,8 @@ def finish(job):
 
 async def handle_with_asyncio(handler, job):
     with running(handler, job):
+        if job.payload.get("starve"):
+            starve(job)
         while is_gate_closed(job):
             await asyncio.sleep(0.05)
     return finish(job)
@@ -105,6 +119,9 @@ async def handle_with_asyncio(handler, job):
 
 def handle_with_threads(handler, job):
     with running(handler, job):
+        if job.payload.get("starve"):
+            # A plain handler has no event loop. It occupies one of the worker's own threads for as long as it runs.
+            emit("starved", id=job.id)
         while is_gate_closed(job):
             time.sleep(0.05)
             job.raise_if_cancelled()

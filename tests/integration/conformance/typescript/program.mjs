@@ -1,5 +1,6 @@
 // The program of the conformance suite for the TypeScript client. ../README.md describes its command line and its events.
-import { existsSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { closeSync, existsSync, open, openSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { OutcomeUnknownError, PermanentError, RaftQueue, RequestError, RetryAfterError } from "raftqueue";
@@ -24,16 +25,28 @@ async function produce(retryMs) {
   }
 }
 
+/** Occupies libuv's threads, which block while they open a FIFO that has no writer. Returns a function that frees them. */
+function starve({ id, payload }) {
+  const fifo = `${payload.gate}.fifo`;
+  execFileSync("mkfifo", [fifo]);
+  for (let i = 0; i < 100; i++) open(fifo, "r", (_, descriptor) => closeSync(descriptor));
+  emit("starved", { id });
+  return () => openSync(fifo, "w");
+}
+
 async function handle(handler, job) {
   const { id, fence, payload } = job;
   emit("started", { id, handler, fence });
   if (payload.progress) job.setProgress(payload.progress);
   if (payload.log) job.log(payload.log);
+  const freeThreads = payload.starve && starve(job);
   try {
     while (payload.gate && !existsSync(payload.gate)) await sleep(50, undefined, { signal: job.signal });
   } catch (error) {
     emit("cancelled", { id });
     if (!payload.ignoreCancellation) throw error;
+  } finally {
+    freeThreads?.();
   }
 
   for (const queue of payload.then ?? []) job.followUp(queue, { payload: { name: payload.name, fence } });

@@ -3,7 +3,7 @@ using RaftQueue.Server.Tests.Access;
 
 namespace RaftQueue.Server.Tests.Http;
 
-/// <summary>Tests forced cancels, and the expiry of released jobs.</summary>
+/// <summary>Tests forced cancels, the expiry of released jobs, and the expiry of a last attempt.</summary>
 public sealed class LeaseEndTests(SecuredCluster cluster) : IClassFixture<SecuredCluster>
 {
     private ApiClient Admin => cluster.Admin;
@@ -48,15 +48,48 @@ public sealed class LeaseEndTests(SecuredCluster cluster) : IClassFixture<Secure
         Assert.Equal("ready", (string?)(await Admin.OkAsync($"GET /v1/jobs/{started}"))["state"]);
     }
 
+    [Fact]
+    public async Task AnExtendReportsMayFinishOnlyWhileTheJobIsDeadBecauseOfThatLease()
+    {
+        (string Id, string Token) first = await ExpireAsync(cluster.NewQueue(0));
+        (string Id, string Token) second = await ExpireAsync(cluster.NewQueue(1));
+        (string Id, string Token) timedOut = await ExpireAsync(cluster.NewQueue(0), ",\"timeoutMs\":100", leaseMs: 600_000);
+        string queue = cluster.NewQueue(0);
+        (string Id, string Token) retried = await ExpireAsync(queue);
+        await Admin.OkAsync($"POST /v1/jobs/{retried.Id}/retry");
+        await LeaseAsync(queue, leaseMs: 100);
+        Assert.Equal("dead", await FinalStateAsync(retried.Id));
+
+        string[] tokens = ["malformed", timedOut.Token, second.Token, retried.Token, first.Token];
+        string extends = string.Join(',', tokens.Select(token => $$"""{"token":"{{token}}","leaseMs":1000}"""));
+        JsonArray results = (await Admin.OkAsync("POST /v1/leases/extend", $$"""{"extends":[{{extends}}]}"""))[
+            "results"
+        ]!.AsArray();
+
+        Assert.All(results, result => Assert.Equal("lease_lost", (string?)result!["status"]));
+        Assert.Equal([null, null, true, null, true], results.Select(result => (bool?)result!["mayFinish"]));
+
+        async Task<(string, string)> ExpireAsync(string name, string fields = "", int leaseMs = 100)
+        {
+            string id = await EnqueueAsync(name, $$"""{"maxAttempts":1{{fields}}}""");
+            string token = await LeaseAsync(name, leaseMs);
+            Assert.Equal("dead", await FinalStateAsync(id));
+            return (id, token);
+        }
+    }
+
     private async Task<string?> FinalStateAsync(string id) =>
         (string?)(await Admin.OkAsync($"GET /v1/jobs/{id}?waitMs=20000"))["state"];
 
     private async Task<string> EnqueueAsync(string queue, string job) =>
         (string)(await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", job))["id"]!;
 
-    private async Task<string> LeaseAsync(string queue)
+    private async Task<string> LeaseAsync(string queue, int leaseMs = 600_000)
     {
-        JsonNode reply = await Admin.OkAsync("POST /v1/leases", $$"""{"queues":["{{queue}}"],"leaseMs":600000,"waitMs":20000}""");
+        JsonNode reply = await Admin.OkAsync(
+            "POST /v1/leases",
+            $$"""{"queues":["{{queue}}"],"leaseMs":{{leaseMs}},"waitMs":20000}"""
+        );
         return (string)Assert.Single(reply["jobs"]!.AsArray())!["lease"]!["token"]!;
     }
 }

@@ -212,8 +212,8 @@ describe("a worker", { concurrency: true }, () => {
     const { id } = await client.enqueue(queue, { maxAttempts: 1 });
     const isDead = async () => (await client.getJob(id)).state !== "leased";
     const proxy = await startProxy(t, async ({ path }) => void (path.endsWith("/extend") && (await until(isDead))));
-    const lookups = () => proxy.requests.filter(({ method }) => method === "GET").length;
-    const run = ({ signal }) => until(() => signal.aborted || lookups() > 1).then(() => signal.aborted);
+    const extensions = () => proxy.requests.filter(({ path }) => path.endsWith("/extend")).length;
+    const run = ({ signal }) => until(() => signal.aborted || extensions() > 2).then(() => signal.aborted);
     startWorker(t, { queues: [queue], leaseMs: 200, handlers: { run } }, proxy.client);
     assert.equal(await until(() => client.getJob(id).then((job) => job.state === "succeeded" && `${job.result}`)), "false");
   });

@@ -21,7 +21,7 @@ public abstract record JobOutcome
     /// Returns an outcome that releases the job back to its queue without counting the attempt. <paramref name="reason"/> is
     /// shown in the job's attempts.
     /// </summary>
-    public static JobOutcome Release(TimeSpan? delay = null, string? reason = null) => new Return(delay, reason);
+    public static JobOutcome Release(TimeSpan? delay = null, string? reason = null) => new Return(delay, reason, Started: true);
 
     /// <summary>
     /// Returns an outcome that completes this run successfully and runs the same job again after <paramref name="delay"/>.
@@ -40,6 +40,10 @@ public abstract record JobOutcome
     /// <summary>The jobs to enqueue atomically with this outcome, if any.</summary>
     internal IReadOnlyList<NewJob>? FollowUps { get; init; }
 
+    /// <summary>Like <see cref="Release"/>, for a job that never reached its handler and therefore can still expire.</summary>
+    internal static JobOutcome ReleaseUnstarted(TimeSpan? delay = null, string? reason = null) =>
+        new Return(delay, reason, Started: false);
+
     internal sealed record Success(JsonText? Result) : JobOutcome
     {
         public static Success WithoutResult { get; } = new(Result: null);
@@ -54,7 +58,7 @@ public abstract record JobOutcome
         public Exception? Exception { get; init; }
     }
 
-    internal sealed record Return(TimeSpan? Delay, string? Reason) : JobOutcome;
+    internal sealed record Return(TimeSpan? Delay, string? Reason, bool Started) : JobOutcome;
 
     internal sealed record Repeat(TimeSpan Delay, JsonText? Payload) : JobOutcome;
 }

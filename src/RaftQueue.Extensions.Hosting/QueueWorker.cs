@@ -103,7 +103,7 @@ internal sealed class QueueWorker(
             );
         }
 
-        return JobOutcome.Release(GetReleaseDelay(job), $"The worker has no handler for jobs {kind}.");
+        return JobOutcome.ReleaseUnstarted(GetReleaseDelay(job), $"The worker has no handler for jobs {kind}.");
     }
 
     private void TrackLeaseRequest(RaftQueueException? error)

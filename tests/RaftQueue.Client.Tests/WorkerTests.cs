@@ -31,7 +31,7 @@ public sealed class WorkerTests
         Assert.StartsWith("System.InvalidOperationException: thrown", thrown, StringComparison.Ordinal);
         // the error includes the stack trace
         Assert.Contains(nameof(FinishesByTheHandlersOutcome), thrown, StringComparison.Ordinal);
-        Assert.Equal(["""{"token":"t4"}"""], queue.Calls("release").Select(Text));
+        Assert.Equal(["""{"token":"t4","started":true}"""], queue.Calls("release").Select(Text));
         Assert.Equal(["""{"token":"t5","delayMs":60000,"payload":[1]}"""], queue.Calls("reschedule").Select(Text));
     }
 
@@ -280,7 +280,7 @@ public sealed class WorkerTests
             return await UntilCancelledAsync(run, cancellationToken);
         });
         await worker.RunAsync(CancellationToken.None, abort.Token).WaitAsync(TestTimeout);
-        Assert.Equal(["""{"token":"t1"}"""], queue.Calls("release").Select(Text));
+        Assert.Equal(["""{"token":"t1","started":true}"""], queue.Calls("release").Select(Text));
     }
 
     [Fact]

@@ -116,7 +116,7 @@ internal sealed class JobRunner(
     private async Task ProcessAsync(RunningJob job)
     {
         JobOutcome outcome =
-            ended.IsCancellationRequested || job.Run.IsLeaseLost ? JobOutcome.Release()
+            ended.IsCancellationRequested || job.Run.IsLeaseLost ? JobOutcome.ReleaseUnstarted()
             : Telemetry.RecordsHandlers ? await HandleAndRecordAsync(job.Run, job.HandlerToken).ConfigureAwait(false)
             : await HandleAsync(job.Run, job.HandlerToken).ConfigureAwait(false);
         await job.OnHandledAsync(outcome).ConfigureAwait(false);
@@ -229,7 +229,12 @@ internal sealed class JobRunner(
                 Logs = logs,
                 Then = outcome.FollowUps,
             },
-            JobOutcome.Return back => new Release(token) { Delay = back.Delay, Reason = back.Reason },
+            JobOutcome.Return back => new Release(token)
+            {
+                Delay = back.Delay,
+                Reason = back.Reason,
+                Started = back.Started,
+            },
             JobOutcome.Repeat again => new Reschedule(token)
             {
                 Delay = again.Delay,

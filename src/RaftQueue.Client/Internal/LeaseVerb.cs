@@ -97,13 +97,13 @@ internal sealed class LeaseVerb<TItem>(
     }
 
     /// <summary>
-    /// Returns whether log lines or a release reason may have caused a rejection, because the node's release does not know them
-    /// or they made the request too large. Neither may keep a job from finishing. A batch that is too large keeps them if the
+    /// Returns whether log lines or the details of a release may have caused a rejection, because the node's version does not know
+    /// them or they made the request too large. Neither may keep a job from finishing. A batch that is too large keeps them if the
     /// batcher will split it, which it does only when the outcome is known.
     /// </summary>
     private static bool ShouldOmitDiagnostics(RaftQueueException exception, bool canBeSplit) =>
         (exception.Status == 413 && (!canBeSplit || exception.IsOutcomeUnknown))
-        || exception.Errors.Any(error => error.Pointer.Split('/') is [.., "logs" or "reason"]);
+        || exception.Errors.Any(error => error.Pointer.Split('/') is [.., "logs" or "reason" or "started"]);
 
     private int SizeOf(TItem item) => 100 + length(item);
 

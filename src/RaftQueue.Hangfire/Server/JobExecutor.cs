@@ -131,7 +131,7 @@ internal sealed class JobExecutor
         }
 
         TimeSpan delay = QueueWorker.GetReleaseDelay(leased.Job);
-        return JobOutcome.Release(
+        return JobOutcome.ReleaseUnstarted(
             delay < MaxParentCheckInterval ? delay : MaxParentCheckInterval,
             leased.Parameters.AppendTo(reason)
         );
@@ -256,7 +256,7 @@ internal sealed class JobExecutor
 
         string reason = $"The worker cannot load the job, and releases it for other workers: {cause.Message}";
         WarnOnce(job, reason, key: "unloadable");
-        return JobOutcome.Release(QueueWorker.GetReleaseDelay(job), parameters.AppendTo(reason));
+        return JobOutcome.ReleaseUnstarted(QueueWorker.GetReleaseDelay(job), parameters.AppendTo(reason));
     }
 
     private void WarnOnce(QueueJob job, string message, string? key = null)

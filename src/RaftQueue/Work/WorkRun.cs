@@ -51,7 +51,7 @@ internal sealed class WorkRun(
             // using up its attempts.
             CannotStart = exception.Message;
             await abort.CancelAsync();
-            return JobOutcome.Release(reason: $"The command could not be started: {exception.Message}");
+            return JobOutcome.ReleaseUnstarted(reason: $"The command could not be started: {exception.Message}");
         }
         catch (Exception exception) when (exception is Win32Exception or ArgumentException)
         {

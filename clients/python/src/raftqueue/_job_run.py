@@ -38,6 +38,7 @@ class JobRun:
         self._lease = Lease(api, self.job)
         self._on_lost = on_lost
         self._task: asyncio.Task[_Ending] | None = None
+        self._started = False
         self._in_thread = False
         self._aborted = False
         self._ended = asyncio.Event()
@@ -68,7 +69,7 @@ class JobRun:
         """Returns the job to its queue without using an attempt."""
         if self.job._logs or self._lease.has_unsent_progress:  # A release cannot carry either.
             await self._lease.extend(final=True)
-        self._check(await self._lease.finish("release", fields))
+        self._check(await self._lease.finish("release", fields | ({"started": True} if self._started else {})))
 
     def abort(self) -> None:
         """Cancels the handler if it is still running, and releases the job even if the handler does not stop."""
@@ -89,6 +90,7 @@ class JobRun:
                 pages = await read_pages(self._api.transport, f"/v1/jobs/{self.job.id}/dependencies", "dependencies")
                 self.job.dependencies = [parse_dependency(item) for item in pages]
             self.job.raise_if_cancelled()
+            self._started = True
             if inspect.iscoroutinefunction(handler):
                 return await handler(self.job), None
             self._in_thread = True

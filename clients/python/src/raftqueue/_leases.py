@@ -191,9 +191,9 @@ class Lease:
         except RaftQueueError as error:
             if not is_rejection(error) or error.status not in (400, 413):
                 raise
-            if error.status == 413 or any(pointer.endswith(("/logs", "/reason")) for pointer in error.pointers):
-                # Diagnostics must not keep a job from finishing, if they are too large or an older node does not know them.
-                plain = {name: value for name, value in item.items() if name not in ("logs", "reason")}
+            if error.status == 413 or any(pointer.endswith(("/logs", "/reason", "/started")) for pointer in error.pointers):
+                # These fields must not keep a job from finishing, if they are too large or an older node does not know them.
+                plain = {name: value for name, value in item.items() if name not in ("logs", "reason", "started")}
                 if len(plain) < len(item):
                     return await self._send(verb, plain)
             if isinstance(error, OutcomeUnknownError):  # The rejected batch was not split, so another item may be the cause.

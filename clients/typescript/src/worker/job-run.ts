@@ -16,7 +16,10 @@ interface Outcome {
   fields: Record<string, unknown>;
 }
 
-const SHUTDOWN: Outcome = { verb: "release", fields: { reason: "The worker shut down." } };
+const SHUTDOWN_REASON = "The worker shut down.";
+
+/** The outcome of a handler that a shutdown has interrupted. Its job no longer expires, because part of the work may be done. */
+const SHUTDOWN: Outcome = { verb: "release", fields: { reason: SHUTDOWN_REASON, started: true } };
 
 /** One lease of a job, from the grant until its outcome has been reported. */
 export class JobRun {
@@ -37,7 +40,7 @@ export class JobRun {
   }
 
   /** Returns the job without running it and without using an attempt. */
-  release(fields = SHUTDOWN.fields): Promise<void> {
+  release(fields: Outcome["fields"] = { reason: SHUTDOWN_REASON }): Promise<void> {
     return this.#report({ verb: "release", fields });
   }
 

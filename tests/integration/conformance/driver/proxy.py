@@ -77,6 +77,11 @@ class Proxy:
             with contextlib.suppress(OSError):  # The connection may have just ended.
                 connection.shutdown(socket.SHUT_RDWR)
 
+    def started_flags(self):
+        """Returns the values that the field `started` had in the releases so far."""
+        with self.lock:
+            return {item.get("started", False) for exchange in self.exchanges for item in exchange.request.get("releases", [])}
+
     def _accept(self, listener):
         with listener:
             while True:

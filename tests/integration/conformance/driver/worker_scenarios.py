@@ -50,17 +50,20 @@ def sigterm_finishes_short_job(t):
     worker.await_exit()
     t.expect_one_attempt(short)
     t.expect_released(granted)
+    expect("whether the released job had started", proxy.started_flags(), {False})
     expect("the runs", [event["id"] for event in worker.events("started")], [short])
     expect("the cancellations", worker.events("cancelled"), [])
 
 
 def sigterm_releases_long_job(t):
     long = t.enqueue(gated=True)
-    worker = t.worker(concurrency=2, grace_ms=3000)
+    proxy = t.proxy().open()
+    worker = t.worker(servers=[proxy.url], concurrency=2, grace_ms=3000)
     worker.await_event("started", id=long)
     worker.stop()
     expect("the cancellations", [event["id"] for event in worker.events("cancelled")], [long])
     t.expect_released(long)
+    expect("whether the released job had started", proxy.started_flags(), {True})
 
 
 def lease_extended(t):

@@ -102,7 +102,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
         }
     }
 
-    /// <summary>Sends one request. If its content is rejected, each half is sent separately, so that only one job is affected.</summary>
+    /// <summary>Sends one request, and splits it if its content is rejected, so that only one job is affected.</summary>
     private void Send(RunningJob[] jobs, Extend[] extends)
     {
         long sentAt = Environment.TickCount64;

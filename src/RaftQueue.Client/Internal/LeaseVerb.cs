@@ -97,9 +97,9 @@ internal sealed class LeaseVerb<TItem>(
     }
 
     /// <summary>
-    /// Returns whether log lines or the details of a release may have caused a rejection, because the node's version does not know
-    /// them or they made the request too large. Neither may keep a job from finishing. A batch that is too large keeps them if the
-    /// batcher will split it, which it does only when the outcome is known.
+    /// Returns whether log lines or the details of a release may have caused a rejection, because an older node does not know
+    /// them or they made the request too large. Neither may keep a job from finishing. A batch that is too large keeps them if
+    /// the caller will split it, which it does only when the outcome is known.
     /// </summary>
     private static bool ShouldOmitDiagnostics(RaftQueueException exception, bool canBeSplit) =>
         (exception.Status == 413 && (!canBeSplit || exception.IsOutcomeUnknown))

@@ -219,7 +219,7 @@ internal sealed class RunningJob : IDisposable
         }
     }
 
-    /// <summary>Signals the token at once, but runs its callbacks on the thread pool, where they cannot block the keeper.</summary>
+    /// <summary>Signals the token at once, but runs its callbacks on the pool, where they cannot block the keeper.</summary>
     private void CancelHandler()
     {
         if (!_cancelHandler.IsCancellationRequested)

@@ -2,7 +2,7 @@
 # Sends 200 simultaneous requests to a newly started web application that calls Hangfire's Enqueue for each. The application uses
 # three RaftQueue nodes and Hangfire.PostgreSql in turns. Prints each round, then the medians, and fails if RaftQueue is slower.
 #
-# Usage: burst.sh [ROUNDS], by default 5. Needs curl and the Debian package postgresql, and uses ports 26500 to 27502 on 127.0.0.1.
+# Usage: burst.sh [ROUNDS], by default 5. Needs curl and postgresql, and uses ports 26500 to 27502 on 127.0.0.1.
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/databases.sh

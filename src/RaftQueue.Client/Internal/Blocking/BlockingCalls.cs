@@ -2,7 +2,7 @@ namespace RaftQueue.Client;
 
 /// <summary>
 /// Runs the client's asynchronous methods to completion on the calling thread, so that they work while the thread pool is
-/// exhausted. Within <see cref="Run{T}(Func{Task{T}})"/>, every wait of the client blocks instead of returning an incomplete task.
+/// exhausted. Within <see cref="Run{T}(Func{Task{T}})"/>, the client blocks instead of returning an incomplete task.
 /// Retries and failover therefore have one implementation for both kinds of caller.
 /// </summary>
 internal static class BlockingCalls

@@ -105,7 +105,7 @@ internal sealed class ResponseReader
         (await _handler.SendAsync(request, CancellationToken.None).ConfigureAwait(false)).Dispose();
     }
 
-    /// <summary>No connection opens before all have been requested, because the first requests would otherwise share it.</summary>
+    /// <summary>No connection opens before all have been requested, or the first requests would share it.</summary>
     private async ValueTask<Stream> OpenAsync()
     {
         if (Interlocked.Increment(ref _opening) == Connections)
@@ -127,7 +127,7 @@ internal sealed class ResponseReader
         s_current = next;
     }
 
-    /// <summary>The response that the current thread is reading: the bytes that have arrived, and the source of the rest.</summary>
+    /// <summary>The current thread's response: the bytes that have arrived, and the source of the rest.</summary>
     private sealed class Exchange(ReadOnlyMemory<byte> arrived, Stream rest)
     {
         private ReadOnlyMemory<byte> _arrived = arrived;

@@ -13,7 +13,7 @@ public sealed class DependencyService(Node node)
     /// <summary>
     /// Asks the shards of the given jobs to retain their outcomes, because a job that depends on them is about to be enqueued in
     /// another shard (see <see cref="HoldDependenciesCommand"/>). Adds the jobs that do not exist to <paramref name="missing"/>.
-    /// Returns the outcome of a command that did not succeed, or null if all did.
+    /// Returns the outcome of a command that did not succeed, after ending the other holds, or null if all did.
     /// </summary>
     internal async Task<CommandOutcome?> HoldAsync(Caller caller, IEnumerable<JobId> jobs, HashSet<JobId> missing)
     {
@@ -22,15 +22,36 @@ public sealed class DependencyService(Node node)
         missing.UnionWith(byExistingShard[false]);
         JobId[][] shards = [.. byExistingShard[true].GroupBy(job => job.Shard).Select(shard => shard.ToArray())];
         CommandOutcome[] outcomes = await Task.WhenAll(shards.Select(held => HoldAsync(caller, held))).ConfigureAwait(false);
-        foreach ((JobId[] held, CommandOutcome outcome) in shards.Zip(outcomes))
+        CommandOutcome? failed = null;
+        var held = new List<JobId>();
+        foreach ((JobId[] ids, CommandOutcome outcome) in shards.Zip(outcomes))
         {
             if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
-                return outcome;
-            missing.UnionWith(Positions(outcome).Select(position => held[position]));
+            {
+                failed ??= outcome;
+                continue;
+            }
+
+            missing.UnionWith(Positions(outcome).Select(position => ids[position]));
+            held.AddRange(ids);
         }
 
-        return null;
+        if (failed is not null)
+            await EndHoldsAsync(held.Except(missing)).ConfigureAwait(false);
+        caller.ThrowIfDenied(Array.Find(outcomes, static one => one.Code is ResultCode.Forbidden or ResultCode.Unauthorized));
+        return failed;
     }
+
+    /// <summary>
+    /// Ends holds that no subscription will follow, so that the jobs no longer count as having dependents. The outcome is not
+    /// needed, because a hold also ends after <see cref="JobLimits.DependencyHoldMs"/>.
+    /// </summary>
+    internal Task EndHoldsAsync(IEnumerable<JobId> jobs) =>
+        Task.WhenAll(
+            jobs.Where(job => node.ClusterVersionOf(job.Shard) >= ClusterVersions.LastingSubscriptions)
+                .GroupBy(static job => job.Shard)
+                .Select(shard => node.SubmitOwnedAsync(shard.Key, CommandType.HoldDependencies, HoldBody([.. shard], ends: true)).AsTask())
+        );
 
     /// <summary>
     /// Reads up to <c>maxRows</c> of a job's dependencies, starting at index <c>first</c>. The result is encoded by
@@ -87,11 +108,14 @@ public sealed class DependencyService(Node node)
         return true;
     }
 
-    private async Task<CommandOutcome> HoldAsync(Caller caller, JobId[] jobs)
+    private Task<CommandOutcome> HoldAsync(Caller caller, JobId[] jobs) =>
+        node.SubmitOwnedAsync(jobs[0].Shard, CommandType.HoldDependencies, caller.AddTo(HoldBody(jobs, ends: false))).AsTask();
+
+    private static byte[] HoldBody(JobId[] jobs, bool ends)
     {
         using var body = new PooledBuffer();
-        HoldDependenciesCommand.Write(new MessagePackWriter(body), jobs);
-        return await node.SubmitAsync(caller, jobs[0].Shard, CommandType.HoldDependencies, body).ConfigureAwait(false);
+        HoldDependenciesCommand.Write(new MessagePackWriter(body), jobs, ends);
+        return body.WrittenSpan.ToArray();
     }
 
     private static int[] Positions(CommandOutcome outcome)

@@ -26,6 +26,7 @@ public sealed class JobsService(Node node)
         if (jobs.HasDeadJobs)
             caller.Require(Roles.Admin, "Enqueuing a dead job");
         List<(int Job, JobId Id)>? missing = null;
+        IEnumerable<JobId>? held = null;
         // The command does not require that the dependencies of a duplicate exist. If the duplicate's key is freed and the job is
         // created after all, it could receive the retained result of a removed job, whose queue is no longer known.
         bool checksAll = caller.IsRestricted && jobs.MayFreeKeys;
@@ -43,11 +44,14 @@ public sealed class JobsService(Node node)
             // A request with missing dependencies is still submitted, because only the shard knows whether it is a retry of a
             // successful request or a duplicate of an existing unique job.
             missing = MissingDependencies.Among(others, ids);
+            held = others.Select(one => one.Id).Except(ids);
             if (missing.Count > 0)
                 body = MissingDependencies.Replace(body.Span, ids);
         }
 
         CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, aborted).ConfigureAwait(false);
+        if (held is not null)
+            await _dependencies.EndHoldsAsync(WithoutSubscription(held, shard, outcome)).ConfigureAwait(false);
         return new EnqueueOutcome(caller.ThrowIfDenied(outcome), jobs.IsSingle) { Missing = missing };
     }
 
@@ -105,6 +109,15 @@ public sealed class JobsService(Node node)
         using var body = new PooledBuffer(256);
         CancelOrRetryCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), id, ifVersion, force);
         return new(await node.SubmitAsync(caller, id.Shard, type, body).ConfigureAwait(false));
+    }
+
+    /// <summary>Returns the held jobs to which the shard of an enqueue with this outcome certainly does not subscribe.</summary>
+    private static IEnumerable<JobId> WithoutSubscription(IEnumerable<JobId> held, ShardId shard, in CommandOutcome outcome)
+    {
+        if (outcome is { Kind: OutcomeKind.Unknown } or { Code: ResultCode.DuplicateRequest })
+            return [];
+        bool isNew = outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } && outcome.ReplayedIndex() is null;
+        return isNew ? held.Where(id => id.Shard == shard) : held;
     }
 
     private ShardId ShardOf(byte[] queue) => QueueName.ShardOf(queue, node.Shards.Count);

@@ -42,6 +42,12 @@ public static class ClusterVersions
     /// <summary>The version from which a ready job keeps its position when a schedule's next run replaces it.</summary>
     public const byte ReplaceInPlace = 2;
 
+    /// <summary>
+    /// The version from which a subscription to a job in another shard lasts as long as its dependents, which share one copy of
+    /// the job's result.
+    /// </summary>
+    public const byte LastingSubscriptions = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

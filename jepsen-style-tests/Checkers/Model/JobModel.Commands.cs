@@ -37,6 +37,7 @@ public sealed partial class JobModel
             return (ResultCode.JobNotFound, Rows(missing));
         queue ??= AddQueue(name);
         _referenced = [.. specs.SelectMany(spec => spec.DependsOn).Where(one => one.Slot == 0).Select(one => one.EarlierJob)];
+        Subscribe(specs);
         var rows = new List<string>();
         foreach (PlainJob spec in specs)
         {

@@ -22,7 +22,7 @@ public sealed partial class JobModel
     /// Retains the outcomes of these jobs for <c>DependencyHoldMs</c>, because another shard is about to enqueue a job that
     /// depends on them.
     /// </summary>
-    public string HoldDependencies(IReadOnlyList<ulong> sequences)
+    public string HoldDependencies(IReadOnlyList<ulong> sequences, bool ends = false)
     {
         ArgumentNullException.ThrowIfNull(sequences);
         Last = new ModelEffect();
@@ -31,10 +31,12 @@ public sealed partial class JobModel
         var missing = new List<string>();
         for (int i = 0; i < sequences.Count; i++)
         {
-            if (!IsAvailable(sequences[i]))
+            if (ends && HasLastingSubscriptions)
+                EndHold(FindIncludingRemoved(sequences[i])?.AsDependency);
+            else if (!IsAvailable(sequences[i]))
                 missing.Add($"{i}");
             else
-                Hold(DependencyOn(sequences[i]), JobLimits.DependencyHoldMs);
+                HoldForOtherShard(DependencyOn(sequences[i]));
         }
 
         return Accept(null, Rows(missing));
@@ -46,19 +48,31 @@ public sealed partial class JobModel
     /// <param name="from">The subscribing shard.</param>
     /// <param name="jobs">The jobs, each with the id that the subscriber uses for that dependency.</param>
     /// <param name="key">The message's idempotency key.</param>
-    public string Await(ShardId from, IReadOnlyList<(ulong Sequence, ulong Number)> jobs, (Int128 Key, Int128 Body)? key)
+    /// <param name="mode">How long the subscriptions last, or whether they end.</param>
+    public string Await(ShardId from, IReadOnlyList<(ulong Sequence, ulong Number)> jobs, (Int128 Key, Int128 Body)? key, AwaitMode mode = AwaitMode.UntilFinal)
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
+        mode = HasLastingSubscriptions ? mode : AwaitMode.UntilFinal;
         foreach ((ulong sequence, ulong number) in jobs)
         {
+            if (mode == AwaitMode.End)
+            {
+                EndSubscription(sequence, number, from);
+                continue;
+            }
+
             Touch(sequence);
             ModelDependency dependency = DependencyOn(sequence);
             if (dependency.IsFinal)
                 Hold(dependency, 0);
             else
                 dependency.Links.Add((true, number, from.Value));
+            if (mode != AwaitMode.UntilFinal)
+                dependency.Job?.Subscribers.Add((number, from));
+            if (mode == AwaitMode.LastingAfterHold)
+                EndHold(dependency);
             if (dependency.Status != DependencyStatus.Pending)
                 Send(from);
         }
@@ -71,7 +85,7 @@ public sealed partial class JobModel
 
     /// <summary>Applies another shard's report on the status of a job that this shard subscribed to.</summary>
     public string DependencyChanged(
-        ulong number,
+        IReadOnlyList<ulong> numbers,
         ulong version,
         DependencyStatus status,
         bool wasCancelled,
@@ -82,11 +96,13 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
-        if (
-            _dependencies.GetValueOrDefault(number) is { IsInUse: true, IsFinal: false, Job: null } dependency
-            && version > dependency.Version
-        )
+        foreach (ulong number in numbers.Take(HasLastingSubscriptions ? numbers.Count : 1))
         {
+            if (
+                _dependencies.GetValueOrDefault(number) is not { IsInUse: true, IsFinal: false, Job: null } dependency
+                || version <= dependency.Version
+            )
+                continue;
             dependency.Version = version;
             Change(dependency, status, wasCancelled, result);
         }
@@ -170,9 +186,10 @@ public sealed partial class JobModel
             return null;
         JobState? end = null;
         job.RunsAfterFailure = runsAfterFailure;
+        job.NamesFirstFailure = () => HasLastingSubscriptions;
         foreach (JobId id in ids)
         {
-            ModelDependency dependency = id.Shard == Shard ? DependencyOn(id.Sequence) : AddDependency(id, null);
+            ModelDependency dependency = id.Shard == Shard ? DependencyOn(id.Sequence) : HasLastingSubscriptions ? _subscriptionsOfCommand[id] : AddDependency(id, null);
             job.Dependencies.Add(dependency);
             dependency.Dependents.Add(job);
             if (!dependency.IsFinal)
@@ -181,7 +198,8 @@ public sealed partial class JobModel
             end ??= failure;
         }
 
-        foreach (ushort shard in ids.Where(id => id.Shard != Shard).Select(id => id.Shard.Value).Distinct().Order())
+        IEnumerable<JobId> untilFinal = ids.Where(id => id.Shard != Shard && !HasLastingSubscriptions);
+        foreach (ushort shard in untilFinal.Select(id => id.Shard.Value).Distinct().Order())
             Send(new ShardId(shard));
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies)
@@ -225,6 +243,8 @@ public sealed partial class JobModel
     {
         var dependency = new ModelDependency(++_sequence, id, job);
         _dependencies.Add(dependency.Number, dependency);
+        if (id.Shard != Shard)
+            _subscriptions.Add(dependency);
         return dependency;
     }
 

@@ -78,7 +78,7 @@ public sealed partial class JobModel
         if (due.Key == HoldEnds)
         {
             _timers.Remove(due);
-            dependency.HeldUntil = null;
+            (dependency.HeldUntil, dependency.Holds) = (null, 0);
             return;
         }
 
@@ -93,13 +93,16 @@ public sealed partial class JobModel
             return;
         }
 
+        if (next.IsRemote)
+        {
+            NotifyShards(dependency, next);
+            return;
+        }
+
         dependency.LastNotified = next;
         if (dependency.IsFinal)
             dependency.Links.Remove(next);
-        if (next.IsRemote)
-            Send(new ShardId((ushort)next.Shard));
-        else
-            Notify(_jobs[next.Dependent], dependency);
+        Notify(_jobs[next.Dependent], dependency);
     }
 
     private void Notify(ModelJob job, ModelDependency dependency)

@@ -30,6 +30,7 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
+        Subscribe(followUps.Select(one => one.Job));
         foreach (ModelFollowUp followUp in followUps)
             EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job, owner);
         TrimAfterFinish(); // a new job may have died immediately
@@ -74,10 +75,16 @@ public sealed partial class JobModel
     /// </summary>
     private void HoldDependencies(IReadOnlyList<ModelFollowUp> followUps)
     {
+        var held = new HashSet<(ShardId, JobId)>();
         foreach ((string name, PlainJob job) in followUps)
         {
             foreach (JobId id in Resolve(job).Where(id => id.Shard == Shard && Find(id.Sequence) is not null))
-                Hold(DependencyOn(id.Sequence), IsOwn(name) ? 0 : JobLimits.DependencyHoldMs);
+            {
+                if (IsOwn(name))
+                    Hold(DependencyOn(id.Sequence), 0);
+                else if (held.Add((ShardOf(name), id)))
+                    HoldForOtherShard(DependencyOn(id.Sequence));
+            }
         }
     }
 
@@ -88,6 +95,7 @@ public sealed partial class JobModel
     {
         if (followUps.Count == 0)
             return "";
+        Subscribe(followUps.Where(one => IsOwn(one.Queue)).Select(one => one.Job));
         var numbers = new List<string>();
         foreach ((string name, PlainJob job) in followUps)
         {

@@ -151,6 +151,7 @@ public sealed partial class JobModel
             _queues.Remove(queue.Name);
             Coverage.Add("queues removed with their last job");
         }
+        EndUnusedSubscriptions();
     }
 
     /// <summary>

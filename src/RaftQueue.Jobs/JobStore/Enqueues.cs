@@ -59,7 +59,7 @@ internal sealed class Enqueues(
         if (_entry.NeedsResult && !command.Single)
             writer.WriteRowsStart(command.Count);
         if (command.HasDependencies)
-            FindReferenced(command);
+            PrepareDependencies(command);
         ulong owner = schedule is null ? _state.Caller.Owner : 0;
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
@@ -238,18 +238,22 @@ internal sealed class Enqueues(
         return false;
     }
 
-    private void FindReferenced(scoped in EnqueueCommand command)
+    /// <summary>Subscribes to the dependencies in other shards, and finds the jobs that later jobs of the command depend on.</summary>
+    private void PrepareDependencies(scoped in EnqueueCommand command)
     {
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
+            dependents.Subscriptions.Want(spec.DependsOn);
             for (var each = new DependencyList(spec.DependsOn); each.MoveNext(); )
             {
                 if (each.Current.Slot == 0)
                     _referenced.Add(each.Current.EarlierJob);
             }
         }
+
+        dependents.Subscriptions.Begin(holdsJobs: static _ => true);
     }
 
     /// <summary>
@@ -371,7 +375,7 @@ internal sealed class Enqueues(
         // This job is enqueued already finished. If a later job in this command depends on it, keep it out of the dead-letter
         // queue, so that the dependency can still be resolved.
         if (_referenced.Contains(_earlier.Count))
-            dependents.Hold(id, durationMs: 0);
+            dependents.Hold(id);
         lifecycle.Finish(queue, slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
         return slot;
     }

@@ -59,15 +59,19 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// </summary>
     public void HoldDependencies(ReadOnlySpan<byte> followUps)
     {
+        HashSet<(ShardId, JobId)>? held = null; // Each shard subscribes to a job once, which ends one hold.
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
         {
             if (each.Current.Job.DependsOn.IsEmpty)
                 continue;
-            long durationMs = _state.IsOwn(each.Current.Queue) ? 0 : JobLimits.DependencyHoldMs;
             foreach (JobId id in dependents.Resolve(each.Current.Job.DependsOn, earlier: []))
             {
-                if (_state.TryFind(id, out _))
-                    dependents.Hold(id, durationMs);
+                if (!_state.TryFind(id, out _))
+                    continue;
+                if (_state.IsOwn(each.Current.Queue))
+                    dependents.Hold(id);
+                else if ((held ??= []).Add((_state.ShardOf(each.Current.Queue), id)))
+                    dependents.HoldForOtherShard(id);
             }
         }
     }
@@ -82,6 +86,13 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         if (_entry.NeedsResult)
             writer.WriteArrayHeader(each.Count);
         JobId? parent = _state.Successors.IsEnabled ? new JobId(ended.Sequence, _state.Shard, ended.Slot) : null;
+        for (var local = new FollowUp.Reader(followUps); local.MoveNext(); )
+        {
+            if (_state.IsOwn(local.Current.Queue))
+                dependents.Subscriptions.Want(local.Current.Job.DependsOn);
+        }
+
+        dependents.Subscriptions.Begin(holdsJobs: static _ => false);
         bool areAllLocal = true;
         while (each.MoveNext())
         {
@@ -109,6 +120,14 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         if (!FollowUpsCommand.TryRead(body, out FollowUpsCommand command))
             return ResultCode.InvalidCommand;
         ulong owner = _state.Root.ClusterVersion >= ClusterVersions.AccessTokens ? command.Owner : 0;
+        ShardId? sender = null;
+        for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
+        {
+            sender = each.Current.Job.Parent?.Shard;
+            dependents.Subscriptions.Want(each.Current.Job.DependsOn);
+        }
+
+        dependents.Subscriptions.Begin(holdsJobs: shard => shard == sender);
         for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
             EnqueueOne(ref each.Current, owner);
         return ResultCode.Ok;

@@ -70,6 +70,7 @@ public sealed partial class JobStore
         }
 
         _bulk.Advance();
+        _dependents.Subscriptions.EndUnused();
         EndEntry(header, entryBytes);
     }
 

@@ -74,7 +74,7 @@ public sealed partial class JobStore : IDisposable
         _dependencyChanges = new DependencyChanges(_state, _states, _lifecycle, _current, _dependents, _jobCommands);
         _deadLetters = new DeadLetters(_state, _lifecycle, _enqueues, _views);
         _moved = new MovedJobs(_state, _states, _lifecycle, _enqueues, _views);
-        _outbox = new Outbox(_state, _current, _deadLetters, _moved);
+        _outbox = new Outbox(_state, _current, _deadLetters, _moved, _dependents.Subscriptions);
         _followUps = new FollowUps(_state, _enqueues, _current, _dependents);
         _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps);
         _bulk = new BulkOperations(_state, _lifecycle, _current, _jobCommands, _moved, _readAhead);

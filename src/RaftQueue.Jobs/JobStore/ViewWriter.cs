@@ -115,7 +115,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         if (!parts.HasFlag(JobParts.Error))
             writer.WriteNil();
         else
-            writer.WriteStringOrNil(job.EndedByDependency ? _state.Dependencies.ErrorOf(job) : run.LastError);
+            writer.WriteStringOrNil(job.EndedByDependency ? DependencyError.Of(_state, job) : run.LastError);
         writer.WriteBool(job.Has(JobFlags.CancelRequested));
         WriteAttempts(writer, parts.HasFlag(JobParts.Attempts) ? run.AttemptCount : 0);
         if (job.State != JobState.Leased)

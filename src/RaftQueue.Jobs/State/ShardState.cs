@@ -121,6 +121,9 @@ internal sealed class ShardState
     /// <summary>Returns whether the rules of one of the <see cref="ClusterVersions"/> apply.</summary>
     public bool Supports(byte version) => Root.ClusterVersion >= version;
 
+    /// <inheritdoc cref="ClusterVersions.LastingSubscriptions"/>
+    public bool HasLastingSubscriptions => Root.ClusterVersion >= ClusterVersions.LastingSubscriptions;
+
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 
     /// <summary>

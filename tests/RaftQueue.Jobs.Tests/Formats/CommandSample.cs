@@ -136,14 +136,14 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             CommandType.MovedJob => [new(Message(Pack(Other, origin, job, yes)))],
             CommandType.FollowUps => [new(Message(Pack(ModelFollowUp.Encode(s_followUps), 7)), "/1/0")],
             CommandType.LimitPermits => [new(Message(Pack("open", 1, null, 2, 0, 0, 0)))],
-            CommandType.Await => [new(Bodies.Await(new ShardId(1), awaited, s_key), "/1/1")],
+            CommandType.Await => [new(Bodies.Await(new ShardId(1), awaited, s_key, AwaitMode.Lasting), "/1/1")],
             CommandType.DependencyChanged =>
             [
-                new(Bodies.DependencyChanged(remote.Number, 1, DependencyStatus.Failed, false, null)),
+                new(Bodies.DependencyChanged(remote.Number, 1, DependencyStatus.Failed, false, null, otherNumbers: [9]), "/1/5"),
             ],
             CommandType.HoldDependencies =>
             [
-                Rows(Bodies.HoldDependencies(state.Parent, state.Dead with { Sequence = 999 }), "/1/1"),
+                Rows(Bodies.EndHolds(state.Parent, state.Dead with { Sequence = 999 }), "/1/1"),
             ],
             CommandType.Delivered => [new(Bodies.Delivered(state.Awaiting.From, new JobId(1, new ShardId(1), 1)))],
             CommandType.PauseDelivery => [new(DeliveryPauseTests.Pause(holder: 1, durationMs: 100))],

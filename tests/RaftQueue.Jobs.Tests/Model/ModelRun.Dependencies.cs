@@ -18,6 +18,9 @@ public sealed partial class ModelRun
     // This list holds those numbers.
     private readonly List<ulong> _remoteWaits = [];
 
+    // The subscriptions that the other shard has begun.
+    private readonly List<Dependency> _subscribers = [];
+
     /// <summary>Adds random dependencies to one job in three.</summary>
     /// <param name="earlierJobs">
     /// The number of jobs that precede this one in the same enqueue, or null if it is not part of an enqueue.
@@ -75,9 +78,16 @@ public sealed partial class ModelRun
         if (choices.OneIn(6))
         {
             JobId[] held = [AnyJob(choices), AnyJob(choices)];
-            Add(CommandType.HoldDependencies, Bodies.HoldDependencies(held), () =>
-                _model.HoldDependencies([.. held.Select(id => id.Sequence)])
+            bool ends = choices.OneIn(3);
+            Add(CommandType.HoldDependencies, ends ? Bodies.EndHolds(held) : Bodies.HoldDependencies(held), () =>
+                _model.HoldDependencies([.. held.Select(id => id.Sequence)], ends)
             );
+            return;
+        }
+
+        if (_subscribers.Count > 0 && choices.OneIn(5))
+        {
+            Await([_subscribers[choices.Below(_subscribers.Count)]], key, AwaitMode.End);
             return;
         }
 
@@ -98,9 +108,8 @@ public sealed partial class ModelRun
                 );
             }
 
-            Add(CommandType.Await, Bodies.Await(OtherShard, [.. jobs], key), () =>
-                _model.Await(OtherShard, jobs.ConvertAll(one => (one.Sequence, one.Number)), key)
-            );
+            _subscribers.AddRange(jobs);
+            Await(jobs, key, choices.Of(AwaitMode.UntilFinal, AwaitMode.Lasting, AwaitMode.LastingAfterHold));
             return;
         }
 
@@ -109,19 +118,25 @@ public sealed partial class ModelRun
                 ? 1 + (ulong)choices.Below(50)
                 : _remoteWaits[choices.Below(_remoteWaits.Count)];
         DependencyStatus status = choices.OneIn(2) ? DependencyStatus.Failed : choices.Of(Enum.GetValues<DependencyStatus>());
-        Report(number, (ulong)(_index + choices.Below(4)), status, choices.OneIn(3), choices.Of(null, "\"there\"", "7"), key);
+        ulong[] numbers = [number, .. _remoteWaits.Where(_ => choices.OneIn(4))];
+        Report(numbers, (ulong)(_index + choices.Below(4)), status, choices.OneIn(3), choices.Of(null, "\"there\"", "7"), key);
     }
 
+    private void Await(List<Dependency> jobs, (int, int)? key, AwaitMode mode) =>
+        Add(CommandType.Await, Bodies.Await(OtherShard, [.. jobs], key, mode), () =>
+            _model.Await(OtherShard, jobs.ConvertAll(one => (one.Sequence, one.Number)), key, mode)
+        );
+
     private void Report(
-        ulong number,
+        ulong[] numbers,
         ulong version,
         DependencyStatus status,
         bool wasCancelled,
         string? result,
         (int, int)? key = null
     ) =>
-        Add(CommandType.DependencyChanged, Bodies.DependencyChanged(number, version, status, wasCancelled, result, key), () =>
-            _model.DependencyChanged(number, version, status, wasCancelled, result, key)
+        Add(CommandType.DependencyChanged, Bodies.DependencyChanged(numbers[0], version, status, wasCancelled, result, key, numbers[1..]), () =>
+            _model.DependencyChanged(numbers, version, status, wasCancelled, result, key)
         );
 
     /// <summary>
@@ -133,7 +148,7 @@ public sealed partial class ModelRun
         if (message.Type != CommandType.Await)
             return;
         Assert.True(AwaitCommand.TryRead(message.Body, out AwaitCommand command));
-        while (command.TryNext(out Dependency one))
+        while (command.Mode != AwaitMode.End && command.TryNext(out Dependency one))
             _remoteWaits.Add(one.Number);
     }
 
@@ -143,6 +158,9 @@ public sealed partial class ModelRun
     /// </summary>
     private void DrainShardMessages()
     {
+        if (_subscribers.Count > 0)
+            Await([.. _subscribers], key: null, AwaitMode.End);
+        _subscribers.Clear();
         do
         {
             foreach (ShardMessage message in _local.Store.Messages())
@@ -152,7 +170,7 @@ public sealed partial class ModelRun
             }
 
             foreach (ulong number in _remoteWaits)
-                Report(number, ulong.MaxValue, DependencyStatus.Lost, wasCancelled: false, result: null);
+                Report([number], ulong.MaxValue, DependencyStatus.Lost, wasCancelled: false, result: null);
             _remoteWaits.Clear();
             Tick();
             while (_local.Store.HasDueWork)

@@ -244,12 +244,12 @@ public static class Bodies
     /// Encodes another shard's request to be notified about local jobs that its own jobs depend on. Each dependency carries the
     /// number by which that shard identifies it.
     /// </summary>
-    public static byte[] Await(Primitives.ShardId from, Dependency[] jobs, (int Key, int Body)? idempotency = null) =>
+    public static byte[] Await(Primitives.ShardId from, Dependency[] jobs, (int Key, int Body)? idempotency = null, AwaitMode mode = AwaitMode.UntilFinal) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
                 Envelope(idempotency).WriteStart(writer, 2);
-                AwaitCommand.WriteContent(writer, from, jobs);
+                AwaitCommand.WriteContent(writer, from, jobs, mode);
             }
         );
 
@@ -259,7 +259,8 @@ public static class Bodies
         DependencyStatus status,
         bool wasCancelled,
         string? result,
-        (int Key, int Body)? idempotency = null
+        (int Key, int Body)? idempotency = null,
+        ulong[]? otherNumbers = null
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
@@ -267,6 +268,7 @@ public static class Bodies
                 Envelope(idempotency).WriteStart(writer, 2);
                 new DependencyChangedCommand
                 {
+                    OtherNumbers = otherNumbers,
                     Number = number,
                     Version = version,
                     Status = status,
@@ -278,6 +280,9 @@ public static class Bodies
 
     public static byte[] HoldDependencies(params JobId[] jobs) =>
         Command.Encode((in MessagePackWriter writer) => HoldDependenciesCommand.Write(writer, jobs));
+
+    public static byte[] EndHolds(params JobId[] jobs) =>
+        Command.Encode((in MessagePackWriter writer) => HoldDependenciesCommand.Write(writer, jobs, ends: true));
 
     /// <summary>Encodes the confirmation that an outbox message was delivered.</summary>
     /// <param name="id">The dead job that was sent.</param>

@@ -41,6 +41,12 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     public long? HeldUntil { get; set; }
 
+    /// <summary>The number of announced enqueues in other shards whose subscriptions have not arrived.</summary>
+    public int Holds { get; set; }
+
+    /// <summary>For a dependency in another shard: the message that begins a lasting subscription.</summary>
+    public ModelMessage? Subscription { get; set; }
+
     /// <summary>The jobs of this shard that depend on the job and still exist.</summary>
     public HashSet<ModelJob> Dependents { get; } = [];
 
@@ -48,7 +54,7 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     public bool IsFinal => HasSucceeded || Status == DependencyStatus.Lost;
 
-    public bool IsInUse => Dependents.Count > 0 || Links.Count > 0 || LastNotified is not null || HeldUntil is not null;
+    public bool IsInUse => Dependents.Count > 0 || Links.Count > 0 || LastNotified is not null || HeldUntil is not null || Subscription is { IsDelivered: false };
 
     /// <summary>
     /// Returns the text that describes this dependency in the <c>dependencies</c> field of a job that depends on it.

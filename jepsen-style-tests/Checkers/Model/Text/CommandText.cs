@@ -148,7 +148,7 @@ internal static class CommandText
             default:
                 Require.Readable(DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed));
                 return model.DependencyChanged(
-                    changed.Number,
+                    [changed.Number, .. changed.OtherNumbers],
                     changed.Version,
                     changed.Status,
                     changed.WasCancelled,
@@ -239,7 +239,7 @@ internal static class CommandText
         var sequences = new List<ulong>();
         for (var each = new DependencyList(command.Jobs); each.MoveNext(); )
             sequences.Add(each.Current.Sequence);
-        return model.HoldDependencies(sequences);
+        return model.HoldDependencies(sequences, command.Ends);
     }
 
     private static string Await(JobModel model, ReadOnlySpan<byte> body)
@@ -248,7 +248,7 @@ internal static class CommandText
         var jobs = new List<(ulong Sequence, ulong Number)>();
         while (command.TryNext(out Dependency one))
             jobs.Add((one.Sequence, one.Number));
-        return model.Await(command.Shard, jobs, KeyOf(command.Envelope));
+        return model.Await(command.Shard, jobs, KeyOf(command.Envelope), command.Mode);
     }
 
     private static string PutSchedule(JobModel model, ReadOnlySpan<byte> body)

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Subscribes another shard to jobs in this shard that its jobs depend on: <c>[ envelope, [ shard, [ dependency, … ] ] ]</c>.
-/// Each <see cref="Dependency"/> has a subscription number.
+/// Subscribes another shard to jobs in this shard that its jobs depend on, or ends such subscriptions:
+/// <c>[ envelope, [ shard, [ dependency, … ] ; mode ] ]</c>. Each <see cref="Dependency"/> has a subscription number.
 /// </summary>
 public ref struct AwaitCommand
 {
@@ -21,24 +21,36 @@ public ref struct AwaitCommand
     /// <summary>The subscribing shard.</summary>
     public ShardId Shard { get; private set; }
 
+    public AwaitMode Mode { get; private set; }
+
     /// <summary>
     /// Writes the command without its envelope (the header that holds the idempotency key), which is added when the message is
     /// sent to the other shard.
     /// </summary>
-    public static void WriteContent(in MessagePackWriter writer, ShardId shard, ReadOnlySpan<Dependency> dependencies)
+    public static void WriteContent(in MessagePackWriter writer, ShardId shard, ReadOnlySpan<Dependency> dependencies, AwaitMode mode = AwaitMode.UntilFinal)
     {
-        writer.WriteRecordHeader(RequiredContentFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteInt64(shard.Value);
         writer.WriteArrayHeader(dependencies.Length);
         foreach (Dependency dependency in dependencies)
             dependency.Write(writer);
+        if (record.BeginOptional(mode != AwaitMode.UntilFinal))
+            writer.WriteInt64((byte)mode);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out AwaitCommand command)
     {
-        command = default;
-        if (!CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out command.Envelope))
-            return false;
+        AwaitCommand read = default;
+        bool isRead =
+            CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out read.Envelope)
+            && TryReadContent(ref reader, ref read)
+            && reader.TryEndRecord(rest);
+        command = read;
+        return isRead;
+    }
+
+    internal static bool TryReadContent(scoped ref MessagePackReader reader, scoped ref AwaitCommand command)
+    {
         if (!reader.TryReadRecordHeader(RequiredContentFields, out int contentRest))
             return false;
         if (!reader.TryReadInt32(out int shard) || shard is < 0 or > ushort.MaxValue)
@@ -54,7 +66,10 @@ public ref struct AwaitCommand
                 return false;
         }
 
-        return reader.TryEndRecord(contentRest) && reader.TryEndRecord(rest);
+        AwaitMode mode = AwaitMode.UntilFinal;
+        bool isRead = reader.TryReadAbsent(ref contentRest) || reader.TryReadEnum(out mode);
+        command.Mode = mode;
+        return isRead && reader.TryEndRecord(contentRest);
     }
 
     public bool TryNext(out Dependency dependency)

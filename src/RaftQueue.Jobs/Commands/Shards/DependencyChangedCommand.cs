@@ -4,10 +4,13 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// Another shard reports the status of a job that this shard subscribed to with an <see cref="AwaitCommand"/>:
-/// <c>[ envelope, [ number, version, status, wasCancelled, result ] ]</c>.
+/// <c>[ envelope, [ number, version, status, wasCancelled, result ; otherNumbers ] ]</c>.
 /// </summary>
 public ref struct DependencyChangedCommand
 {
+    /// <summary>The maximum number of subscriptions that one report applies to.</summary>
+    public const int MaxNumbers = 1_000;
+
     private const int RequiredFields = 2;
     private const int RequiredContentFields = 5;
 
@@ -28,17 +31,25 @@ public ref struct DependencyChangedCommand
     /// <summary>The job's result as JSON text, or empty if it has none.</summary>
     public ReadOnlySpan<byte> Result;
 
+    /// <summary>Further subscriptions to the same job that the report applies to, so that its result is sent only once.</summary>
+    public ReadOnlySpan<ulong> OtherNumbers;
+
     /// <summary>
     /// Writes the command without its idempotency envelope, which is added when the message is sent to the other shard.
     /// </summary>
     public readonly void WriteContent(in MessagePackWriter writer)
     {
-        writer.WriteRecordHeader(RequiredContentFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteUInt64(Number);
         writer.WriteUInt64(Version);
         writer.WriteInt64((byte)Status);
         writer.WriteBool(WasCancelled);
         writer.WriteBinaryOrNil(Result);
+        if (!record.BeginOptional(!OtherNumbers.IsEmpty))
+            return;
+        writer.WriteArrayHeader(OtherNumbers.Length);
+        foreach (ulong number in OtherNumbers)
+            writer.WriteUInt64(number);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out DependencyChangedCommand command)
@@ -51,7 +62,24 @@ public ref struct DependencyChangedCommand
             && reader.TryReadEnum(out command.Status)
             && reader.TryReadBool(out command.WasCancelled)
             && reader.TryReadBinaryOrNil(out command.Result)
+            && (reader.TryReadAbsent(ref contentRest) || TryReadNumbers(ref reader, out command.OtherNumbers))
             && reader.TryEndRecord(contentRest)
             && reader.TryEndRecord(rest);
+    }
+
+    private static bool TryReadNumbers(scoped ref MessagePackReader reader, out ReadOnlySpan<ulong> numbers)
+    {
+        numbers = default;
+        if (!reader.TryReadArrayHeader(out int count) || count >= MaxNumbers)
+            return false;
+        ulong[] read = new ulong[count];
+        for (int i = 0; i < count; i++)
+        {
+            if (!reader.TryReadUInt64(out read[i]))
+                return false;
+        }
+
+        numbers = read;
+        return true;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class DependencyChanges(
         DependencyRecord record = _state.Dependencies[recordSlot];
         if (link.IsRemote)
         {
-            dependents.Report(link, record);
+            NotifyShards(timer, link, record);
             return;
         }
 
@@ -61,5 +61,24 @@ internal sealed class DependencyChanges(
             previous == UnmetDependency.Failed && record.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
         if (wasRetried && job.EndedByDependency)
             commands.TryRetry(queue, slot, job.Sequence);
+    }
+
+    /// <summary>
+    /// Reports the status to a subscription of another shard and to those that follow it, in one message per shard. Each
+    /// subscription counts as one timer of the entry.
+    /// </summary>
+    private void NotifyShards(in TreeEntry timer, DependencyLink link, in DependencyRecord record)
+    {
+        List<DependencyLink> links = [link];
+        int maxLinks = _state.HasLastingSubscriptions ? Commands.DependencyChangedCommand.MaxNumbers : 1;
+        while (
+            links.Count < maxLinks
+            && _state.Dependencies.TryNextLink(timer.Value, ref link)
+            && _state.Dependencies.TryTakeNext(timer, out _, out link)
+        )
+            links.Add(link);
+        _entry.TimersLeft = Math.Max(0, _entry.TimersLeft - (links.Count - 1));
+        foreach (IGrouping<ushort, ulong> shard in links.GroupBy(one => one.Shard.Value, one => one.Dependent).OrderBy(group => group.Key))
+            dependents.Report(new Primitives.ShardId(shard.Key), [.. shard], record);
     }
 }

@@ -14,6 +14,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
 {
     private readonly Dependencies _dependencies = state.Dependencies;
 
+    public Subscriptions Subscriptions { get; } = new(state);
+
     /// <summary>Finds the first dependency that does not exist or has moved. Other shards are not checked.</summary>
     /// <param name="dependsOn">See <see cref="DependencyList"/>.</param>
     /// <param name="earlierJobs">How many jobs precede the dependent in its command.</param>
@@ -72,29 +74,31 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     /// <summary>Links a job to more dependencies, and returns its new <see cref="StoredDependencies"/>.</summary>
     /// <param name="dependent">The job.</param>
     /// <param name="stored">The dependencies that the job already has.</param>
-    /// <param name="ids">The dependencies to add.</param>
+    /// <param name="ids">The dependencies to add. <see cref="Subscriptions"/> must have begun for those in other shards.</param>
     /// <param name="runsAfterFailure">The job has <c>onDependencyFailure: run</c>.</param>
     /// <param name="end">The state in which the job must end because a new dependency has already failed, if any.</param>
     public byte[] Link(in JobId dependent, StoredDependencies stored, List<JobId> ids, bool runsAfterFailure, out JobState? end)
     {
         end = null;
         var records = new List<long>(ids.Count);
-        var remote = new List<Dependency>();
+        var untilFinal = new List<(JobId, ulong)>();
         foreach (JobId id in ids)
         {
-            bool isLocal = id.Shard == _state.Shard;
-            long slot = isLocal ? FindOrAdd(id) : Add(id, DependencyIndexing.ByNumber, DependencyStatus.Pending);
-            DependencyRecord record = _dependencies[slot];
-            if (!isLocal)
-                remote.Add(
-                    new Dependency
-                    {
-                        Sequence = id.Sequence,
-                        Slot = id.Slot,
-                        Shard = id.Shard.Value,
-                        Number = record.Number,
-                    }
-                );
+            long slot;
+            if (id.Shard == _state.Shard)
+            {
+                slot = FindOrAdd(id);
+            }
+            else if (_state.HasLastingSubscriptions)
+            {
+                slot = Subscriptions.SlotOf(id);
+            }
+            else
+            {
+                slot = Add(id, DependencyIndexing.ByNumber, DependencyStatus.Pending);
+                untilFinal.Add((id, _dependencies[slot].Number));
+            }
+
             var link = DependencyLink.OfJob(slot, dependent.Sequence, dependent.Slot, runsAfterFailure);
             _dependencies.AddDependent(slot, link);
             _state.Successors.Add(id, dependent);
@@ -103,7 +107,8 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             records.Add(slot);
         }
 
-        Subscribe(remote);
+        if (untilFinal.Count > 0)
+            Subscriptions.Send(untilFinal, static _ => AwaitMode.UntilFinal);
         return stored.Append(records, runsAfterFailure);
     }
 
@@ -142,10 +147,19 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     }
 
     /// <summary>
-    /// Retains the outcome of a job of this shard for <paramref name="durationMs"/>, as if it had dependents, because a job that
-    /// depends on it is about to be enqueued.
+    /// Retains the outcome of a job of this shard until the current command ends, as if it had dependents, because the command is
+    /// about to enqueue one.
     /// </summary>
-    public void Hold(in JobId id, long durationMs) => _dependencies.Hold(FindOrAdd(id), _entry.Now + durationMs);
+    public void Hold(in JobId id) => _dependencies.Hold(FindOrAdd(id), _entry.Now);
+
+    /// <summary>Like <see cref="Hold"/>, until the subscription of a dependent in another shard arrives.</summary>
+    public void HoldForOtherShard(in JobId id)
+    {
+        if (_state.HasLastingSubscriptions)
+            _dependencies.BeginHold(FindOrAdd(id), _entry.Now);
+        else
+            _dependencies.Hold(FindOrAdd(id), _entry.Now + JobLimits.DependencyHoldMs);
+    }
 
     public ResultCode ApplyHold(ReadOnlySpan<byte> body)
     {
@@ -158,8 +172,10 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         for (int i = 0; each.MoveNext(); i++)
         {
             JobId id = IdOf(each.Current) with { Shard = _state.Shard };
-            if (IsAvailable(id))
-                Hold(id, JobLimits.DependencyHoldMs);
+            if (command.Ends && _state.HasLastingSubscriptions)
+                EndHold(id);
+            else if (IsAvailable(id))
+                HoldForOtherShard(id);
             else
                 missing.Add(i);
         }
@@ -175,15 +191,22 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
 
     /// <summary>
     /// Subscribes another shard to the status of jobs in this shard that its own jobs depend on. A job whose outcome is no longer
-    /// known is reported as <c>Lost</c>.
+    /// known is reported as <c>Lost</c>. The command can also end subscriptions, see <see cref="AwaitMode"/>.
     /// </summary>
     public ResultCode ApplyAwait(ReadOnlySpan<byte> body)
     {
         if (!AwaitCommand.TryRead(body, out AwaitCommand command))
             return ResultCode.InvalidCommand;
+        AwaitMode mode = _state.HasLastingSubscriptions ? command.Mode : AwaitMode.UntilFinal;
         while (command.TryNext(out Dependency one))
         {
             var id = new JobId(one.Sequence, _state.Shard, one.Slot);
+            if (mode == AwaitMode.End)
+            {
+                _dependencies.RemoveShard(id, command.Shard, one.Number);
+                continue;
+            }
+
             current.TryTouch(id.Slot, id.Sequence, out _, out _);
             long slot = FindOrAdd(id);
             var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
@@ -194,8 +217,12 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
                 _dependencies.Hold(slot, _entry.Now);
             else
                 _dependencies.AddShard(slot, link);
+            if (mode != AwaitMode.UntilFinal && record.Indexing == DependencyIndexing.Current)
+                _dependencies.MarkAwaited(id, command.Shard, one.Number);
+            if (mode == AwaitMode.LastingAfterHold)
+                _dependencies.EndHold(slot, _entry.Now);
             if (record.Status != DependencyStatus.Pending)
-                Report(link, record);
+                Report(command.Shard, [one.Number], record);
         }
 
         return ResultCode.Ok;
@@ -205,23 +232,31 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     {
         if (!DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed))
             return ResultCode.InvalidCommand;
-        _dependencies.Report(changed.Number, changed.Version, changed.Status, changed.WasCancelled, changed.Result, _entry.Now);
+        bool isLasting = _state.HasLastingSubscriptions;
+        _dependencies.Report([changed.Number, .. isLasting ? changed.OtherNumbers : []], changed, sharesResult: isLasting, _entry.Now);
         return ResultCode.Ok;
     }
 
-    /// <summary>Sends the status of a job of this shard to a shard that has subscribed to it.</summary>
-    public void Report(in DependencyLink link, in DependencyRecord record)
+    /// <summary>Sends the status of a job of this shard to the subscriptions of one other shard.</summary>
+    public void Report(ShardId shard, ReadOnlySpan<ulong> numbers, in DependencyRecord record)
     {
         using var body = new PooledBuffer();
         new DependencyChangedCommand
         {
-            Number = link.Dependent,
+            Number = numbers[0],
+            OtherNumbers = numbers[1..],
             Version = _state.Root.LastSequence, // Increases with every message, so the receiver can ignore stale reports.
             Status = record.Status,
             WasCancelled = record.WasCancelled,
             Result = _dependencies.ReadResult(record),
         }.WriteContent(new MessagePackWriter(body));
-        _state.Send(link.Shard, CommandType.DependencyChanged, body.WrittenSpan);
+        _state.Send(shard, CommandType.DependencyChanged, body.WrittenSpan);
+    }
+
+    private void EndHold(in JobId id)
+    {
+        if (_dependencies.TryFindCurrent(id.Sequence, out long slot) && _dependencies[slot].Job == id)
+            _dependencies.EndHold(slot, _entry.Now);
     }
 
     /// <summary>
@@ -281,18 +316,5 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
             },
             result
         );
-    }
-
-    /// <summary>
-    /// Subscribes to the outcomes of dependencies that belong to other shards, by sending one message to each of those shards.
-    /// </summary>
-    private void Subscribe(List<Dependency> remote)
-    {
-        foreach (IGrouping<int, Dependency> shard in remote.GroupBy(one => one.Shard).OrderBy(group => group.Key))
-        {
-            using var body = new PooledBuffer();
-            AwaitCommand.WriteContent(new MessagePackWriter(body), _state.Shard, [.. shard]);
-            _state.Send(new ShardId((ushort)shard.Key), CommandType.Await, body.WrittenSpan);
-        }
     }
 }

@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
-using System.Text;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
@@ -20,7 +21,7 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     private const long HoldBit = 1L << 47;
 
     // Finds dependency records. Each entry is (lookup key, kind of key, record slot), where the key is either a job's sequence
-    // number or the record's own number.
+    // number or the record's own number. The tree also marks the jobs with dependents in other shards (DependencyLink.MarkOf).
     private readonly OrderedTree _index = new(pages, PageNumber.Root, header);
     private readonly OrderedTree _links = new(pages, PageNumber.Root, header + OrderedTree.HeaderSize);
     private readonly RecordSlab _records = new(
@@ -29,6 +30,15 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         header + (3 * OrderedTree.HeaderSize),
         Marshal.SizeOf<DependencyRecord>()
     );
+
+    // Finds the records of other shards' jobs that share a result. Each entry is (hash of the result, 0, record slot).
+    private readonly OrderedTree _results = new(pages, PageNumber.Root, header + (3 * OrderedTree.HeaderSize) + RecordSlab.HeaderSize);
+
+    /// <summary>
+    /// The records that the current entry has freed and that were indexed by number. <see cref="Subscriptions"/> ends their
+    /// subscriptions and clears the list before the entry ends.
+    /// </summary>
+    public List<(JobId Job, ulong Number)> Freed { get; } = [];
 
     public UnmetDependencies Unmet { get; } = new(new OrderedTree(pages, PageNumber.Root, header + (2 * OrderedTree.HeaderSize)));
 
@@ -42,20 +52,6 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     /// numbers that are 2^48 apart are never in use at the same time.
     /// </summary>
     public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxTime);
-
-    /// <summary>Returns the <c>error</c> of a job that ended because of a dependency, which names that dependency.</summary>
-    public byte[] ErrorOf(in JobRecord job)
-    {
-        UnmetDependency unmet = Unmet.Worst(job.Sequence, out long slot);
-        if (unmet is UnmetDependency.None or UnmetDependency.Pending)
-            return "a dependency had failed"u8.ToArray();
-        DependencyRecord record = this[slot];
-        string what =
-            unmet == UnmetDependency.Lost ? "no longer exists"
-            : record.WasCancelled ? "was cancelled"
-            : "died";
-        return Encoding.ASCII.GetBytes($"dependency {record.Job} {what}");
-    }
 
     /// <summary>Whether any job, of this shard or another, depends on this job or is about to.</summary>
     public bool HasDependents(ulong sequence) => TryFirstIndexed(sequence, out _);
@@ -118,27 +114,36 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     }
 
     /// <summary>
-    /// Applies a status update for a dependency from the shard that stores that job. The update is ignored if this shard no
-    /// longer tracks the dependency, or already has its final status or a newer update.
+    /// Applies a status update from the shard that stores a dependency to the records with the given numbers. A record ignores
+    /// the update if it already has its final status or a newer update. If <paramref name="sharesResult"/> is set, all records
+    /// with the same result refer to one copy of it.
     /// </summary>
-    public void Report(
-        ulong number,
-        ulong version,
-        DependencyStatus status,
-        bool wasCancelled,
-        ReadOnlySpan<byte> result,
-        long now
-    )
+    public void Report(ReadOnlySpan<ulong> numbers, scoped in DependencyChangedCommand report, bool sharesResult, long now)
     {
-        if (!TryFind(number, DependencyIndexing.ByNumber, out long slot))
-            return;
-        DependencyRecord record = this[slot];
-        if (record.IsFinal || version <= record.Version)
-            return;
-        record.Version = version;
-        _records.Write(slot, record);
-        Change(slot, status, wasCancelled, result, now);
+        (BlobRef Blob, long Hash, bool IsShared)? result = null;
+        foreach (ulong number in numbers)
+        {
+            if (!TryFindByNumber(number, out long slot))
+                continue;
+            DependencyRecord record = this[slot];
+            if (record.IsFinal || report.Version <= record.Version)
+                continue;
+            (record.Version, record.Status) = (report.Version, report.Status);
+            if (sharesResult && record.HasSucceeded && !report.Result.IsEmpty)
+            {
+                result = result is { IsShared: true } ? result : FindOrWriteResult(report.Result);
+                (record.Result, record.ResultHash, bool isShared) = result.Value;
+                if (isShared)
+                    _results.Insert(ResultEntry(slot, record));
+            }
+
+            _records.Write(slot, record);
+            Change(slot, report.Status, report.WasCancelled, sharesResult ? default : report.Result, now);
+        }
     }
+
+    /// <summary>Finds the record of a job in another shard by its subscription number.</summary>
+    public bool TryFindByNumber(ulong number, out long slot) => TryFind(number, DependencyIndexing.ByNumber, out slot);
 
     /// <summary>
     /// Subscribes a job of this shard to a dependency. The record is retained until <see cref="RemoveDependent"/> is called.
@@ -165,6 +170,46 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     {
         if (_links.Insert(link.Entry))
             Retain(slot);
+    }
+
+    /// <summary>Records that a job has dependents in another shard, until <see cref="RemoveShard"/> is called.</summary>
+    public void MarkAwaited(in JobId job, ShardId shard, ulong number) => _index.Insert(DependencyLink.MarkOf(job, shard, number));
+
+    /// <summary>Removes whatever remains of another shard's subscription to a job of this shard.</summary>
+    public void RemoveShard(in JobId job, ShardId shard, ulong number)
+    {
+        _index.Remove(DependencyLink.MarkOf(job, shard, number));
+        if (TryFindCurrent(job.Sequence, out long slot) && _links.Remove(DependencyLink.OfShard(slot, shard, number).Entry))
+            Release(slot);
+    }
+
+    /// <summary>
+    /// Retains a record for one enqueue in another shard, until <see cref="EndHold"/> is called or
+    /// <see cref="JobLimits.DependencyHoldMs"/> have passed.
+    /// </summary>
+    public void BeginHold(long slot, long now)
+    {
+        DependencyRecord record = this[slot];
+        // A hold that began in cluster version 1 has not been counted.
+        record.Holds += record.Holds == 0 && record.HeldUntil > now ? 2UL : 1UL;
+        _records.Write(slot, record);
+        Hold(slot, now + JobLimits.DependencyHoldMs);
+    }
+
+    /// <summary>Ends one hold that <see cref="BeginHold"/> began, unless its time has run out.</summary>
+    public void EndHold(long slot, long now)
+    {
+        DependencyRecord record = this[slot];
+        if (record.Holds == 0)
+            return;
+        if (--record.Holds == 0)
+        {
+            timers.Remove(TimerKind.Dependents, record.HeldUntil, record.Number, slot | HoldBit);
+            record.HeldUntil = now;
+            timers.Insert(TimerKind.Dependents, now, record.Number, slot | HoldBit);
+        }
+
+        _records.Write(slot, record);
     }
 
     /// <summary>
@@ -225,7 +270,7 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         if (slot == timer.Value)
             record.IsNotifying = false;
         else
-            record.HeldUntil = 0L;
+            (record.HeldUntil, record.Holds) = (0L, 0);
         _records.Write(slot, record);
         timers.Remove(timer);
         Release(slot);
@@ -272,14 +317,15 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         _records.Write(slot, record);
     }
 
-    private void Retain(long slot)
+    public void Retain(long slot)
     {
         DependencyRecord record = this[slot];
         record.References++;
         _records.Write(slot, record);
     }
 
-    private void Release(long slot)
+    /// <summary>Gives up a reference to a record, and frees the record if that was the last.</summary>
+    public void Release(long slot)
     {
         DependencyRecord record = this[slot];
         if (--record.References > 0)
@@ -288,11 +334,37 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
             return;
         }
 
+        bool isRemote = record.Indexing == DependencyIndexing.ByNumber;
+        if (isRemote)
+            Freed.Add((record.Job, record.Number));
         if (!record.Result.IsNone)
-            blobs.Free(record.Result);
+        {
+            bool isInUse = isRemote && _results.Remove(ResultEntry(slot, record)) && TryFindResult(record.ResultHash, out _);
+            if (!isInUse)
+                blobs.Free(record.Result);
+        }
+
         _index.Remove(IndexEntry(slot, record));
         _records.Free(slot);
     }
+
+    /// <summary>Returns a stored copy of a result. The copy cannot be shared if a different result has the same hash.</summary>
+    private (BlobRef Blob, long Hash, bool IsShared) FindOrWriteResult(ReadOnlySpan<byte> result)
+    {
+        long hash = (long)(StableHash.Hash64(result) & TreeEntry.MaxTime);
+        if (!TryFindResult(hash, out long slot))
+            return (blobs.Write(result), hash, true);
+        return result.SequenceEqual(ReadResult(this[slot])) ? (this[slot].Result, hash, true) : (blobs.Write(result), hash, false);
+    }
+
+    private bool TryFindResult(long hash, out long slot)
+    {
+        bool isFound = _results.TryNext(new TreeEntry(hash, 0, 0), out TreeEntry first) && first.Time == hash;
+        slot = first.Value;
+        return isFound;
+    }
+
+    private static TreeEntry ResultEntry(long slot, in DependencyRecord record) => new(record.ResultHash, 0, slot);
 
     private bool TryFind(ulong sequence, DependencyIndexing indexing, out long slot)
     {

@@ -34,6 +34,10 @@ internal readonly record struct DependencyLink(TreeEntry Entry)
     public static DependencyLink OfJob(long record, ulong dependent, long dependentSlot, bool runsAfterFailure) =>
         new(new TreeEntry(record, (long)(dependent << 1) | (runsAfterFailure ? 1L : 0L), dependentSlot));
 
+    /// <summary>Returns the entry that marks a job as having dependents in another shard. It sorts after the job's records.</summary>
+    public static TreeEntry MarkOf(in JobId job, ShardId shard, ulong number) =>
+        new(Dependencies.Key(job.Sequence), RemoteBit | (long)number, shard.Value);
+
     public static DependencyLink OfShard(long record, ShardId shard, ulong number) =>
         new(new TreeEntry(record, RemoteBit | (long)(number << 1), shard.Value));
 }

@@ -52,6 +52,26 @@ internal struct DependencyRecord
         set => (_jobSequence, _jobShard, _jobSlot) = (value.Sequence, value.Shard.Value, value.Slot);
     }
 
+    /// <summary>
+    /// For a job of this shard, which needs no <see cref="Version"/>: the number of announced enqueues in other shards whose
+    /// subscriptions have not arrived. It is reset at <see cref="HeldUntil"/>.
+    /// </summary>
+    public ulong Holds
+    {
+        readonly get => Version;
+        set => Version = value;
+    }
+
+    /// <summary>
+    /// For a job of another shard that has succeeded, and therefore needs no <see cref="Version"/>: the hash of its result, by
+    /// which the records that share the result find each other.
+    /// </summary>
+    public long ResultHash
+    {
+        readonly get => (long)(Version & TreeEntry.MaxTime);
+        set => Version = (ulong)value;
+    }
+
     public TreeEntry LastNotified
     {
         readonly get => new(0, _notifiedSequence, _notifiedValue);

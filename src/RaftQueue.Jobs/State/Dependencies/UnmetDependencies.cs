@@ -28,6 +28,11 @@ internal sealed class UnmetDependencies(OrderedTree tree)
         return (UnmetDependency)(first.Sequence >> ReasonShift);
     }
 
+    /// <summary>Returns whether any dependency whose record has a number in this range is unmet for this reason.</summary>
+    public bool Any(ulong dependent, UnmetDependency reason, ulong firstNumber, ulong lastNumber = (1UL << ReasonShift) - 1) =>
+        tree.TryNext(Entry(dependent, record: 0, firstNumber, reason), out TreeEntry next)
+        && next.IsBefore(Entry(dependent, TreeEntry.MaxValue, lastNumber, reason));
+
     /// <summary>Records why one dependency of a job is unmet, or that it is met, and returns the previous value.</summary>
     public UnmetDependency Set(ulong dependent, long record, ulong recordNumber, UnmetDependency reason)
     {

@@ -38,7 +38,7 @@ internal sealed class TextMatcher(ShardState state)
     {
         _run.Load(job.Run);
         SearchedBytes += job.Run.IsNone ? 0 : job.Run.Length;
-        ReadOnlySpan<byte> error = job.EndedByDependency ? state.Dependencies.ErrorOf(job) : _run.LastError;
+        ReadOnlySpan<byte> error = job.EndedByDependency ? DependencyError.Of(state, job) : _run.LastError;
         Span<byte> copy = _stored.Take(error.Length);
         error.CopyTo(copy);
         return Contains(copy, text);

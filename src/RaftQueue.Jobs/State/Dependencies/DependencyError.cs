@@ -1,0 +1,29 @@
+using System.Text;
+
+namespace RaftQueue.Jobs.State;
+
+internal static class DependencyError
+{
+    /// <summary>Returns the <c>error</c> of a job that ended because of a dependency, which names that dependency.</summary>
+    public static byte[] Of(ShardState state, in JobRecord job)
+    {
+        UnmetDependency unmet = state.Dependencies.Unmet.Worst(job.Sequence, out long slot);
+        if (unmet is UnmetDependency.None or UnmetDependency.Pending)
+            return "a dependency had failed"u8.ToArray();
+        DependencyRecord record = state.Dependencies[slot];
+        // The age of a record depends on the shard of its job, so the order of dependsOn decides among several failures.
+        if (state.HasLastingSubscriptions && state.Dependencies.Unmet.Any(job.Sequence, unmet, record.Number + 1))
+        {
+            var stored = new StoredDependencies(state.Jobs.Rare(job).DependsOn);
+            int index = 0;
+            do record = state.Dependencies[stored[index++]];
+            while (!state.Dependencies.Unmet.Any(job.Sequence, unmet, record.Number, record.Number));
+        }
+
+        string what =
+            unmet == UnmetDependency.Lost ? "no longer exists"
+            : record.WasCancelled ? "was cancelled"
+            : "died";
+        return Encoding.ASCII.GetBytes($"dependency {record.Job} {what}");
+    }
+}

@@ -12,18 +12,21 @@ namespace RaftQueue.JobService;
 public sealed class LimitService(Node node)
 {
     /// <summary>
-    /// Sets a limit in every shard, or deletes it if <paramref name="limit"/> is null. If some shards did not respond, the call
-    /// can be repeated to update the rest. A limit applies to all queues, so its name must match the caller's queue patterns.
+    /// Sets a limit in every shard, or deletes it if <paramref name="limit"/> is null. A limit applies to all queues, so its name
+    /// must match the caller's queue patterns.
     /// </summary>
-    public async Task<ShardOutcomes> PutAsync(Caller caller, byte[] name, Limit? limit)
+    public Task<ShardOutcomes> PutAsync(Caller caller, byte[] name, Limit? limit)
     {
         caller.RequireQueue(name);
         using var body = new PooledBuffer();
         PutLimitCommand.Write(new MessagePackWriter(body), default, name, limit);
         byte[] command = body.WrittenSpan.ToArray();
-        return new(
-            await Task.WhenAll(node.Shards.Select(shard => node.SubmitAsync(shard, CommandType.PutLimit, command).AsTask()))
-                .ConfigureAwait(false)
+        return new SharedName(node, name).ChangeAsync(
+            claim => PutClaimedAsync(caller, name, CommandEnvelope.WithClaim(command, claim)),
+            async () => new(
+                await Task.WhenAll(node.Shards.Select(shard => node.SubmitOwnedAsync(shard, CommandType.PutLimit, command).AsTask()))
+                    .ConfigureAwait(false)
+            )
         );
     }
 
@@ -52,23 +55,34 @@ public sealed class LimitService(Node node)
 
     /// <summary>
     /// Returns a limit's settings and its running jobs across all shards, as an encoded <see cref="LimitView"/>. They are taken
-    /// from each shard's result of the command that set the limit.
+    /// from the results of the command that set the limit, and from the reads of the shards to which it was passed on.
     /// </summary>
     public static byte[] ViewAfterPut(ShardOutcomes outcomes) =>
         Sum(
-            outcomes.Decided.Select(static outcome =>
-            {
-                bool isRead =
-                    CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader result)
-                    && result.Body.TryReadRecordHeader(2, out _)
-                    && result.Body.TryReadBool(out _);
-                Invariant.That(
-                    isRead & result.Body.TryReadRaw(out ReadOnlySpan<byte> view),
-                    "the result of setting a limit can be read"
-                );
-                return new ReadOnlyMemory<byte>(view.ToArray());
-            })
+            outcomes
+                .Decided.Where(static outcome => !outcome.Result.IsEmpty)
+                .Select(static outcome =>
+                {
+                    MessagePackReader result = new ResourceOutcome(outcome).OpenView();
+                    Invariant.That(result.TryReadRaw(out ReadOnlySpan<byte> view), "the result of setting a limit can be read");
+                    return new ReadOnlyMemory<byte>(view.ToArray());
+                })
+                .Concat(outcomes.Arrivals.Select(static read => read.Result))
         );
+
+    /// <summary>Changes the limit in one shard, which passes the change on to the others, and waits for that.</summary>
+    private async Task<ShardOutcomes> PutClaimedAsync(Caller caller, byte[] name, byte[] command)
+    {
+        // A request in cluster version 1 may have reached only some shards, so the first shard need not have the limit.
+        ReadOutcome[] before = await ReadAsync(caller, name, ReadConsistency.Stale).ConfigureAwait(false);
+        ShardId first = node.Shards[Math.Max(0, Array.FindIndex(before, static read => read.Found))];
+        CommandOutcome put = await node.SubmitOwnedAsync(first, CommandType.PutLimit, command).ConfigureAwait(false);
+        if (put is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
+            return new([put]);
+        bool hasArrived = await new SharedName(node, name).TryAwaitDeliveryAsync(first).ConfigureAwait(false);
+        ReadOutcome[] after = await ReadAsync(caller, name, ReadConsistency.Linearizable).ConfigureAwait(false);
+        return ShardOutcomes.OfPassedOn(put, hasArrived, Array.FindAll(after, read => read.Shard != first));
+    }
 
     /// <summary>
     /// Merges the shards' views of each limit by summing their running jobs. The limit's settings are taken from the first shard

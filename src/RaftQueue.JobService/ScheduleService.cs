@@ -27,36 +27,29 @@ public sealed class ScheduleService(Node node)
     }
 
     /// <summary>
-    /// Creates or replaces a schedule. A schedule that moves to a queue in another shard is deleted in the old shard first, so
-    /// that it does not fire in both, and stays paused if it was. Concurrent calls that all succeed leave exactly one schedule.
+    /// Creates or replaces a schedule. If its new queue is in another shard, the call returns when the schedule has arrived there.
     /// </summary>
-    public async Task<ShardOutcomes> PutAsync(Caller caller, ScheduleDefinition schedule)
+    public Task<ShardOutcomes> PutAsync(Caller caller, ScheduleDefinition schedule)
     {
         (byte[] name, byte[] queue, byte[] command) = (schedule.Name, schedule.Queue, schedule.Body.ToArray());
         caller.RequireQueue(queue);
         ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
-        ShardId[] others = [.. node.Shards.Where(shard => shard != home)];
-        ReadOutcome[] previous = await ReadAsync(name, others, ReadConsistency.Linearizable).ConfigureAwait(false);
-        int unread = Array.FindIndex(previous, static read => !read.Decided);
-        if (unread >= 0)
-            return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
-        RequireQueues(caller, previous);
-        CommandOutcome[] deleted = await DeleteAsync(caller, name, others).ConfigureAwait(false);
-        if (!Array.TrueForAll(deleted, IsOkOrNotFound))
-            return new ShardOutcomes(deleted);
-        bool isPaused = Array.Exists(previous, IsPaused);
-        CommandOutcome put = await PutInShardAsync(caller, home, name, command, isPaused).ConfigureAwait(false);
-        if (
-            IsOk(put)
-            && others.Length > 0
-            && !await TryReconcileAsync(caller, home, name, command, isPaused).ConfigureAwait(false)
-        )
-            put = CommandOutcome.Unknown(home);
-        return new ShardOutcomes([put, .. deleted]);
+        return new SharedName(node, name).ChangeAsync(
+            claim => PutClaimedAsync(caller, claim, home, name, command),
+            () => PutUnclaimedAsync(caller, home, name, command)
+        );
     }
 
-    public async Task<ShardOutcomes> DeleteAsync(Caller caller, byte[] name) =>
-        new(await DeleteAsync(caller, name, node.Shards).ConfigureAwait(false));
+    public Task<ShardOutcomes> DeleteAsync(Caller caller, byte[] name) =>
+        new SharedName(node, name).ChangeAsync(
+            async claim =>
+            {
+                CommandOutcome[] outcomes = await DeleteAsync(caller, name, node.Shards, claim).ConfigureAwait(false);
+                // After a deletion, it does not matter that the claim was superseded in a shard without the schedule.
+                return new(Array.Exists(outcomes, IsOk) ? Array.FindAll(outcomes, static one => one.Code != ResultCode.WrongState) : outcomes);
+            },
+            async () => new(await DeleteAsync(caller, name, node.Shards).ConfigureAwait(false))
+        );
 
     public async Task<ResourceOutcome> PauseAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
         new(await ControlAsync(caller, CommandType.PauseSchedule, name, key).ConfigureAwait(false));
@@ -81,9 +74,78 @@ public sealed class ScheduleService(Node node)
 
     public async Task<ReadOutcome[]> ReadAsync(Caller caller, byte[] name, ReadConsistency consistency)
     {
-        ReadOutcome[] reads = await ReadAsync(name, node.Shards, consistency).ConfigureAwait(false);
+        (ReadOutcome[] reads, bool isDefinite) = await new SharedName(node, name)
+            .FindAsync(
+                () => ReadAsync(name, node.Shards, consistency),
+                all => consistency != ReadConsistency.Stale && Array.TrueForAll(all, static read => read is { Decided: true, Found: false })
+            )
+            .ConfigureAwait(false);
         RequireQueues(caller, reads);
-        return reads;
+        return isDefinite ? reads : [reads[0] with { Decided = false }];
+    }
+
+    /// <summary>Sends the put to the shard that has the schedule, which moves it if necessary, or else to its queue's.</summary>
+    private async Task<ShardOutcomes> PutClaimedAsync(Caller caller, NameClaim claim, ShardId home, byte[] name, byte[] command)
+    {
+        ReadOutcome[] copies = await ReadAsync(name, node.Shards, ReadConsistency.Stale).ConfigureAwait(false);
+        if (Array.Exists(copies, static read => !read.Decided))
+            return new([CommandOutcome.NotApplied(home, NotAppliedReason.CannotRespond)]);
+        RequireQueues(caller, copies);
+        ShardId[] holders = [.. node.Shards.Where((_, i) => copies[i].Found)];
+        ShardId holder = holders.Length == 0 || holders.Contains(home) ? home : holders[0];
+        if (holder != home && await CheckRoomAsync(home).ConfigureAwait(false) is { } refused)
+            return new([refused]);
+
+        // Concurrent requests in cluster version 1 may have left further copies.
+        CommandOutcome[] deleted = await DeleteAsync(caller, name, holders.Except([holder]), claim).ConfigureAwait(false);
+        if (!Array.TrueForAll(deleted, IsOkOrNotFound))
+            return new(deleted);
+        CommandOutcome put = await node.SubmitOwnedAsync(holder, CommandType.PutSchedule, caller.AddTo(CommandEnvelope.WithClaim(command, claim))).ConfigureAwait(false);
+        if (holder == home || !IsOk(put))
+            return new([put]);
+        bool hasArrived = await new SharedName(node, name).TryAwaitDeliveryAsync(holder).ConfigureAwait(false);
+        return ShardOutcomes.OfPassedOn(put, hasArrived, await ReadAsync(name, [home], ReadConsistency.Linearizable).ConfigureAwait(false));
+    }
+
+    /// <summary>Returns the outcome of a put for which a shard has no room, or null if it has room.</summary>
+    private async Task<CommandOutcome?> CheckRoomAsync(ShardId shard)
+    {
+        ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, 0, static (store, _, into) =>
+            {
+                into.Write([(byte)store.CheckRoomForSchedule()]);
+                return true;
+            })
+            .ConfigureAwait(false);
+        if (!read.Decided)
+            return CommandOutcome.NotApplied(shard, NotAppliedReason.CannotRespond);
+        var code = (ResultCode)read.Result.Span[0];
+        return code == ResultCode.Ok ? null : CommandOutcome.Applied(shard, read.Index, code, default);
+    }
+
+    /// <summary>
+    /// Puts a schedule without a claim. With several shards, a schedule that moves is deleted in the old shard first, so that it
+    /// does not fire in both, and stays paused if it was. Concurrent calls that all succeed leave exactly one schedule.
+    /// </summary>
+    private async Task<ShardOutcomes> PutUnclaimedAsync(Caller caller, ShardId home, byte[] name, byte[] command)
+    {
+        ShardId[] others = [.. node.Shards.Where(shard => shard != home)];
+        ReadOutcome[] previous = await ReadAsync(name, others, ReadConsistency.Linearizable).ConfigureAwait(false);
+        int unread = Array.FindIndex(previous, static read => !read.Decided);
+        if (unread >= 0)
+            return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
+        RequireQueues(caller, previous);
+        CommandOutcome[] deleted = await DeleteAsync(caller, name, others).ConfigureAwait(false);
+        if (!Array.TrueForAll(deleted, IsOkOrNotFound))
+            return new ShardOutcomes(deleted);
+        bool isPaused = Array.Exists(previous, IsPaused);
+        CommandOutcome put = await PutInShardAsync(caller, home, name, command, isPaused).ConfigureAwait(false);
+        if (
+            IsOk(put)
+            && others.Length > 0
+            && !await TryReconcileAsync(caller, home, name, command, isPaused).ConfigureAwait(false)
+        )
+            put = CommandOutcome.Unknown(home);
+        return new ShardOutcomes([put, .. deleted]);
     }
 
     private static void RequireQueues(Caller caller, ReadOutcome[] schedules)
@@ -106,6 +168,14 @@ public sealed class ScheduleService(Node node)
     private async Task<CommandOutcome> ControlAsync(Caller caller, CommandType type, byte[] name, IdempotencyKey? key)
     {
         byte[] command = Body(name, key);
+        (CommandOutcome outcome, bool isDefinite) = await new SharedName(node, name)
+            .FindAsync(() => TryEachShardAsync(caller, type, command), static one => one is { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound })
+            .ConfigureAwait(false);
+        return isDefinite ? outcome : CommandOutcome.NotApplied(outcome.Shard, NotAppliedReason.NoLeader);
+    }
+
+    private async Task<CommandOutcome> TryEachShardAsync(Caller caller, CommandType type, byte[] command)
+    {
         CommandOutcome outcome = default;
         foreach (ShardId shard in node.Shards)
         {
@@ -180,9 +250,9 @@ public sealed class ScheduleService(Node node)
             )
         );
 
-    private Task<CommandOutcome[]> DeleteAsync(Caller caller, byte[] name, IEnumerable<ShardId> shards)
+    private Task<CommandOutcome[]> DeleteAsync(Caller caller, byte[] name, IEnumerable<ShardId> shards, NameClaim claim = default)
     {
-        ReadOnlyMemory<byte> command = caller.AddTo(Body(name, null));
+        ReadOnlyMemory<byte> command = caller.AddTo(CommandEnvelope.WithClaim(Body(name, null), claim));
         return Task.WhenAll(shards.Select(shard => node.SubmitOwnedAsync(shard, CommandType.DeleteSchedule, command).AsTask()));
     }
 

@@ -19,6 +19,18 @@ public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all) : ICommandR
 
     CommandOutcome ICommandResult.Outcome => Overall;
 
+    /// <summary>The reads of the shards to which the change was passed on, after its arrival.</summary>
+    internal ReadOutcome[] Arrivals { get; private init; } = [];
+
+    /// <summary>
+    /// Returns the outcomes of a change that one shard applied and passed on to others. Their outcomes have the index of a later
+    /// read and no result. The whole is unknown unless the arrival is confirmed.
+    /// </summary>
+    internal static ShardOutcomes OfPassedOn(CommandOutcome applied, bool hasArrived, ReadOutcome[] arrivals) =>
+        hasArrived && Array.TrueForAll(arrivals, static read => read.Decided)
+            ? new([applied, .. arrivals.Select(static read => CommandOutcome.Applied(read.Shard, read.Index, ResultCode.Ok, default))]) { Arrivals = arrivals }
+            : new([CommandOutcome.Unknown(applied.Shard)]);
+
     private static int Severity(CommandOutcome outcome) =>
         outcome switch
         {

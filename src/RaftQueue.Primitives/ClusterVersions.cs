@@ -48,6 +48,9 @@ public static class ClusterVersions
     /// </summary>
     public const byte LastingSubscriptions = 2;
 
+    /// <summary>The version from which a change to a schedule or a limit first claims its name in every shard.</summary>
+    public const byte NameClaims = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

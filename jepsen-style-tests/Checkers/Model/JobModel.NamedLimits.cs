@@ -22,7 +22,8 @@ public sealed partial class JobModel
     /// <summary>Sets or removes a named limit.</summary>
     /// <param name="limit">The new setting, or null to remove the limit.</param>
     /// <param name="key">The idempotency key.</param>
-    public string PutLimit(string name, Limit? limit, (Int128 Key, Int128 Body)? key = null)
+    /// <param name="claim">If given, the change is passed on to all other shards.</param>
+    public string PutLimit(string name, Limit? limit, (Int128 Key, Int128 Body)? key = null, NameClaim claim = default)
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known))
@@ -33,6 +34,7 @@ public sealed partial class JobModel
         if (isNew && Limits.Count >= JobLimits.MaxLimitSettings)
             return Head(ResultCode.LimitsFull);
         Limits.Set(name, limit);
+        PassOnLimit(claim);
         return Accept(key, limit is null ? "" : Rows([ResultText.Limit(isNew, name, limit, Limits.Running(name))]));
     }
 

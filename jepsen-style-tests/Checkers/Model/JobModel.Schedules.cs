@@ -24,7 +24,7 @@ public sealed partial class JobModel
     /// <summary>The occurrences whose job the queue rejected, in order.</summary>
     public List<FiredJob> RefusedFires { get; } = [];
 
-    public string PutSchedule(string name, PlainSchedule spec)
+    public string PutSchedule(string name, PlainSchedule spec, NameClaim claim = default)
     {
         Last = new ModelEffect();
         bool created = !_schedules.TryGetValue(name, out ModelSchedule? schedule);
@@ -36,6 +36,8 @@ public sealed partial class JobModel
             !created
             && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs)
             && schedule.Spec.DayMatch == spec.DayMatch;
+        if (!created && IsGiven(claim) && !IsOwn(spec.Queue))
+            return MoveSchedule(schedule!, spec, sameTimes, claim);
         schedule!.Spec = spec;
         if (!sameTimes)
         {

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The first field of every client command: <c>[ key?, body?, previous?, caller? ]</c>, or nil if all are absent. The idempotency
+/// The first field of every client command: <c>[ key?, body?, previous?, caller?, claim? ]</c>, or nil if all are absent. The idempotency
 /// key consists of two 16-byte hashes, one of the caller, path and key, and one of the request body.
 /// </summary>
 public ref struct CommandEnvelope
@@ -26,6 +26,9 @@ public ref struct CommandEnvelope
     /// </summary>
     public ReadOnlySpan<byte> Caller;
 
+    /// <summary>If set, the command takes effect only while this claim is the latest. Cluster version 1 ignores this field.</summary>
+    public NameClaim Claim;
+
     public readonly bool HasKey => !ScopedKey.IsEmpty;
 
     /// <summary>Starts a command body, and writes this envelope as the first of its required fields.</summary>
@@ -37,7 +40,12 @@ public ref struct CommandEnvelope
     }
 
     /// <summary>Returns a copy of a well-formed command body with an encoded <see cref="CommandCaller"/>.</summary>
-    public static byte[] WithCaller(ReadOnlySpan<byte> body, ReadOnlySpan<byte> caller)
+    public static byte[] WithCaller(ReadOnlySpan<byte> body, ReadOnlySpan<byte> caller) => With(body, caller, claim: default);
+
+    /// <summary>Returns a copy of a well-formed command body with a claim.</summary>
+    public static byte[] WithClaim(ReadOnlySpan<byte> body, NameClaim claim) => With(body, caller: default, claim);
+
+    private static byte[] With(ReadOnlySpan<byte> body, ReadOnlySpan<byte> caller, NameClaim claim)
     {
         var reader = new MessagePackReader(body);
         bool hasHeader = reader.TryReadRecordHeader(1, out _);
@@ -45,7 +53,7 @@ public ref struct CommandEnvelope
         Invariant.That(hasHeader & TryRead(ref reader, out CommandEnvelope envelope), "a locally encoded command can be read");
         using var head = new PooledBuffer(256);
         head.Write(body[..start]);
-        (envelope with { Caller = caller }).Write(new MessagePackWriter(head));
+        (envelope with { Caller = caller.IsEmpty ? envelope.Caller : caller, Claim = claim.IsNone ? envelope.Claim : claim }).Write(new MessagePackWriter(head));
         byte[] copy = GC.AllocateUninitializedArray<byte>(head.Length + reader.Remaining);
         head.WrittenSpan.CopyTo(copy);
         body[reader.Position..].CopyTo(copy.AsSpan(head.Length));
@@ -63,6 +71,8 @@ public ref struct CommandEnvelope
             writer.WriteUInt64(PreviousMessage.GetValueOrDefault());
         if (record.BeginOptional(!Caller.IsEmpty))
             writer.WriteRaw(Caller);
+        if (record.BeginOptional(!Claim.IsNone))
+            writer.WriteUInt64(Claim.Value);
     }
 
     /// <summary>
@@ -103,9 +113,17 @@ public ref struct CommandEnvelope
             && (reader.TryReadAbsent(ref rest) || TryReadHash(ref reader, out envelope.BodyHash))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64OrNil(out envelope.PreviousMessage))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out envelope.Caller))
+            && (reader.TryReadAbsent(ref rest) || TryReadClaim(ref reader, out envelope.Claim))
             && envelope.BodyHash.Length == envelope.ScopedKey.Length
             && (envelope.HasKey || envelope.PreviousMessage is null)
             && reader.TryEndRecord(rest);
+    }
+
+    private static bool TryReadClaim(scoped ref MessagePackReader reader, out NameClaim claim)
+    {
+        bool isRead = reader.TryReadUInt64(out ulong value);
+        claim = new NameClaim(value);
+        return isRead;
     }
 
     internal static bool TryReadHash(scoped ref MessagePackReader reader, out ReadOnlySpan<byte> hash) =>

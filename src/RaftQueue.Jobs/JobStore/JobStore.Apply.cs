@@ -188,6 +188,7 @@ public sealed partial class JobStore
             CommandType.Checkpoint => RequestCheckpoint(),
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.Delivered => _outbox.ApplyDelivered(body),
+            CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim) ? _state.Claims.Claim(claim) : ResultCode.InvalidCommand,
             _ => ExecuteAsCaller(type, body),
         };
 
@@ -196,6 +197,8 @@ public sealed partial class JobStore
     /// </summary>
     private ResultCode ExecuteRequest(CommandType type, ReadOnlySpan<byte> body, scoped in CommandEnvelope envelope)
     {
+        if (_state.Claims.IsSuperseded(envelope.Claim))
+            return ResultCode.WrongState;
         bool isConfirmed = type.IsShardMessage() && !_state.Receipts.TryAdmit(envelope);
         if (type.IsShardMessage() && TryReplayMessage(envelope))
             return ResultCode.Ok;
@@ -231,7 +234,9 @@ public sealed partial class JobStore
             CommandType.StopMove => _bulk.StopMove(body),
             CommandType.LimitPermits => _states.Limited.ApplyPermitMessage(body),
             CommandType.PutLimit => _limitCommands.Put(body),
+            CommandType.LimitChanged => _limitCommands.ApplyChanged(body),
             CommandType.PutSchedule => _recurring.Put(body),
+            CommandType.MovedSchedule => _recurring.ApplyMoved(body),
             CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule =>
                 _recurring.Apply(type, body),
             CommandType.CreateToken => _state.Tokens.Create(body),

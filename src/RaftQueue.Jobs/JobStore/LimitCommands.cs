@@ -1,6 +1,7 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -8,27 +9,20 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
 {
     /// <summary>
     /// Sets or deletes a named limit. The result holds whether the limit is new and its <see cref="LimitView"/>, or is empty for
-    /// a deletion.
+    /// a deletion. A command with a claim changes the limit in all shards.
     /// </summary>
     public ResultCode Put(ReadOnlySpan<byte> body)
     {
         if (!PutLimitCommand.TryRead(body, out PutLimitCommand command))
             return ResultCode.InvalidCommand;
         bool isNew = _state.Limits.Get(command.Name) is null;
-        if (command.Limit is null)
-        {
-            if (isNew)
-                return ResultCode.LimitNotFound;
-            _state.Limits.Remove(command.Name);
-        }
-        else
-        {
-            if (isNew && _state.Limits.Count >= JobLimits.MaxLimitSettings)
-                return ResultCode.LimitsFull;
-            _state.Limits.Set(command.Name, command.Limit);
-        }
-
-        _state.LimitUses.ReevaluateAll(_entry.Now);
+        if (isNew && command.Limit is null)
+            return ResultCode.LimitNotFound;
+        if (isNew && _state.Limits.Count >= JobLimits.MaxLimitSettings)
+            return ResultCode.LimitsFull;
+        Set(command);
+        if (_state.Claims.IsGiven(command.Envelope.Claim))
+            SendToOtherShards(command);
         _entry.MixOutcome(isNew ? 1UL : 0);
         if (!_entry.NeedsResult || command.Limit is null)
             return ResultCode.Ok;
@@ -36,6 +30,15 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         writer.WriteRecordHeader(2);
         writer.WriteBool(isNew);
         TryWrite(command.Name, writer);
+        return ResultCode.Ok;
+    }
+
+    /// <summary>Repeats a change that another shard has accepted, which is therefore never rejected.</summary>
+    public ResultCode ApplyChanged(ReadOnlySpan<byte> body)
+    {
+        if (!NameMessage.TryRead(body, out ReadOnlySpan<byte> content) || !PutLimitCommand.TryRead(content, out PutLimitCommand command))
+            return ResultCode.InvalidCommand;
+        Set(command);
         return ResultCode.Ok;
     }
 
@@ -65,5 +68,25 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         }
 
         return written;
+    }
+
+    private void Set(scoped in PutLimitCommand command)
+    {
+        if (command.Limit is null)
+            _state.Limits.Remove(command.Name);
+        else
+            _state.Limits.Set(command.Name, command.Limit);
+        _state.LimitUses.ReevaluateAll(_entry.Now);
+    }
+
+    private void SendToOtherShards(scoped in PutLimitCommand command)
+    {
+        using var content = new PooledBuffer();
+        PutLimitCommand.Write(new MessagePackWriter(content), default, command.Name, command.Limit);
+        for (ushort shard = 0; shard < _state.Settings.Shards; shard++)
+        {
+            if (shard != _state.Shard.Value)
+                _state.Claims.Send(command.Envelope.Claim, new ShardId(shard), CommandType.LimitChanged, content.WrittenSpan);
+        }
     }
 }

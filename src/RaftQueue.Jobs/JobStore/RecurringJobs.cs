@@ -12,7 +12,7 @@ namespace RaftQueue.Jobs;
 /// earliest time, atomically removing it and enqueuing its job, so that each time fires once regardless of node failures and
 /// clock changes.
 /// </summary>
-internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobStorePart(state)
+internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues) : JobStorePart(state)
 {
     /// <summary>
     /// Whether any schedule is running out of precomputed run times, so that the leader must add more
@@ -72,6 +72,8 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         bool created = slot == 0;
         if (!created && IsForbidden(slot))
             return ResultCode.Forbidden;
+        if (!created && _state.Claims.IsGiven(command.Envelope.Claim) && TryMove(slot, command))
+            return ResultCode.Ok;
         if (created && _schedules.Count >= JobLimits.MaxSchedules)
             return ResultCode.SchedulesFull;
         if (created)
@@ -193,6 +195,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         _schedules.JobCreated(slot);
         ScheduleRecord schedule = _schedules.Load(slot);
         (schedule.LastSequence, schedule.LastSlot) = (_jobs.Load(enqueues.LastSlot).Sequence, enqueues.LastSlot);
+        schedule.LastShardPlusOne = 0;
         _schedules.Save(slot, ref schedule);
         return code;
     }
@@ -234,10 +237,15 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
     private void WriteView(in MessagePackWriter writer, long slot)
     {
         ScheduleRecord schedule = _schedules.Load(slot);
-        writer.WriteRecordHeader(ScheduleView.RequiredFields);
+        WriteView(writer, schedule, _schedules.ReadSpec(schedule));
+    }
+
+    private static void WriteView(in MessagePackWriter writer, in ScheduleRecord schedule, ReadOnlySpan<byte> spec)
+    {
+        RecordWriter record = writer.WriteRecordHeader(ScheduleView.RequiredFields);
         writer.WriteString(schedule.NameText());
         writer.WriteUInt64(schedule.Number);
-        writer.WriteRaw(_schedules.ReadSpec(schedule));
+        writer.WriteRaw(spec);
         writer.WriteBool(schedule.Paused);
         writer.WriteInt64(schedule.KnownThroughMs);
         writer.WriteArrayHeader(schedule.Count);
@@ -247,5 +255,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         writer.WriteInt64(schedule.LastSlot);
         writer.WriteInt64OrNil(schedule.ErrorAtMs == 0 ? null : schedule.ErrorAtMs);
         writer.WriteInt64((byte)schedule.Error);
+        if (record.BeginOptional(schedule.LastShardPlusOne != 0))
+            writer.WriteInt64(schedule.LastShardPlusOne - 1);
     }
 }

@@ -28,6 +28,7 @@ internal struct RootPage
     public const int LimitsHeader = 1472;
     public const int LimitUsesHeader = 1536;
     public const int ReceiptsHeader = 2048;
+    public const int ClaimsHeader = 2240;
     public const int TokensHeader = 2304;
     public const int RevocationsHeader = 2368;
     public const int AuditHeader = 2432;

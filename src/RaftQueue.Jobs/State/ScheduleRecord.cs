@@ -54,6 +54,9 @@ internal struct ScheduleRecord
     /// <summary>The number of the schedule's jobs that have not finished.</summary>
     public long Unfinished;
 
+    /// <summary>If the last job was created before the schedule moved here: that job's shard plus 1. Otherwise 0.</summary>
+    public ushort LastShardPlusOne;
+
     public readonly byte[] NameText() => ((ReadOnlySpan<byte>)Name)[..NameLength].ToArray();
 
     public void DropFirst()

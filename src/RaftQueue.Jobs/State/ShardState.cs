@@ -47,6 +47,7 @@ internal sealed class ShardState
         Receipts = new Receipts(pages, RootPage.ReceiptsHeader, blobs);
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
         Successors = new Successors(this, new OrderedTree(pages, PageNumber.Root, RootPage.SuccessorsHeader));
+        Claims = new NameClaims(this, new OrderedTree(pages, PageNumber.Root, RootPage.ClaimsHeader));
         Limits = new LimitSettings(pages, RootPage.LimitsHeader, blobs);
         LimitUses = new LimitUses(this, RootPage.LimitUsesHeader, blobs);
         Tokens = new AccessTokens(this, RootPage.TokensHeader, blobs);
@@ -87,6 +88,8 @@ internal sealed class ShardState
     public Dependencies Dependencies { get; }
 
     public Successors Successors { get; }
+
+    public NameClaims Claims { get; }
 
     public LimitSettings Limits { get; }
 

@@ -93,4 +93,13 @@ public enum CommandType : ushort
     ValidTokens = 82,
     TokenUsed = 83,
     Audit = 84,
+
+    /// <summary>Stores a <see cref="NameClaim"/>, which supersedes the earlier claims on a schedule's or a limit's name.</summary>
+    ClaimName = 87,
+
+    /// <summary>Inserts a schedule that was given a queue of this shard. It is sent by the leader of its former shard.</summary>
+    MovedSchedule = 88,
+
+    /// <summary>Repeats a change to a named limit that another shard has accepted. It is sent by that shard's leader.</summary>
+    LimitChanged = 89,
 }

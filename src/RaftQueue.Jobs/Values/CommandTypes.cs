@@ -13,6 +13,7 @@ public static class CommandTypes
         {
             (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 => clusterVersion >= 1,
             >= 80 and <= 84 => clusterVersion >= ClusterVersions.AccessTokens,
+            >= 87 and <= 89 => clusterVersion >= ClusterVersions.NameClaims,
             _ => false,
         };
 
@@ -31,6 +32,7 @@ public static class CommandTypes
                 or CommandType.Revoke
                 or CommandType.Purge
                 or CommandType.Bulk
+                or CommandType.ClaimName
                 or CommandType.DeleteSchedule
                 or CommandType.PauseSchedule
                 or CommandType.DeleteQueue
@@ -50,6 +52,8 @@ public static class CommandTypes
                 or CommandType.FollowUps
                 or CommandType.Await
                 or CommandType.DependencyChanged
+                or CommandType.MovedSchedule
+                or CommandType.LimitChanged
                 or CommandType.MovedJob
                 or CommandType.LimitPermits;
 

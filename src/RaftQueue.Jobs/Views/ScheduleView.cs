@@ -1,10 +1,11 @@
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Views;
 
 /// <summary>
 /// A recurring schedule: <c>[ name, number, schedule, paused, knownThrough, [ time, … ], lastSequence, lastSlot, errorAt|nil,
-/// error ]</c>. Times are Unix ms.
+/// error ; lastShard ]</c>. Times are Unix ms.
 /// </summary>
 public ref struct ScheduleView
 {
@@ -36,6 +37,9 @@ public ref struct ScheduleView
     public ulong LastSequence;
     public long LastSlot;
 
+    /// <summary>The shard of the last job, or null if it is the shard that wrote the view.</summary>
+    public ShardId? LastShard;
+
     /// <summary>When the target queue last rejected a job, or null if it never has.</summary>
     public long? ErrorAtMs;
     public ResultCode Error;
@@ -55,6 +59,7 @@ public ref struct ScheduleView
             !reader.TryReadBool(out view.Paused)
             || !reader.TryReadInt64(out view.KnownThroughMs)
             || !reader.TryReadArrayHeader(out int count)
+            || count > JobLimits.KnownScheduleTimes
         )
             return false;
         view.Times = new long[count];
@@ -68,6 +73,14 @@ public ref struct ScheduleView
             && reader.TryReadInt64(out view.LastSlot)
             && reader.TryReadInt64OrNil(out view.ErrorAtMs)
             && reader.TryReadEnum(out view.Error)
+            && (reader.TryReadAbsent(ref rest) || TryReadShard(ref reader, out view.LastShard))
             && reader.TryEndRecord(rest);
+    }
+
+    private static bool TryReadShard(scoped ref MessagePackReader reader, out ShardId? shard)
+    {
+        bool isRead = reader.TryReadInt32(out int value) && value is >= 0 and < ushort.MaxValue;
+        shard = new ShardId((ushort)value);
+        return isRead;
     }
 }

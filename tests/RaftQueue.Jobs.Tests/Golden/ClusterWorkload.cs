@@ -46,6 +46,8 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.UseManyOrigins();
         workload.RunRareCases();
         workload.UseJobLogs();
+        workload.UseClaims();
+        workload.ShareResults();
         workload.UseAccessTokens();
         workload.RunAround(trafficSteps: 700, () =>
         {

@@ -68,6 +68,8 @@ internal static class CommandExamples
                 .Concat(version >= ClusterVersions.JobLogs ? OfLogs() : [])
                 .Concat(version >= ClusterVersions.SearchFilters ? OfSearchFilters() : [])
                 .Concat(version >= ClusterVersions.ExtendedCron ? OfExtendedCron() : [])
+                .Concat(version >= ClusterVersions.NameClaims ? OfClaims() : [])
+                .Concat(version >= ClusterVersions.LastingSubscriptions ? OfSubscriptions() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
         ];
@@ -128,6 +130,14 @@ internal static class CommandExamples
 
     private static (CommandType Type, byte[][] Bodies)[] OfExtendedCron() =>
         [(CommandType.PutSchedule, [Bodies.PutSchedule("name", new() { Cron = "0 0 1-7 * 1", DayMatch = DayMatch.Both })])];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfSubscriptions() => [(CommandType.HoldDependencies, [Bodies.EndHolds(Id)])];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfClaims() =>
+        [
+            (CommandType.ClaimName, [NameBodies.Claim(NameClaim.Of(NameClaim.BucketOf("name"u8), 2))]),
+            (CommandType.DeleteSchedule, [CommandEnvelope.WithClaim(Bodies.Schedule("name"), NameClaim.Of(1, 2))]),
+        ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfOtherResources() =>
         [

@@ -107,7 +107,9 @@ public sealed partial class ModelRun
         long receipts = _model.HasReceipts ? 6 : 0;
         // Audit entries are permanent, and need two pages each for their records and their blobs.
         long audit = _model.AuditEntries.Any() ? 4 : 0;
-        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts + audit, "pages were leaked");
+        // The latest claim on each bucket of names is permanent.
+        long claims = _model.HasNameClaims ? 1 : 0;
+        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts + audit + claims, "pages were leaked");
     }
 
     public static void AssertSamePages(Replica one, Replica other)

@@ -16,7 +16,7 @@ public sealed partial class ModelRun
     private void Schedule(Choices choices)
     {
         string name = choices.Of(ScheduleNames);
-        switch (choices.Below(10))
+        switch (choices.Below(12))
         {
             case 0 or 1 or 2:
                 PlainSchedule schedule = ScheduleOf(choices);
@@ -35,6 +35,9 @@ public sealed partial class ModelRun
                 break;
             case 5 when choices.OneIn(3):
                 Add(CommandType.DeleteSchedule, Bodies.Schedule(name), () => _model.DeleteSchedule(name));
+                break;
+            case 6 or 7 when _local.Store.ClusterVersion >= Primitives.ClusterVersions.NameClaims:
+                ChangeName(name, choices);
                 break;
             default:
                 ProposeTimes(name, choices);
@@ -87,6 +90,8 @@ public sealed partial class ModelRun
     {
         foreach (string name in ScheduleNames)
             Add(CommandType.DeleteSchedule, Bodies.Schedule(name), () => _model.DeleteSchedule(name));
+        if (_model.HasNameClaims)
+            RemoveClaimedLimit();
         Flush();
     }
 }

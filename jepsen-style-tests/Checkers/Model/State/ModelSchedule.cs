@@ -22,6 +22,9 @@ public sealed class ModelSchedule
     /// <summary>The job that the schedule enqueued most recently.</summary>
     public ModelJob? Last { get; set; }
 
+    /// <summary>The sequence number of the last job from before the schedule moved to this shard, or 0.</summary>
+    public ulong LastInOtherShard { get; init; }
+
     public long? ErrorAt { get; set; }
 
     public ResultCode Error { get; set; }
@@ -30,7 +33,7 @@ public sealed class ModelSchedule
     internal long? TimerAt { get; set; }
 
     public override string ToString() =>
-        Text(Name, Number, Spec.Cron, Spec.EveryMs, Paused, KnownThrough, Times, Last?.Sequence ?? 0, ErrorAt, Error);
+        Text(Name, Number, Spec.Cron, Spec.EveryMs, Paused, KnownThrough, Times, Last?.Sequence ?? LastInOtherShard, ErrorAt, Error);
 
     internal static string Text(
         string name,

@@ -21,6 +21,12 @@ internal static class CommandText
         )
             return response;
         if (
+            type is CommandType.PutLimit or CommandType.PutSchedule or CommandType.DeleteSchedule
+            && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope claimed)
+            && model.RejectSuperseded(claimed.Claim) is { } superseded
+        )
+            return superseded;
+        if (
             !type.IsShardMessage()
             || !CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope)
             || envelope.PreviousMessage is not { } previous
@@ -74,7 +80,9 @@ internal static class CommandText
                 return model.PutQueue(Text(put.Queue), put.ReplaceAll, ModelMap.Read(put.Settings), KeyOf(put.Envelope));
             case CommandType.PutLimit:
                 Require.Readable(PutLimitCommand.TryRead(frame.Body, out PutLimitCommand limit));
-                return model.PutLimit(Text(limit.Name), limit.Limit, KeyOf(limit.Envelope));
+                return model.PutLimit(Text(limit.Name), limit.Limit, KeyOf(limit.Envelope), limit.Envelope.Claim);
+            case CommandType.ClaimName or CommandType.MovedSchedule or CommandType.LimitChanged:
+                return OnName(model, type, frame.Body);
             case CommandType.PutSchedule:
                 return PutSchedule(model, frame.Body);
             case CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule:
@@ -254,22 +262,55 @@ internal static class CommandText
     private static string PutSchedule(JobModel model, ReadOnlySpan<byte> body)
     {
         Require.Readable(PutScheduleCommand.TryRead(body, out PutScheduleCommand command));
-        Require.Readable(EnqueueCommand.TryRead(command.Spec.Enqueue, out EnqueueCommand enqueue));
+        return model.PutSchedule(Text(command.Name), Plain(command.Spec), command.Envelope.Claim);
+    }
+
+    private static PlainSchedule Plain(scoped in ScheduleSpec spec)
+    {
+        Require.Readable(EnqueueCommand.TryRead(spec.Enqueue, out EnqueueCommand enqueue));
         Require.Readable(JobSpec.TryRead(ref enqueue.Jobs, out JobSpec job));
-        return model.PutSchedule(
-            Text(command.Name),
-            new PlainSchedule
-            {
-                Cron = ViewText.Text(command.Spec.Cron),
-                TimeZone = ViewText.Text(command.Spec.TimeZone),
-                DayMatch = command.Spec.DayMatch,
-                EveryMs = command.Spec.EveryMs,
-                Missed = command.Spec.Missed,
-                SkipsOverlap = command.Spec.SkipsOverlap,
-                Queue = Text(enqueue.Queue),
-                Job = Plain(job),
-            }
-        );
+        return new PlainSchedule
+        {
+            Cron = ViewText.Text(spec.Cron),
+            TimeZone = ViewText.Text(spec.TimeZone),
+            DayMatch = spec.DayMatch,
+            EveryMs = spec.EveryMs,
+            Missed = spec.Missed,
+            SkipsOverlap = spec.SkipsOverlap,
+            Queue = Text(enqueue.Queue),
+            Job = Plain(job),
+        };
+    }
+
+    private static string OnName(JobModel model, CommandType type, ReadOnlySpan<byte> body)
+    {
+        if (type == CommandType.ClaimName)
+        {
+            Require.Readable(ClaimNameCommand.TryRead(body, out NameClaim claim));
+            return model.ClaimName(claim);
+        }
+
+        Require.Readable(NameMessage.TryRead(body, out ReadOnlySpan<byte> content));
+        if (type == CommandType.LimitChanged)
+        {
+            Require.Readable(PutLimitCommand.TryRead(content, out PutLimitCommand limit));
+            return model.LimitChanged(Text(limit.Name), limit.Limit);
+        }
+
+        var reader = new MessagePackReader(content);
+        Require.Readable(ScheduleView.TryRead(ref reader, out ScheduleView view));
+        var schedule = new ModelSchedule
+        {
+            Name = Text(view.Name),
+            Spec = Plain(view.Spec),
+            Paused = view.Paused,
+            KnownThrough = view.KnownThroughMs,
+            LastInOtherShard = view.LastSequence,
+            ErrorAt = view.ErrorAtMs,
+            Error = view.Error,
+        };
+        schedule.Times.AddRange(view.Times);
+        return model.MovedSchedule(schedule);
     }
 
     private static string ScheduleTimes(JobModel model, ReadOnlySpan<byte> body)

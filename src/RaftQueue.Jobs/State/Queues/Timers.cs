@@ -145,6 +145,10 @@ internal sealed class Timers(OrderedTree tree)
         return Tree.TryNext(key, out TreeEntry found) && found.Sequence == key.Sequence;
     }
 
+    /// <summary>Whether the outbox has a message with this number or a lower one.</summary>
+    public bool HasMessageThrough(ulong number) =>
+        Tree.TryNext(BeforeMessages, out TreeEntry oldest) && (ulong)(oldest.Sequence & SequenceMask) <= number;
+
     /// <summary>Finds the first timer that sorts after <c>after</c>, which does not have to be in the tree.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry entry) => Tree.TryNext(after, out entry);
 

@@ -1,0 +1,77 @@
+using RaftQueue.Jobs;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>Claims on the names of schedules and limits, and the changes that a shard passes on to others.</summary>
+public sealed partial class JobModel
+{
+    private readonly Dictionary<int, (long Ballot, ulong LastMessage)> _nameClaims = [];
+
+    public bool HasNameClaims => _nameClaims.Count > 0;
+
+    public string ClaimName(NameClaim claim)
+    {
+        Last = new ModelEffect();
+        (long ballot, ulong lastMessage) = _nameClaims.GetValueOrDefault(claim.Bucket);
+        if (claim.Ballot <= ballot || _undelivered.Keys.Any(number => number <= lastMessage))
+            return Head(ResultCode.WrongState);
+        _nameClaims[claim.Bucket] = (claim.Ballot, lastMessage);
+        return Head(ResultCode.Ok);
+    }
+
+    /// <summary>Returns the response to a command whose claim has been superseded, or null if the command may run.</summary>
+    public string? RejectSuperseded(NameClaim claim)
+    {
+        if (!IsGiven(claim) || _nameClaims.GetValueOrDefault(claim.Bucket).Ballot == claim.Ballot)
+            return null;
+        Last = new ModelEffect();
+        return Head(ResultCode.WrongState);
+    }
+
+    public string LimitChanged(string name, Limit? limit)
+    {
+        Last = new ModelEffect();
+        Limits.Set(name, limit);
+        return Accept(null, "");
+    }
+
+    /// <summary>Inserts a schedule from another shard, which gets a new number.</summary>
+    public string MovedSchedule(ModelSchedule schedule)
+    {
+        ArgumentNullException.ThrowIfNull(schedule);
+        DeleteSchedule(schedule.Name);
+        schedule.Number = ++_sequence;
+        _schedules.Add(schedule.Name, schedule);
+        UpdateTimer(schedule);
+        return Accept(null, "");
+    }
+
+    private bool IsGiven(NameClaim claim) => !claim.IsNone && _clusterVersion >= ClusterVersions.NameClaims;
+
+    private void PassOn(NameClaim claim, ShardId to)
+    {
+        Send(to);
+        _nameClaims[claim.Bucket] = (claim.Ballot, _sequence);
+    }
+
+    private void PassOnLimit(NameClaim claim)
+    {
+        for (ushort shard = 0; IsGiven(claim) && shard < Settings.Shards; shard++)
+        {
+            if (shard != Shard.Value)
+                PassOn(claim, new ShardId(shard));
+        }
+    }
+
+    private string MoveSchedule(ModelSchedule schedule, PlainSchedule spec, bool sameTimes, NameClaim claim)
+    {
+        long[] times = sameTimes ? [.. schedule.Times] : [];
+        DeleteSchedule(schedule.Name);
+        schedule.Spec = spec;
+        schedule.Times.AddRange(times);
+        schedule.KnownThrough = sameTimes ? schedule.KnownThrough : Now;
+        PassOn(claim, ShardOf(spec.Queue));
+        return Accept(null, Rows([$"{false} {schedule}"]));
+    }
+}

@@ -1,0 +1,75 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Views;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Moves a schedule to the shard of its new queue. The schedule leaves its shard in the same step in which it enters the outbox,
+/// and it takes its run times along, so that each of them fires once.
+/// </summary>
+internal sealed partial class RecurringJobs
+{
+    /// <summary>
+    /// Returns whether the shard could store another schedule. A schedule that is about to move here is checked in advance,
+    /// because it cannot be rejected when it arrives.
+    /// </summary>
+    public ResultCode CheckRoom() => _schedules.Count >= JobLimits.MaxSchedules ? ResultCode.SchedulesFull : ResultCode.Ok;
+
+    public ResultCode ApplyMoved(ReadOnlySpan<byte> body)
+    {
+        if (!NameMessage.TryRead(body, out ReadOnlySpan<byte> content))
+            return ResultCode.InvalidCommand;
+        var reader = new MessagePackReader(content);
+        if (!ScheduleView.TryRead(ref reader, out ScheduleView moved) || !IsValid(moved))
+            return ResultCode.InvalidCommand;
+        if (_schedules.Find(moved.Name) is not 0 and var outdated)
+            _schedules.Remove(outdated);
+        long slot = _schedules.Create(moved.Name);
+        ScheduleRecord schedule = _schedules.Load(slot);
+        _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, moved.KnownThroughMs);
+        foreach (long time in moved.Times)
+            schedule.Add(time);
+        (schedule.Paused, schedule.ErrorAtMs, schedule.Error) = (moved.Paused, moved.ErrorAtMs ?? 0, moved.Error);
+        (schedule.LastSequence, schedule.LastSlot) = (moved.LastSequence, moved.LastSlot);
+        schedule.LastShardPlusOne = (ushort)(moved.LastShard?.Value + 1 ?? 0);
+        using var spec = new PooledBuffer();
+        moved.Spec.Write(new MessagePackWriter(spec));
+        _schedules.SetSpec(ref schedule, spec.WrittenSpan);
+        _schedules.Save(slot, ref schedule);
+        return ResultCode.Ok;
+    }
+
+    private static bool IsValid(scoped in ScheduleView moved) =>
+        QueueName.IsValid(moved.Name)
+        && moved.KnownThroughMs is >= 0 and <= JobLimits.MaxTimeMs
+        && Array.TrueForAll(moved.Times, static time => time is > 0 and <= JobLimits.MaxTimeMs);
+
+    /// <summary>Applies a put that gives the schedule a queue of another shard. Returns false for any other put.</summary>
+    private bool TryMove(long slot, scoped in PutScheduleCommand command)
+    {
+        Invariant.That(EnqueueCommand.TryRead(command.Spec.Enqueue, out EnqueueCommand enqueue), "the job was already validated");
+        if (_state.Settings.Shards == 0 || _state.IsOwn(enqueue.Queue))
+            return false;
+        ScheduleRecord schedule = _schedules.Load(slot);
+        if (!SpecOf(schedule).HasSameTiming(command.Spec))
+            (schedule.KnownThroughMs, schedule.Count) = (_entry.Now, 0);
+        if (schedule is { LastSequence: not 0, LastShardPlusOne: 0 })
+            schedule.LastShardPlusOne = (ushort)(_state.Shard.Value + 1);
+        using var view = new PooledBuffer();
+        WriteView(new MessagePackWriter(view), schedule, command.EncodedSpec);
+        _schedules.Remove(slot);
+        _state.Claims.Send(command.Envelope.Claim, _state.ShardOf(enqueue.Queue), CommandType.MovedSchedule, view.WrittenSpan);
+        if (_entry.NeedsResult)
+        {
+            var writer = new MessagePackWriter(_entry.Reply);
+            writer.WriteRecordHeader(2);
+            writer.WriteBool(false);
+            writer.WriteRaw(view.WrittenSpan);
+        }
+
+        return true;
+    }
+}

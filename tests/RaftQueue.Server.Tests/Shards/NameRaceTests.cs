@@ -1,0 +1,182 @@
+using System.Text.Json.Nodes;
+using RaftQueue.Primitives;
+using RaftQueue.Server.Tests.Support;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Server.Tests.Shards;
+
+/// <summary>Requests for the same schedule or limit overlap, or their node dies, in a cluster with three shards.</summary>
+public sealed class NameRaceTests
+{
+    private const int Shards = 3;
+
+    private static readonly string[] s_queues =
+    [
+        .. Enumerable.Range(0, Shards).Select(shard => VirtualNode.QueueIn(shard, Shards, $"team{shard}.")),
+    ];
+
+    [Fact]
+    public Task OfTeamsThatCreateTheSameScheduleOnlyOneSucceeds() =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                string[] tokens = [.. Enumerable.Range(0, Shards).Select(team => CreateToken(node, name, team))];
+                Reply[] replies = Race(node, random, team => PutAsync(node, name, team, tokens[team]));
+                Assert.Equal([201, 403, 403], replies.Select(reply => reply.Status).Order());
+                int winner = Array.FindIndex(replies, reply => reply.Status == 201);
+                Assert.Equal([s_queues[winner]], QueuesOf(node, name));
+                Assert.Equal(200, node.Send($"GET /v1/schedules/{name}", token: tokens[winner]).Status);
+            }
+        );
+
+    [Fact]
+    public Task OfCallersThatMayAllWriteOnlyOneCreatesTheSchedule() =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                Reply[] replies = Race(node, random, shard => PutAsync(node, name, shard));
+                Assert.Equal([200, 200, 201], replies.Select(reply => reply.Status).Order());
+                int last = Array.IndexOf(s_queues, Assert.Single(QueuesOf(node, name)));
+                Assert.Equal(200, replies[last].Status);
+            }
+        );
+
+    [Fact]
+    public Task ADeletionTakesEffectBeforeOrAfterAMove() =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                node.Complete(PutAsync(node, name, 0));
+                Reply[] replies = Race(node, random, i =>
+                    i == 0 ? PutAsync(node, name, 1) : node.BeginAsync($"DELETE /v1/schedules/{name}")
+                );
+                int remaining = 1 + replies.Count(reply => reply.Status == 201) - replies.Count(reply => reply.Status == 204);
+                Assert.Equal(remaining, QueuesOf(node, name).Length);
+            }
+        );
+
+    [Fact]
+    public Task APauseIsNotLostDuringAMove() =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                node.Complete(PutAsync(node, name, 0));
+                Reply[] replies = Race(node, random, i =>
+                    i == 0 ? node.BeginAsync($"POST /v1/schedules/{name}/pause") : PutAsync(node, name, i)
+                );
+                Assert.All(replies, reply => Assert.Equal(200, reply.Status));
+                Assert.True((bool)node.Ok($"GET /v1/schedules/{name}").Json["paused"]!);
+            }
+        );
+
+    [Fact]
+    public Task ANodeThatDiesDuringConcurrentPutsLeavesAtMostOneSchedule() =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                Task<Reply>[] puts = [.. Enumerable.Range(0, Shards).Select(shard => PutAsync(node, name, shard))];
+                RunAndRestart(node, random, puts);
+                int count = QueuesOf(node, name).Length;
+                Assert.InRange(count, Array.Exists(puts, put => put.IsCompleted) ? 1 : 0, 1);
+                Assert.Equal(count == 0 ? 201 : 200, node.Complete(PutAsync(node, name, 0)).Status);
+            }
+        );
+
+    [Fact]
+    public Task ANodeThatDiesDuringAMoveLeavesExactlyOneSchedule() =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                node.Complete(PutAsync(node, name, 0));
+                RunAndRestart(node, random, [PutAsync(node, name, 1)]);
+                Assert.Single(QueuesOf(node, name));
+            }
+        );
+
+    [Fact]
+    public Task ConcurrentChangesOfALimitLeaveTheSameSettingInAllShards() =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                Reply[] replies = Race(node, random, i => PutLimitAsync(node, name, concurrency: i + 1));
+                Assert.Equal([200, 200, 201], replies.Select(reply => reply.Status).Order());
+                AssertLimitAppliesEverywhere(node, name);
+            }
+        );
+
+    [Fact]
+    public Task ANodeThatDiesWhileItChangesALimitLeavesTheSameSettingInAllShards() =>
+        RunTrials(
+            (node, random, name) =>
+            {
+                node.Complete(PutLimitAsync(node, name, concurrency: 1));
+                RunAndRestart(node, random, [PutLimitAsync(node, name, concurrency: 2)]);
+                AssertLimitAppliesEverywhere(node, name);
+            }
+        );
+
+    private static Task RunTrials(Action<VirtualNode, SplitMix64, string> trial) =>
+        Task.Run(() =>
+        {
+            using var node = new VirtualNode(Shards);
+            for (int seed = 0; seed < TestRuns.Times(20); seed++)
+                trial(node, new SplitMix64((ulong)seed), $"trial{seed}");
+        });
+
+    /// <summary>Starts three requests, with a few iterations of the node's loops between them, and completes them.</summary>
+    private static Reply[] Race(VirtualNode node, SplitMix64 random, Func<int, Task<Reply>> begin)
+    {
+        var requests = new Task<Reply>[Shards];
+        int first = (int)random.NextBelow(Shards);
+        for (int i = first; i < first + Shards; i++)
+        {
+            requests[i % Shards] = begin(i % Shards);
+            for (long steps = random.NextBelow(12); steps > 0; steps--)
+                node.Time.Step();
+        }
+
+        return node.Complete(Task.WhenAll(requests));
+    }
+
+    private static void RunAndRestart(VirtualNode node, SplitMix64 random, Task<Reply>[] requests)
+    {
+        for (long steps = random.NextBelow(30); steps > 0 && !Array.TrueForAll(requests, one => one.IsCompleted); steps--)
+            node.Time.Step();
+        node.Restart();
+    }
+
+    private static void AssertLimitAppliesEverywhere(VirtualNode node, string name)
+    {
+        int concurrency = (int)node.Ok($"GET /v1/limits/{name}").Json["concurrency"]!;
+        for (int shard = 0; shard < Shards; shard++)
+        {
+            string queue = VirtualNode.QueueIn(shard, Shards, $"{name}.");
+            for (int i = 0; i <= concurrency; i++)
+                node.Ok($"POST /v1/queues/{queue}/jobs", $$"""{"limits":["{{name}}"]}""");
+            JsonNode leased = node.Ok("POST /v1/leases", $$"""{"queues":["{{queue}}"],"maxJobs":9}""").Json;
+            Assert.Equal(concurrency, leased["jobs"]!.AsArray().Count);
+        }
+    }
+
+    private static string CreateToken(VirtualNode node, string name, int team) =>
+        (string)
+            node.Ok(
+                "POST /v1/tokens",
+                $$"""{"name":"{{name}}.{{team}}","roles":["operate","read"],"queues":["team{{team}}.*"]}"""
+            ).Json["token"]!;
+
+    private static Task<Reply> PutAsync(VirtualNode node, string name, int shard, string token = VirtualNode.AdminToken) =>
+        node.BeginAsync($"PUT /v1/schedules/{name}", $$$"""{"cron":"@daily","queue":"{{{s_queues[shard]}}}","job":{}}""", token);
+
+    private static Task<Reply> PutLimitAsync(VirtualNode node, string name, int concurrency) =>
+        node.BeginAsync($"PUT /v1/limits/{name}", $$"""{"concurrency":{{concurrency}},"scope":"shard"}""");
+
+    /// <summary>Returns the queue of every copy of the schedule.</summary>
+    private static string[] QueuesOf(VirtualNode node, string name) =>
+        [
+            .. node.Ok("GET /v1/schedules?limit=1000")
+                .Json["schedules"]!.AsArray()
+                .Where(schedule => (string?)schedule!["name"] == name)
+                .Select(schedule => (string)schedule!["queue"]!),
+        ];
+}

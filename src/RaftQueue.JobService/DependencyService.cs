@@ -50,7 +50,9 @@ public sealed class DependencyService(Node node)
         Task.WhenAll(
             jobs.Where(job => node.ClusterVersionOf(job.Shard) >= ClusterVersions.LastingSubscriptions)
                 .GroupBy(static job => job.Shard)
-                .Select(shard => node.SubmitOwnedAsync(shard.Key, CommandType.HoldDependencies, HoldBody([.. shard], ends: true)).AsTask())
+                .Select(shard =>
+                    node.SubmitOwnedAsync(shard.Key, CommandType.HoldDependencies, HoldBody([.. shard], ends: true)).AsTask()
+                )
         );
 
     /// <summary>

@@ -23,10 +23,13 @@ public sealed class LimitService(Node node)
         byte[] command = body.WrittenSpan.ToArray();
         return new SharedName(node, name).ChangeAsync(
             claim => PutClaimedAsync(caller, name, CommandEnvelope.WithClaim(command, claim)),
-            async () => new(
-                await Task.WhenAll(node.Shards.Select(shard => node.SubmitOwnedAsync(shard, CommandType.PutLimit, command).AsTask()))
-                    .ConfigureAwait(false)
-            )
+            async () =>
+                new(
+                    await Task.WhenAll(
+                            node.Shards.Select(shard => node.SubmitOwnedAsync(shard, CommandType.PutLimit, command).AsTask())
+                        )
+                        .ConfigureAwait(false)
+                )
         );
     }
 

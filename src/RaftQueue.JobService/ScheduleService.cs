@@ -46,7 +46,11 @@ public sealed class ScheduleService(Node node)
             {
                 CommandOutcome[] outcomes = await DeleteAsync(caller, name, node.Shards, claim).ConfigureAwait(false);
                 // After a deletion, it does not matter that the claim was superseded in a shard without the schedule.
-                return new(Array.Exists(outcomes, IsOk) ? Array.FindAll(outcomes, static one => one.Code != ResultCode.WrongState) : outcomes);
+                return new(
+                    Array.Exists(outcomes, IsOk)
+                        ? Array.FindAll(outcomes, static one => one.Code != ResultCode.WrongState)
+                        : outcomes
+                );
             },
             async () => new(await DeleteAsync(caller, name, node.Shards).ConfigureAwait(false))
         );
@@ -77,7 +81,9 @@ public sealed class ScheduleService(Node node)
         (ReadOutcome[] reads, bool isDefinite) = await new SharedName(node, name)
             .FindAsync(
                 () => ReadAsync(name, node.Shards, consistency),
-                all => consistency != ReadConsistency.Stale && Array.TrueForAll(all, static read => read is { Decided: true, Found: false })
+                all =>
+                    consistency != ReadConsistency.Stale
+                    && Array.TrueForAll(all, static read => read is { Decided: true, Found: false })
             )
             .ConfigureAwait(false);
         RequireQueues(caller, reads);
@@ -100,11 +106,20 @@ public sealed class ScheduleService(Node node)
         CommandOutcome[] deleted = await DeleteAsync(caller, name, holders.Except([holder]), claim).ConfigureAwait(false);
         if (!Array.TrueForAll(deleted, IsOkOrNotFound))
             return new(deleted);
-        CommandOutcome put = await node.SubmitOwnedAsync(holder, CommandType.PutSchedule, caller.AddTo(CommandEnvelope.WithClaim(command, claim))).ConfigureAwait(false);
+        CommandOutcome put = await node.SubmitOwnedAsync(
+                holder,
+                CommandType.PutSchedule,
+                caller.AddTo(CommandEnvelope.WithClaim(command, claim))
+            )
+            .ConfigureAwait(false);
         if (holder == home || !IsOk(put))
             return new([put]);
         bool hasArrived = await new SharedName(node, name).TryAwaitDeliveryAsync(holder).ConfigureAwait(false);
-        return ShardOutcomes.OfPassedOn(put, hasArrived, await ReadAsync(name, [home], ReadConsistency.Linearizable).ConfigureAwait(false));
+        return ShardOutcomes.OfPassedOn(
+            put,
+            hasArrived,
+            await ReadAsync(name, [home], ReadConsistency.Linearizable).ConfigureAwait(false)
+        );
     }
 
     /// <summary>Returns the outcome of a put for which a shard has no room, or null if it has room.</summary>
@@ -169,7 +184,10 @@ public sealed class ScheduleService(Node node)
     {
         byte[] command = Body(name, key);
         (CommandOutcome outcome, bool isDefinite) = await new SharedName(node, name)
-            .FindAsync(() => TryEachShardAsync(caller, type, command), static one => one is { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound })
+            .FindAsync(
+                () => TryEachShardAsync(caller, type, command),
+                static one => one is { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound }
+            )
             .ConfigureAwait(false);
         return isDefinite ? outcome : CommandOutcome.NotApplied(outcome.Shard, NotAppliedReason.NoLeader);
     }

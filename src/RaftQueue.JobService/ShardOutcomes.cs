@@ -28,7 +28,13 @@ public sealed class ShardOutcomes(IReadOnlyList<CommandOutcome> all) : ICommandR
     /// </summary>
     internal static ShardOutcomes OfPassedOn(CommandOutcome applied, bool hasArrived, ReadOutcome[] arrivals) =>
         hasArrived && Array.TrueForAll(arrivals, static read => read.Decided)
-            ? new([applied, .. arrivals.Select(static read => CommandOutcome.Applied(read.Shard, read.Index, ResultCode.Ok, default))]) { Arrivals = arrivals }
+            ? new([
+                applied,
+                .. arrivals.Select(static read => CommandOutcome.Applied(read.Shard, read.Index, ResultCode.Ok, default)),
+            ])
+            {
+                Arrivals = arrivals,
+            }
             : new([CommandOutcome.Unknown(applied.Shard)]);
 
     private static int Severity(CommandOutcome outcome) =>

@@ -10,7 +10,7 @@ namespace RaftQueue.JobService;
 
 /// <summary>
 /// Makes the requests for a schedule or a limit take effect one at a time, although its name is shared by all shards. See
-/// docs/decisions/0027-names-are-claimed.md.
+/// docs/decisions/0029-names-are-claimed.md.
 /// </summary>
 internal sealed class SharedName(Node node, byte[] name)
 {
@@ -104,7 +104,9 @@ internal sealed class SharedName(Node node, byte[] name)
 
     /// <summary>Waits for a random time that grows with each attempt, so that competing requests fall out of step.</summary>
     private static Task PauseAsync(int attempt) =>
-        attempt == 0 ? Task.CompletedTask : Task.Delay(1 + RandomNumberGenerator.GetInt32(Math.Min(attempt * attempt, MaxPauseMs)));
+        attempt == 0
+            ? Task.CompletedTask
+            : Task.Delay(1 + RandomNumberGenerator.GetInt32(Math.Min(attempt * attempt, MaxPauseMs)));
 
     private async Task<ShardOutcomes> ClaimAsync(NameClaim claim)
     {

@@ -49,7 +49,12 @@ public sealed partial class JobModel
     /// <param name="jobs">The jobs, each with the id that the subscriber uses for that dependency.</param>
     /// <param name="key">The message's idempotency key.</param>
     /// <param name="mode">How long the subscriptions last, or whether they end.</param>
-    public string Await(ShardId from, IReadOnlyList<(ulong Sequence, ulong Number)> jobs, (Int128 Key, Int128 Body)? key, AwaitMode mode = AwaitMode.UntilFinal)
+    public string Await(
+        ShardId from,
+        IReadOnlyList<(ulong Sequence, ulong Number)> jobs,
+        (Int128 Key, Int128 Body)? key,
+        AwaitMode mode = AwaitMode.UntilFinal
+    )
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
@@ -189,7 +194,10 @@ public sealed partial class JobModel
         job.NamesFirstFailure = () => HasLastingSubscriptions;
         foreach (JobId id in ids)
         {
-            ModelDependency dependency = id.Shard == Shard ? DependencyOn(id.Sequence) : HasLastingSubscriptions ? _subscriptionsOfCommand[id] : AddDependency(id, null);
+            ModelDependency dependency =
+                id.Shard == Shard ? DependencyOn(id.Sequence)
+                : HasLastingSubscriptions ? _subscriptionsOfCommand[id]
+                : AddDependency(id, null);
             job.Dependencies.Add(dependency);
             dependency.Dependents.Add(job);
             if (!dependency.IsFinal)

@@ -53,7 +53,13 @@ public ref struct CommandEnvelope
         Invariant.That(hasHeader & TryRead(ref reader, out CommandEnvelope envelope), "a locally encoded command can be read");
         using var head = new PooledBuffer(256);
         head.Write(body[..start]);
-        (envelope with { Caller = caller.IsEmpty ? envelope.Caller : caller, Claim = claim.IsNone ? envelope.Claim : claim }).Write(new MessagePackWriter(head));
+        (
+            envelope with
+            {
+                Caller = caller.IsEmpty ? envelope.Caller : caller,
+                Claim = claim.IsNone ? envelope.Claim : claim,
+            }
+        ).Write(new MessagePackWriter(head));
         byte[] copy = GC.AllocateUninitializedArray<byte>(head.Length + reader.Remaining);
         head.WrittenSpan.CopyTo(copy);
         body[reader.Position..].CopyTo(copy.AsSpan(head.Length));

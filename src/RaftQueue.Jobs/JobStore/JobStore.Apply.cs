@@ -42,6 +42,7 @@ public sealed partial class JobStore
         _pages.BeginStep();
         _entry.Begin(header.Index, Math.Clamp(header.TimestampMs, LastTimestampMs, JobLimits.MaxTimeMs), output);
         _state.Recent.Advance(_entry.Now);
+        _state.OtherShard = null;
         _leases.BeginEntry();
         if (Root.HashSeed == 0)
             SeedHashes(entryBytes);
@@ -106,6 +107,7 @@ public sealed partial class JobStore
         _timers.Flush();
         Root.Save(_pages);
         _hashes.Add(header.Index, Root.StateHash);
+        _state.OtherShard = _otherShard;
     }
 
     private void ApplyCommand(in CommandFrame frame)
@@ -188,7 +190,9 @@ public sealed partial class JobStore
             CommandType.Checkpoint => RequestCheckpoint(),
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.Delivered => _outbox.ApplyDelivered(body),
-            CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim) ? _state.Claims.Claim(claim) : ResultCode.InvalidCommand,
+            CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim)
+                ? _state.Claims.Claim(claim)
+                : ResultCode.InvalidCommand,
             _ => ExecuteAsCaller(type, body),
         };
 

@@ -1,3 +1,5 @@
+using RaftQueue.Primitives;
+
 namespace RaftQueue.Jobs;
 
 /// <summary>
@@ -5,6 +7,15 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public sealed partial class JobStore
 {
+    private Func<ShardId, ShardState>? _otherShard;
+
+    /// <summary>
+    /// Lets reads look at the node's other shards, to show that a limit which another shard manages is holding jobs back. All
+    /// stores must be used by the same thread.
+    /// </summary>
+    public void ReadOtherShards(Func<ShardId, JobStore> storeOf) =>
+        _state.OtherShard = _otherShard = shard => storeOf(shard)._state;
+
     /// <summary>
     /// Returns whether the queue may have a ready job that needs permits from several named limits. The check is cheap and may
     /// return false positives.

@@ -36,7 +36,10 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
     /// <summary>Repeats a change that another shard has accepted, which is therefore never rejected.</summary>
     public ResultCode ApplyChanged(ReadOnlySpan<byte> body)
     {
-        if (!NameMessage.TryRead(body, out ReadOnlySpan<byte> content) || !PutLimitCommand.TryRead(content, out PutLimitCommand command))
+        if (
+            !NameMessage.TryRead(body, out ReadOnlySpan<byte> content)
+            || !PutLimitCommand.TryRead(content, out PutLimitCommand command)
+        )
             return ResultCode.InvalidCommand;
         Set(command);
         return ResultCode.Ok;

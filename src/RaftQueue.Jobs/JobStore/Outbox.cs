@@ -13,7 +13,13 @@ namespace RaftQueue.Jobs;
 /// keeps a receipt for each message, so redelivery by this leader or the next has no effect. Until its dead letter is
 /// delivered, a dead job does not expire and cannot be retried or acked.
 /// </summary>
-internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters letters, MovedJobs moved, Subscriptions subscriptions) : JobStorePart(state)
+internal sealed class Outbox(
+    ShardState state,
+    CurrentJobs current,
+    DeadLetters letters,
+    MovedJobs moved,
+    Subscriptions subscriptions
+) : JobStorePart(state)
 {
     // Every message starts with its envelope and the stored content, which is one record.
     private const int RequiredFields = 2;

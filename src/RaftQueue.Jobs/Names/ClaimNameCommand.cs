@@ -13,8 +13,13 @@ public static class ClaimNameCommand
     public static bool TryRead(ReadOnlySpan<byte> body, out NameClaim claim)
     {
         bool isRead =
-            CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out int rest, out CommandEnvelope envelope)
-            && reader.TryEndRecord(rest);
+            CommandEnvelope.TryBegin(
+                body,
+                RequiredFields,
+                out MessagePackReader reader,
+                out int rest,
+                out CommandEnvelope envelope
+            ) && reader.TryEndRecord(rest);
         claim = envelope.Claim;
         return isRead;
     }

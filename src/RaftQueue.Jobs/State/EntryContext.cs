@@ -60,6 +60,13 @@ internal sealed class EntryContext : IDisposable
         RecentTimersLeft += count;
     }
 
+    /// <summary>Counts further work of a timer as timers, first against the regular ones and then against the recent ones.</summary>
+    public void ChargeTimers(int count)
+    {
+        RecentTimersLeft = Math.Max(0, RecentTimersLeft - Math.Max(0, count - TimersLeft));
+        TimersLeft = Math.Max(0, TimersLeft - count);
+    }
+
     /// <summary>Makes bulk operations take a step at the end of this entry. Of several requests, the largest applies.</summary>
     public void RequestStep(int percent) => StepPercent = Math.Max(StepPercent, percent);
 

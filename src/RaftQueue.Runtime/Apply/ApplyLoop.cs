@@ -1,3 +1,4 @@
+using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
@@ -26,6 +27,9 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
 
     /// <summary>Sets the shards. Must be called before the loop starts.</summary>
     public void Use(ShardApply[] shards) => _shards = shards;
+
+    /// <summary>Returns a shard's current store. Accessed only on this loop.</summary>
+    public JobStore StoreOf(ShardId shard) => _shards[shard.Value].Store;
 
     /// <summary>Runs <paramref name="action"/> on this loop between two entries. May be called from any thread.</summary>
     public void Post(Action action)

@@ -53,6 +53,7 @@ internal sealed class ShardApply
         _output = new ApplyOutput { Local = node.Incarnation, IsAwaited = job => Watches!.Has(job) };
         Shard = shard;
         State = state;
+        Store.ReadOtherShards(loop.StoreOf);
         _replayFrom = (state.Store.AppliedIndex, node.Clock.MonotonicMicroseconds);
         _reads = new WaitingReads(this, node);
         Leases = new LeaseWaiters(this, loop, node);
@@ -419,6 +420,7 @@ internal sealed class ShardApply
         ShardState old = State;
         _loops.Evictions.Serve(state.Pages);
         State = state;
+        Store.ReadOtherShards(_loop.StoreOf);
         if (_replayFrom is { } from)
             _replayFrom = (Store.AppliedIndex, from.At);
         HeldUpTo = LogIndex.Zero;

@@ -148,7 +148,10 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             ],
             CommandType.Delivered => [new(Bodies.Delivered(state.Awaiting.From, new JobId(1, new ShardId(1), 1)))],
             CommandType.ClaimName => [new(NameBodies.Claim(NameClaim.Of(bucket: 1, ballot: 2)))],
-            CommandType.MovedSchedule => [new(NameBodies.MovedSchedule("t", new() { EveryMs = 2000, Job = Rich }, JobLimits.MaxTimeMs), "/1/5")],
+            CommandType.MovedSchedule =>
+            [
+                new(NameBodies.MovedSchedule("t", new() { EveryMs = 2000, Job = Rich }, JobLimits.MaxTimeMs), "/1/5"),
+            ],
             CommandType.LimitChanged => [new(NameBodies.LimitChanged("open", new Limit(3, new RateLimit(10, 1000, 2))))],
             CommandType.PauseDelivery => [new(DeliveryPauseTests.Pause(holder: 1, durationMs: 100))],
             _ => [],

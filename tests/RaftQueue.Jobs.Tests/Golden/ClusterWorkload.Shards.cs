@@ -28,7 +28,10 @@ internal sealed partial class ClusterWorkload
         cluster.Settle();
 
         static byte[] Put(int shard, NameClaim claim) =>
-            CommandEnvelope.WithClaim(Bodies.PutSchedule("moving", new() { EveryMs = HourMs, Queue = QueueOf(shard, "moving") }), claim);
+            CommandEnvelope.WithClaim(
+                Bodies.PutSchedule("moving", new() { EveryMs = HourMs, Queue = QueueOf(shard, "moving") }),
+                claim
+            );
     }
 
     /// <summary>Shares a result among subscriptions from before and after the success, and ends a hold and a subscription.</summary>

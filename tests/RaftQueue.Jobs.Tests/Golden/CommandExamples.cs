@@ -131,7 +131,8 @@ internal static class CommandExamples
     private static (CommandType Type, byte[][] Bodies)[] OfExtendedCron() =>
         [(CommandType.PutSchedule, [Bodies.PutSchedule("name", new() { Cron = "0 0 1-7 * 1", DayMatch = DayMatch.Both })])];
 
-    private static (CommandType Type, byte[][] Bodies)[] OfSubscriptions() => [(CommandType.HoldDependencies, [Bodies.EndHolds(Id)])];
+    private static (CommandType Type, byte[][] Bodies)[] OfSubscriptions() =>
+        [(CommandType.HoldDependencies, [Bodies.EndHolds(Id)])];
 
     private static (CommandType Type, byte[][] Bodies)[] OfClaims() =>
         [

@@ -109,7 +109,10 @@ public sealed partial class ModelRun
         long audit = _model.AuditEntries.Any() ? 4 : 0;
         // The latest claim on each bucket of names is permanent.
         long claims = _model.HasNameClaims ? 1 : 0;
-        Assert.True(_local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts + audit + claims, "pages were leaked");
+        Assert.True(
+            _local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts + audit + claims,
+            "pages were leaked"
+        );
     }
 
     public static void AssertSamePages(Replica one, Replica other)

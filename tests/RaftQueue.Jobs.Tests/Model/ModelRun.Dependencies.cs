@@ -135,8 +135,10 @@ public sealed partial class ModelRun
         string? result,
         (int, int)? key = null
     ) =>
-        Add(CommandType.DependencyChanged, Bodies.DependencyChanged(numbers[0], version, status, wasCancelled, result, key, numbers[1..]), () =>
-            _model.DependencyChanged(numbers, version, status, wasCancelled, result, key)
+        Add(
+            CommandType.DependencyChanged,
+            Bodies.DependencyChanged(numbers[0], version, status, wasCancelled, result, key, numbers[1..]),
+            () => _model.DependencyChanged(numbers, version, status, wasCancelled, result, key)
         );
 
     /// <summary>

@@ -244,7 +244,12 @@ public static class Bodies
     /// Encodes another shard's request to be notified about local jobs that its own jobs depend on. Each dependency carries the
     /// number by which that shard identifies it.
     /// </summary>
-    public static byte[] Await(Primitives.ShardId from, Dependency[] jobs, (int Key, int Body)? idempotency = null, AwaitMode mode = AwaitMode.UntilFinal) =>
+    public static byte[] Await(
+        Primitives.ShardId from,
+        Dependency[] jobs,
+        (int Key, int Body)? idempotency = null,
+        AwaitMode mode = AwaitMode.UntilFinal
+    ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
             {

@@ -8,7 +8,8 @@ namespace RaftQueue.Jobs.Tests.Support;
 /// <summary>Encodes claims on names, and the changes that other shards pass on.</summary>
 internal static class NameBodies
 {
-    public static byte[] Claim(NameClaim claim) => Command.Encode((in MessagePackWriter writer) => ClaimNameCommand.Write(writer, claim));
+    public static byte[] Claim(NameClaim claim) =>
+        Command.Encode((in MessagePackWriter writer) => ClaimNameCommand.Write(writer, claim));
 
     public static byte[] LimitChanged(string name, Limit? limit) => UnknownFields.Pack(null, Bodies.PutLimit(name, limit));
 

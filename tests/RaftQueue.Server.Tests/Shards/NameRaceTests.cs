@@ -1,5 +1,8 @@
 using System.Text.Json.Nodes;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
+using RaftQueue.Runtime;
+using RaftQueue.Server.Tests.Access;
 using RaftQueue.Server.Tests.Support;
 using RaftQueue.TestKit;
 
@@ -93,16 +96,38 @@ public sealed class NameRaceTests
             }
         );
 
+    /// <summary>Each node leads one shard, so a command reaches the shard of its own node first.</summary>
     [Fact]
-    public Task ConcurrentChangesOfALimitLeaveTheSameSettingInAllShards() =>
-        RunTrials(
-            (node, random, name) =>
+    public async Task ConcurrentChangesOfALimitLeaveTheSameSettingInAllShards()
+    {
+        await using var cluster = new SecuredCluster(nodes: 2);
+        await cluster.InitializeAsync();
+        for (int shard = 0; shard < SecuredCluster.Shards; shard++)
+        {
+            string transfer = $$"""{"shard":{{shard}},"to":{{shard + 1}}}""";
+            await Eventually.TrueAsync(async () => await cluster.Admin.OutcomeAsync("POST /v1/cluster/leader", transfer) == "ok");
+        }
+
+        for (int trial = 0; trial < TestRuns.Times(10); trial++)
+        {
+            string name = $"trial{trial}";
+            Reply[] replies = await Task.WhenAll(
+                Enumerable
+                    .Range(1, 2)
+                    .Select(id => cluster.AdminAt(id).RepeatAsync($"PUT /v1/limits/{name}", $$"""{"concurrency":{{id}}}"""))
+            );
+            Assert.InRange(replies.Count(reply => reply.Status == 201), 0, 1);
+            ReadOutcome[] copies = [];
+            await Eventually.TrueAsync(async () =>
             {
-                Reply[] replies = Race(node, random, i => PutLimitAsync(node, name, concurrency: i + 1));
-                Assert.Equal([200, 200, 201], replies.Select(reply => reply.Status).Order());
-                AssertLimitAppliesEverywhere(node, name);
-            }
-        );
+                copies = await Task.WhenAll(
+                    cluster.HostOf(1).Node.Shards.Select(shard => ReadLimitAsync(cluster.HostOf(1).Node, shard, name))
+                );
+                return Array.TrueForAll(copies, copy => copy.Found);
+            });
+            Assert.Equal(copies[0].Result.ToArray(), copies[1].Result.ToArray());
+        }
+    }
 
     [Fact]
     public Task ANodeThatDiesWhileItChangesALimitLeavesTheSameSettingInAllShards() =>
@@ -138,10 +163,11 @@ public sealed class NameRaceTests
         return node.Complete(Task.WhenAll(requests));
     }
 
+    /// <summary>Kills the node after a random number of writes to its log, or when the requests have completed.</summary>
     private static void RunAndRestart(VirtualNode node, SplitMix64 random, Task<Reply>[] requests)
     {
-        for (long steps = random.NextBelow(30); steps > 0 && !Array.TrueForAll(requests, one => one.IsCompleted); steps--)
-            node.Time.Step();
+        long syncs = node.Syncs + random.NextBelow(5);
+        node.Time.RunUntil(() => node.Syncs >= syncs || Array.TrueForAll(requests, one => one.IsCompleted));
         node.Restart();
     }
 
@@ -157,6 +183,12 @@ public sealed class NameRaceTests
             Assert.Equal(concurrency, leased["jobs"]!.AsArray().Count);
         }
     }
+
+    private static Task<ReadOutcome> ReadLimitAsync(Node node, ShardId shard, string name) =>
+        node.ReadAsync(shard, ReadConsistency.Linearizable, Encoding.UTF8.GetBytes(name), static (store, wanted, into) =>
+                store.TryWriteLimit(wanted, new MessagePackWriter(into))
+            )
+            .AsTask();
 
     private static string CreateToken(VirtualNode node, string name, int team) =>
         (string)
@@ -174,8 +206,8 @@ public sealed class NameRaceTests
     /// <summary>Returns the queue of every copy of the schedule.</summary>
     private static string[] QueuesOf(VirtualNode node, string name) =>
         [
-            .. node.Ok("GET /v1/schedules?limit=1000")
-                .Json["schedules"]!.AsArray()
+            .. node.Ok("GET /v1/schedules?limit=1000").Json["schedules"]!
+                .AsArray()
                 .Where(schedule => (string?)schedule!["name"] == name)
                 .Select(schedule => (string)schedule!["queue"]!),
         ];

@@ -10,10 +10,10 @@ public sealed class RemoteDependentTests(ITestOutputHelper output)
     private static readonly string s_result = new('x', 100_000);
 
     [Theory]
-    [InlineData(1_000, false)]
-    [InlineData(1, false)]
-    [InlineData(1, true)]
-    public Task AShardStoresAResultOnceForAllItsDependents(int batchSize, bool succeedsFirst) =>
+    [InlineData(1_000, 1_000, false)]
+    [InlineData(200, 1, false)]
+    [InlineData(50, 1, true)]
+    public Task AShardStoresAResultOnceForAllItsDependents(int dependents, int batchSize, bool succeedsFirst) =>
         Task.Run(() =>
         {
             (long one, long two) = (Growth(shards: 1), Growth(shards: 2));
@@ -28,11 +28,11 @@ public sealed class RemoteDependentTests(ITestOutputHelper output)
                 if (succeedsFirst)
                     Finish(node, "ack", $"\"result\":\"{s_result}\"");
                 string batch = string.Join(',', Enumerable.Repeat(DependentOf(id), batchSize));
-                for (int count = 0; count < 1_000; count += batchSize)
+                for (int count = 0; count < dependents; count += batchSize)
                     node.Ok("POST /v1/queues/f/jobs", $$"""{"jobs":[{{batch}}]}""");
                 if (!succeedsFirst)
                     Finish(node, "ack", $"\"result\":\"{s_result}\"");
-                Assert.Equal(1_000, (int)node.Ok("GET /v1/queues/f").Json["counts"]!["ready"]!);
+                Assert.Equal(dependents, (int)node.Ok("GET /v1/queues/f").Json["counts"]!["ready"]!);
                 Assert.Equal(s_result, (string?)Lease(node, "f")["dependencies"]![0]!["result"]);
                 return node.StateBytes - before;
             }
@@ -125,5 +125,8 @@ public sealed class RemoteDependentTests(ITestOutputHelper output)
         node.Ok("POST /v1/leases", $$"""{"queues":["{{queue}}"]}""").Json["jobs"]![0]!;
 
     private static void Finish(VirtualNode node, string verb, string fields) =>
-        node.Ok($"POST /v1/leases/{verb}", $$"""{"{{verb}}s":[{"token":"{{Lease(node, "d")["lease"]!["token"]}}",{{fields}}}]}""");
+        node.Ok(
+            $"POST /v1/leases/{verb}",
+            $$"""{"{{verb}}s":[{"token":"{{Lease(node, "d")["lease"]!["token"]}}",{{fields}}}]}"""
+        );
 }

@@ -56,6 +56,9 @@ internal sealed class VirtualNode : IDisposable
 
     public VirtualTime Time { get; private set; } = null!;
 
+    /// <summary>The number of times that the node has synced a file.</summary>
+    public long Syncs => _disk.CountOf(DiskOperation.DataSync);
+
     /// <summary>The size of the state of all shards.</summary>
     public long StateBytes => _server.Node.Status().Shards.Sum(shard => shard.Pages.AllocatedPages) * 4096;
 

@@ -79,6 +79,7 @@ public sealed partial class JobModel
         dependency.LastNotified = links[^1];
         if (dependency.IsFinal)
             dependency.Links.ExceptWith(links);
+        _recentTimerBudget = Math.Max(0, _recentTimerBudget - Math.Max(0, links.Count - 1 - _timerBudget));
         _timerBudget = Math.Max(0, _timerBudget - (links.Count - 1));
         foreach (int shard in links.Select(link => link.Shard).Distinct().Order())
             Send(new ShardId((ushort)shard));

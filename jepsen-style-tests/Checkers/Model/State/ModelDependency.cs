@@ -54,7 +54,12 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     public bool IsFinal => HasSucceeded || Status == DependencyStatus.Lost;
 
-    public bool IsInUse => Dependents.Count > 0 || Links.Count > 0 || LastNotified is not null || HeldUntil is not null || Subscription is { IsDelivered: false };
+    public bool IsInUse =>
+        Dependents.Count > 0
+        || Links.Count > 0
+        || LastNotified is not null
+        || HeldUntil is not null
+        || Subscription is { IsDelivered: false };
 
     /// <summary>
     /// Returns the text that describes this dependency in the <c>dependencies</c> field of a job that depends on it.

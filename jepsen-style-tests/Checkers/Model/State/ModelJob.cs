@@ -400,7 +400,12 @@ public sealed class ModelJob
     {
         (ModelDependency? failed, DependencyStatus seen) = Unmet
             .Where(pair => pair.Value != DependencyStatus.Pending)
-            .OrderBy(pair => (pair.Value != DependencyStatus.Lost, NamesFirstFailure!() ? (ulong)Dependencies.IndexOf(pair.Key) : pair.Key.Number))
+            .OrderBy(pair =>
+                (
+                    pair.Value != DependencyStatus.Lost,
+                    NamesFirstFailure!() ? (ulong)Dependencies.IndexOf(pair.Key) : pair.Key.Number
+                )
+            )
             .FirstOrDefault();
         if (failed is null)
             return "a dependency had failed";

@@ -33,7 +33,18 @@ public sealed class ModelSchedule
     internal long? TimerAt { get; set; }
 
     public override string ToString() =>
-        Text(Name, Number, Spec.Cron, Spec.EveryMs, Paused, KnownThrough, Times, Last?.Sequence ?? LastInOtherShard, ErrorAt, Error);
+        Text(
+            Name,
+            Number,
+            Spec.Cron,
+            Spec.EveryMs,
+            Paused,
+            KnownThrough,
+            Times,
+            Last?.Sequence ?? LastInOtherShard,
+            ErrorAt,
+            Error
+        );
 
     internal static string Text(
         string name,

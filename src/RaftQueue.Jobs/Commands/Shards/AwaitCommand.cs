@@ -27,7 +27,12 @@ public ref struct AwaitCommand
     /// Writes the command without its envelope (the header that holds the idempotency key), which is added when the message is
     /// sent to the other shard.
     /// </summary>
-    public static void WriteContent(in MessagePackWriter writer, ShardId shard, ReadOnlySpan<Dependency> dependencies, AwaitMode mode = AwaitMode.UntilFinal)
+    public static void WriteContent(
+        in MessagePackWriter writer,
+        ShardId shard,
+        ReadOnlySpan<Dependency> dependencies,
+        AwaitMode mode = AwaitMode.UntilFinal
+    )
     {
         RecordWriter record = writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteInt64(shard.Value);

@@ -77,8 +77,12 @@ internal sealed class DependencyChanges(
             && _state.Dependencies.TryTakeNext(timer, out _, out link)
         )
             links.Add(link);
-        _entry.TimersLeft = Math.Max(0, _entry.TimersLeft - (links.Count - 1));
-        foreach (IGrouping<ushort, ulong> shard in links.GroupBy(one => one.Shard.Value, one => one.Dependent).OrderBy(group => group.Key))
+        _entry.ChargeTimers(links.Count - 1);
+        foreach (
+            IGrouping<ushort, ulong> shard in links
+                .GroupBy(one => one.Shard.Value, one => one.Dependent)
+                .OrderBy(group => group.Key)
+        )
             dependents.Report(new Primitives.ShardId(shard.Key), [.. shard], record);
     }
 }

@@ -233,7 +233,12 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         if (!DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed))
             return ResultCode.InvalidCommand;
         bool isLasting = _state.HasLastingSubscriptions;
-        _dependencies.Report([changed.Number, .. isLasting ? changed.OtherNumbers : []], changed, sharesResult: isLasting, _entry.Now);
+        _dependencies.Report(
+            [changed.Number, .. isLasting ? changed.OtherNumbers : []],
+            changed,
+            sharesResult: isLasting,
+            _entry.Now
+        );
         return ResultCode.Ok;
     }
 

@@ -32,7 +32,11 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     );
 
     // Finds the records of other shards' jobs that share a result. Each entry is (hash of the result, 0, record slot).
-    private readonly OrderedTree _results = new(pages, PageNumber.Root, header + (3 * OrderedTree.HeaderSize) + RecordSlab.HeaderSize);
+    private readonly OrderedTree _results = new(
+        pages,
+        PageNumber.Root,
+        header + (3 * OrderedTree.HeaderSize) + RecordSlab.HeaderSize
+    );
 
     /// <summary>
     /// The records that the current entry has freed and that were indexed by number. <see cref="Subscriptions"/> ends their
@@ -173,7 +177,8 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
     }
 
     /// <summary>Records that a job has dependents in another shard, until <see cref="RemoveShard"/> is called.</summary>
-    public void MarkAwaited(in JobId job, ShardId shard, ulong number) => _index.Insert(DependencyLink.MarkOf(job, shard, number));
+    public void MarkAwaited(in JobId job, ShardId shard, ulong number) =>
+        _index.Insert(DependencyLink.MarkOf(job, shard, number));
 
     /// <summary>Removes whatever remains of another shard's subscription to a job of this shard.</summary>
     public void RemoveShard(in JobId job, ShardId shard, ulong number)
@@ -354,7 +359,9 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         long hash = (long)(StableHash.Hash64(result) & TreeEntry.MaxTime);
         if (!TryFindResult(hash, out long slot))
             return (blobs.Write(result), hash, true);
-        return result.SequenceEqual(ReadResult(this[slot])) ? (this[slot].Result, hash, true) : (blobs.Write(result), hash, false);
+        return result.SequenceEqual(ReadResult(this[slot]))
+            ? (this[slot].Result, hash, true)
+            : (blobs.Write(result), hash, false);
     }
 
     private bool TryFindResult(long hash, out long slot)

@@ -37,7 +37,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     /// <summary>
     /// Returns whether the API should report the limit as holding jobs back. If another shard manages the limit, having no
-    /// permits from that shard does not count until this shard has requested some.
+    /// permits from that shard does not count until this shard has requested some, or a read sees that none is free.
     /// </summary>
     public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
     {
@@ -46,7 +46,13 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (!HasRemoteHome(name))
             return true;
         LimitUse use = Read(name, now, sequence);
-        return use.Requested > 0 || use.Spare > 0 || use.Running >= state.Limits.For(name)!.Concurrency;
+        return use.Requested > 0
+            || use.Spare > 0
+            || use.Running >= state.Limits.For(name)!.Concurrency
+            || (
+                state.OtherShard?.Invoke(state.ShardOf(name)) is { } home
+                && home.LimitUses.FreePermits(name, Math.Max(now, home.Now)) <= 0
+            );
     }
 
     /// <summary>

@@ -58,7 +58,10 @@ internal static class ScheduleReplies
             reply.Time(time);
         reply.EndArray();
         if (schedule.LastSequence != 0)
-            reply.Member("lastJob"u8, new JobId(schedule.LastSequence, schedule.LastShard ?? shard, schedule.LastSlot).ToString());
+            reply.Member(
+                "lastJob"u8,
+                new JobId(schedule.LastSequence, schedule.LastShard ?? shard, schedule.LastSlot).ToString()
+            );
         if (schedule.ErrorAtMs is { } at)
             WriteError(reply, at, schedule.Error);
         reply.EndObject();

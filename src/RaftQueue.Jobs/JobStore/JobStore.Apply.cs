@@ -42,6 +42,7 @@ public sealed partial class JobStore
         _pages.BeginStep();
         _entry.Begin(header.Index, Math.Clamp(header.TimestampMs, LastTimestampMs, JobLimits.MaxTimeMs), output);
         _state.Recent.Advance(_entry.Now);
+        _state.OtherShard = null;
         _leases.BeginEntry();
         if (Root.HashSeed == 0)
             SeedHashes(entryBytes);
@@ -70,6 +71,7 @@ public sealed partial class JobStore
         }
 
         _bulk.Advance();
+        _dependents.Subscriptions.EndUnused();
         EndEntry(header, entryBytes);
     }
 
@@ -105,6 +107,7 @@ public sealed partial class JobStore
         _timers.Flush();
         Root.Save(_pages);
         _hashes.Add(header.Index, Root.StateHash);
+        _state.OtherShard = _otherShard;
     }
 
     private void ApplyCommand(in CommandFrame frame)
@@ -187,6 +190,9 @@ public sealed partial class JobStore
             CommandType.Checkpoint => RequestCheckpoint(),
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.Delivered => _outbox.ApplyDelivered(body),
+            CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim)
+                ? _state.Claims.Claim(claim)
+                : ResultCode.InvalidCommand,
             _ => ExecuteAsCaller(type, body),
         };
 
@@ -195,6 +201,8 @@ public sealed partial class JobStore
     /// </summary>
     private ResultCode ExecuteRequest(CommandType type, ReadOnlySpan<byte> body, scoped in CommandEnvelope envelope)
     {
+        if (_state.Claims.IsSuperseded(envelope.Claim))
+            return ResultCode.WrongState;
         bool isConfirmed = type.IsShardMessage() && !_state.Receipts.TryAdmit(envelope);
         if (type.IsShardMessage() && TryReplayMessage(envelope))
             return ResultCode.Ok;
@@ -230,7 +238,9 @@ public sealed partial class JobStore
             CommandType.StopMove => _bulk.StopMove(body),
             CommandType.LimitPermits => _states.Limited.ApplyPermitMessage(body),
             CommandType.PutLimit => _limitCommands.Put(body),
+            CommandType.LimitChanged => _limitCommands.ApplyChanged(body),
             CommandType.PutSchedule => _recurring.Put(body),
+            CommandType.MovedSchedule => _recurring.ApplyMoved(body),
             CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule =>
                 _recurring.Apply(type, body),
             CommandType.CreateToken => _state.Tokens.Create(body),

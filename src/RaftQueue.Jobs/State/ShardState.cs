@@ -47,6 +47,7 @@ internal sealed class ShardState
         Receipts = new Receipts(pages, RootPage.ReceiptsHeader, blobs);
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
         Successors = new Successors(this, new OrderedTree(pages, PageNumber.Root, RootPage.SuccessorsHeader));
+        Claims = new NameClaims(this, new OrderedTree(pages, PageNumber.Root, RootPage.ClaimsHeader));
         Limits = new LimitSettings(pages, RootPage.LimitsHeader, blobs);
         LimitUses = new LimitUses(this, RootPage.LimitUsesHeader, blobs);
         Tokens = new AccessTokens(this, RootPage.TokensHeader, blobs);
@@ -88,6 +89,8 @@ internal sealed class ShardState
 
     public Successors Successors { get; }
 
+    public NameClaims Claims { get; }
+
     public LimitSettings Limits { get; }
 
     public LimitUses LimitUses { get; }
@@ -111,6 +114,12 @@ internal sealed class ShardState
     public EntryContext Entry { get; } = new();
 
     /// <summary>
+    /// Returns this node's state of another shard, which only reads may use. It is null while an entry is applied, because the
+    /// shards of different nodes are at different entries.
+    /// </summary>
+    public Func<ShardId, ShardState>? OtherShard { get; set; }
+
+    /// <summary>
     /// Whether the state exceeds its high-water mark. New jobs are then rejected, so that existing ones can still finish.
     /// </summary>
     public bool IsFull => Settings.StateHighWaterPages > 0 && Pages.AllocatedPages > Settings.StateHighWaterPages;
@@ -120,6 +129,9 @@ internal sealed class ShardState
 
     /// <summary>Returns whether the rules of one of the <see cref="ClusterVersions"/> apply.</summary>
     public bool Supports(byte version) => Root.ClusterVersion >= version;
+
+    /// <inheritdoc cref="ClusterVersions.LastingSubscriptions"/>
+    public bool HasLastingSubscriptions => Root.ClusterVersion >= ClusterVersions.LastingSubscriptions;
 
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 

@@ -10,6 +10,8 @@ namespace RaftQueue.JobService;
 /// <summary>Reads, configures, pauses, resumes and deletes queues. Thread-safe.</summary>
 public sealed class QueueService(Node node)
 {
+    private static ReadOnlySpan<byte> EmptyMap => [0x80];
+
     /// <summary>Reads a queue's settings and counts as an encoded <see cref="QueueView"/>.</summary>
     public ValueTask<ReadOutcome> GetAsync(
         Caller caller,
@@ -36,15 +38,36 @@ public sealed class QueueService(Node node)
             static (store, name, rows, maxBytes, into) => store.WriteQueues(name, rows, maxBytes, into)
         );
 
-    /// <summary>Replaces or patches a queue's settings, and creates the queue if it does not exist.</summary>
+    /// <summary>Replaces or patches a queue's settings, and creates the queue and its new dead letter queue if needed.</summary>
     public async Task<ResourceOutcome> ConfigureAsync(Caller caller, QueueSettingsChange change)
     {
         ReadOnlyMemory<byte> body = change.Body;
-        if (change.DeadLetterQueue is { } target)
-            caller.RequireQueue(target);
-        return new(
-            await node.SubmitAsync(caller, ShardOf(caller, change.Queue), CommandType.PutQueue, body).ConfigureAwait(false)
-        );
+        ShardId home = ShardOf(caller, change.Queue);
+        // The state machine informs another shard only later, when it can no longer refuse the request. The dead letter queue is
+        // therefore created first, unless that would leave it behind because the queue itself has no room.
+        if (change.DeadLetterQueue is { } target && ShardOf(caller, target) != home)
+        {
+            ReadOutcome room = await node.ReadAsync(home, ReadConsistency.Linearizable, change.Queue, static (store, name, _) =>
+                    store.ClusterVersion >= ClusterVersions.Capacity && store.HasRoomFor(name)
+                )
+                .ConfigureAwait(false);
+            if (!room.Decided)
+                return new(CommandOutcome.NotApplied(home, NotAppliedReason.NoLeader));
+            if (room.Found && await CreateAsync(caller, target).ConfigureAwait(false) is { } failure)
+                return new(failure);
+        }
+
+        return new(await node.SubmitAsync(caller, home, CommandType.PutQueue, body).ConfigureAwait(false));
+    }
+
+    /// <summary>Creates a queue unless it exists. Returns null on success, and otherwise the outcome.</summary>
+    internal async Task<CommandOutcome?> CreateAsync(Caller caller, byte[] queue)
+    {
+        using var body = new PooledBuffer(256);
+        PutQueueCommand.Write(new MessagePackWriter(body), default, queue, replaceAll: false, EmptyMap);
+        CommandOutcome outcome = await node.SubmitAsync(caller, ShardOf(caller, queue), CommandType.PutQueue, body)
+            .ConfigureAwait(false);
+        return outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } ? null : outcome;
     }
 
     public Task<ResourceOutcome> PauseAsync(Caller caller, byte[] queue, IdempotencyKey? key) =>

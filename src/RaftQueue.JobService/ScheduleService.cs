@@ -41,6 +41,12 @@ public sealed class ScheduleService(Node node)
         if (unread >= 0)
             return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
         RequireQueues(caller, previous);
+        // A schedule that moves must not be deleted if the new shard then has no room for its queue.
+        if (
+            Array.Exists(previous, static read => read.Found)
+            && await new QueueService(node).CreateAsync(caller, queue).ConfigureAwait(false) is { } failure
+        )
+            return new ShardOutcomes([failure]);
         CommandOutcome[] deleted = await DeleteAsync(caller, name, others).ConfigureAwait(false);
         if (!Array.TrueForAll(deleted, IsOkOrNotFound))
             return new ShardOutcomes(deleted);

@@ -52,6 +52,9 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The result code of every schedule that fired, in order.</summary>
     public List<ResultCode> FireCodes { get; } = [];
 
+    /// <summary>Whether the state was full at the end of the last entry, so that postponed schedules kept waiting.</summary>
+    public bool IsStateFull { get; internal set; }
+
     /// <summary>The result code of every attempt to add a job to a dead-letter queue in this shard, in order.</summary>
     public List<ResultCode> MoveCodes { get; } = [];
 

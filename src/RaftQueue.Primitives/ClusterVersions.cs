@@ -42,6 +42,12 @@ public static class ClusterVersions
     /// <summary>The version from which a ready job keeps its position when a schedule's next run replaces it.</summary>
     public const byte ReplaceInPlace = 2;
 
+    /// <summary>
+    /// The version from which refused runs of schedules are postponed, the queues that schedules and dead letter settings name
+    /// are kept, and finished operations make way for new ones.
+    /// </summary>
+    public const byte Capacity = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

@@ -160,6 +160,8 @@ public sealed class DeadLetterTests : IDisposable
                 StateHighWaterPages = cause == "no room" ? 1 : 0,
             }
         );
+        if (cause == "too many queues")
+            _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("dead", force: false));
         if (cause == "itself")
             Put("q", "q");
         FailNextJob();
@@ -206,6 +208,7 @@ public sealed class DeadLetterTests : IDisposable
         string far = QueueName.ShardOf("far-0"u8, Shards).Value == 1 ? "far-0" : "far-1";
         Set(new ReplicatedSettings { Shards = Shards });
         Put("q", far);
+        _shard.DiscardMessages();
         JobId id = Enqueue(
             new PlainJob
             {

@@ -241,7 +241,7 @@ public sealed class ScheduleTests : IDisposable
     }
 
     [Fact]
-    public void ARemovedQueueIsRecreatedByTheNextFire()
+    public void ADeletedQueueIsRecreatedByTheNextFire()
     {
         Put(
             new PlainSchedule
@@ -252,7 +252,7 @@ public sealed class ScheduleTests : IDisposable
         );
         ProposeTimes(Start, Times(1, 16, Minute));
         Advance(Minute);
-        _shard.Run(CommandType.Ack, Bodies.Ack(_shard.Lease("a")));
+        _shard.Run(CommandType.DeleteQueue, Bodies.DeleteQueue("a", force: true));
         Assert.Null(_shard.Replica.Queue("a"));
         Advance(Minute);
         Assert.NotNull(_shard.Replica.Queue("a"));

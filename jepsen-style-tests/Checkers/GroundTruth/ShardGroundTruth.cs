@@ -213,6 +213,7 @@ public sealed class ShardGroundTruth
 
     private void RecordFired(JobStore store, ApplyOutput output)
     {
+        _model.EndsFull = output.IsStateFull;
         _model.FireCodes.Clear();
         foreach (ResultCode code in output.FireCodes)
             _model.FireCodes.Enqueue(code);

@@ -18,8 +18,8 @@ public static class FollowUpChecker
         IReadOnlyList<ShardGroundTruth> shards = record.Truth?.Shards ?? [];
         foreach (ModelMessage message in shards.SelectMany(shard => shard.Sent))
         {
-            ShardId to = message.Dead is { } dead
-                ? QueueName.ShardOf(Encoding.UTF8.GetBytes(dead.Letter.Queue), shards.Count)
+            ShardId to = (message.Dead?.Letter.Queue ?? message.Named) is { } queue
+                ? QueueName.ShardOf(Encoding.UTF8.GetBytes(queue), shards.Count)
                 : message.To;
             long[] taken =
             [

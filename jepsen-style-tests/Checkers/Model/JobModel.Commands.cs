@@ -205,15 +205,23 @@ public sealed partial class JobModel
     public string PutQueue(string name, bool replaceAll, ModelMap patch, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string response))
+        if (TryRespondFromKey(key, out string response, finishes: HasCapacityRules))
             return response;
         bool created = Queue(name) is null;
         if (created && _queues.Count >= Settings.MaxQueues)
             return Head(ResultCode.TooManyQueues);
+        string? target = patch["deadLetterQueue"] as string;
+        bool createsTarget = HasCapacityRules && target is not null && target != name && IsOwn(target) && Queue(target) is null;
+        if (createsTarget && _queues.Count + (created ? 2 : 1) > Settings.MaxQueues)
+            return Head(ResultCode.TooManyQueues);
         ModelQueue queue = Queue(name) ?? AddQueue(name);
+        if (createsTarget)
+            AddQueue(target!);
         long previousConcurrency = queue.Settings.GroupConcurrency;
         IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
+        string? previousTarget = queue.Settings.DeadLetterQueue;
         queue.Settings.Change(replaceAll, patch);
+        ChangeDeadLetterQueue(queue, previousTarget);
         queue.FormerGroupConcurrency.Add((previousConcurrency, Now));
         ChangeLimits(queue, limits);
         ChangeRate(queue);

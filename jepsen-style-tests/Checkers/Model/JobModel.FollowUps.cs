@@ -109,13 +109,15 @@ public sealed partial class JobModel
     private void Send(
         ShardId to,
         (ModelJob Job, ModelMove Move)? moved = null,
-        (ModelJob Job, ModelDeadLetter Letter)? dead = null
+        (ModelJob Job, ModelDeadLetter Letter)? dead = null,
+        string? named = null
     )
     {
         var message = new ModelMessage(++_sequence, Shard, to)
         {
             Moved = moved,
             Dead = dead,
+            Named = named,
             Index = Index,
         };
         Sent.Add(message);

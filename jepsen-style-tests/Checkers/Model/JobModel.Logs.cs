@@ -11,7 +11,13 @@ public sealed partial class JobModel
     private bool HasJobLogs => _clusterVersion >= ClusterVersions.JobLogs;
 
     /// <summary>Applies the rules of a cluster version from now on, unless a higher version already applies.</summary>
-    public void RaiseClusterVersion(byte version) => _clusterVersion = Math.Max(_clusterVersion, version);
+    public void RaiseClusterVersion(byte version)
+    {
+        bool hadCapacityRules = HasCapacityRules;
+        _clusterVersion = Math.Max(_clusterVersion, version);
+        if (HasCapacityRules && !hadCapacityRules)
+            AdoptDeadLetterQueues();
+    }
 
     private bool Supports(byte version) => _clusterVersion >= version;
 

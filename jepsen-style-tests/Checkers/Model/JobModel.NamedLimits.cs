@@ -25,7 +25,7 @@ public sealed partial class JobModel
     public string PutLimit(string name, Limit? limit, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known))
+        if (TryRespondFromKey(key, out string known, finishes: HasCapacityRules))
             return known;
         bool isNew = Limits.Get(name) is null;
         if (isNew && limit is null)

@@ -17,7 +17,8 @@ public sealed partial class JobModel
     public List<ModelOperation> AllOperations { get; } = [];
 
     private bool OperationsAreFull =>
-        _running.Count >= JobLimits.MaxRunningOperations || _operations.Count >= Settings.MaxOperations;
+        _running.Count >= JobLimits.MaxRunningOperations
+        || (HasCapacityRules ? _running.Count : _operations.Count) >= Settings.MaxOperations;
 
     /// <summary>Returns the operation, or null if it never existed or has expired.</summary>
     public ModelOperation? Operation(ulong number) => _operations.GetValueOrDefault(number);
@@ -57,7 +58,9 @@ public sealed partial class JobModel
         Coverage.Add(hasWork ? "deleted queues with work" : "deleted queues");
         queue.IsPaused = false;
         IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
+        string? deadLetterQueue = queue.Settings.DeadLetterQueue;
         queue.Settings.Change(replaceAll: true, new ModelMap());
+        ChangeDeadLetterQueue(queue, deadLetterQueue);
         ChangeLimits(queue, limits);
         ChangeRate(queue);
         Begin(CommandType.DeleteQueue, BulkAction.Delete, queue, new ModelFilter());
@@ -78,6 +81,13 @@ public sealed partial class JobModel
 
     private ModelOperation Begin(CommandType type, BulkAction action, ModelQueue? queue, ModelFilter filter, string? to = null)
     {
+        if (_operations.Count >= Settings.MaxOperations)
+        {
+            (long, int, ulong Number, Int128) oldest = _timers.First(timer => timer.Kind == OperationExpires);
+            _timers.Remove(oldest);
+            _operations.Remove(oldest.Number);
+        }
+
         var operation = new ModelOperation
         {
             Number = ++_operationNumber,
@@ -151,17 +161,20 @@ public sealed partial class JobModel
             _queues.Remove(queue.Name);
             Coverage.Add("queues removed with their last job");
         }
+
+        ResumePostponed();
     }
 
     /// <summary>
     /// Returns whether a queue can be removed automatically because it has no jobs, unique keys in use, settings or pending work.
     /// </summary>
     private bool IsGone(ModelQueue queue) =>
-        queue.Enqueued > 0
+        (queue.Enqueued > 0 || queue.WasNamed)
         && queue.Counts.All(count => count == 0)
         && queue.KeysHeld == 0
         && queue.Settings.IsEmpty
         && !queue.IsPaused
+        && !IsNamed(queue)
         && !queue.IsTrimming
         && queue.AdmittedThroughGroup is null
         && !_running.Any(operation => operation.Queue == queue && operation.DoneAt is null);

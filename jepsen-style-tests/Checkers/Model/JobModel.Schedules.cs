@@ -8,6 +8,7 @@ public sealed partial class JobModel
 {
     private const int MaxKnownTimes = 16;
     private const long MissedAfterMs = 60_000;
+    private const long RetryPostponedMs = 1_000;
 
     private readonly SortedDictionary<string, ModelSchedule> _schedules = new(StringComparer.Ordinal);
     private ModelSchedule? _firing;
@@ -21,7 +22,10 @@ public sealed partial class JobModel
     /// </summary>
     public Queue<ResultCode> FireCodes { get; } = [];
 
-    /// <summary>The occurrences whose job the queue rejected, in order.</summary>
+    /// <summary>Whether the real store is full at the end of the current entry. The caller sets this.</summary>
+    public bool EndsFull { get; set; }
+
+    /// <summary>The occurrences that were skipped because the queue rejected their job, in order.</summary>
     public List<FiredJob> RefusedFires { get; } = [];
 
     public string PutSchedule(string name, PlainSchedule spec)
@@ -30,13 +34,24 @@ public sealed partial class JobModel
         bool created = !_schedules.TryGetValue(name, out ModelSchedule? schedule);
         if (!created && IsForbidden(schedule!.Spec.Queue))
             return Forbidden();
+        if (HasCapacityRules && Queue(spec.Queue) is null)
+        {
+            if (!HasRoomForQueue)
+                return Head(ResultCode.TooManyQueues);
+            AddQueue(spec.Queue);
+        }
+
         if (created)
             _schedules.Add(name, schedule = new ModelSchedule { Name = name });
+        else
+            StopNaming(schedule!.Spec.Queue);
         bool sameTimes =
             !created
             && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs)
             && schedule.Spec.DayMatch == spec.DayMatch;
         schedule!.Spec = spec;
+        schedule.IsPostponed = false;
+        UpdateTimer(schedule);
         if (!sameTimes)
         {
             schedule.Times.Clear();
@@ -58,6 +73,8 @@ public sealed partial class JobModel
         if (IsForbidden(schedule.Spec.Queue))
             return Forbidden();
         schedule.Paused = paused;
+        schedule.IsPostponed &= !paused;
+        UpdateTimer(schedule);
         return Accept(key, Rows([schedule.ToString()]));
     }
 
@@ -69,6 +86,7 @@ public sealed partial class JobModel
         if (IsForbidden(schedule.Spec.Queue))
             return Forbidden();
         _schedules.Remove(name);
+        StopNaming(schedule.Spec.Queue);
         schedule.Times.Clear();
         UpdateTimer(schedule);
         return Accept(null, "");
@@ -110,9 +128,9 @@ public sealed partial class JobModel
     /// if the schedule runs only the latest of several missed occurrences, because an occurrence is then skipped if the following
     /// one was missed too.
     /// </summary>
-    private void UpdateTimer(ModelSchedule schedule)
+    private void UpdateTimer(ModelSchedule schedule, long notBefore = 0)
     {
-        long? wanted = schedule.Times.Count > 1 ? schedule.Times[0] : null;
+        long? wanted = schedule.Times.Count > 1 && !schedule.IsPostponed ? Math.Max(schedule.Times[0], notBefore) : null;
         if (schedule.TimerAt is { } before)
             _timers.Remove((before, ScheduleIsDue, schedule.Number, 0));
         if (wanted is { } time)
@@ -140,8 +158,28 @@ public sealed partial class JobModel
         if (code != ResultCode.Ok)
             (schedule.ErrorAt, schedule.Error) = (Now, code);
         (Last, StateIsFull) = (lastOfCommand, wasFull);
-        if (code != ResultCode.Ok)
+        if (HasCapacityRules && code is ResultCode.StateFull or ResultCode.TooManyQueues)
+        {
+            schedule.Times.Insert(0, time);
+            schedule.IsPostponed = true;
+            UpdateTimer(schedule);
+        }
+        else if (code != ResultCode.Ok)
+        {
             RefusedFires.Add(new FiredJob(schedule.Name, time, new LogIndex(Index)));
+        }
+    }
+
+    /// <summary>Retries a postponed occurrence once its job fits, but no earlier than a second after it was refused.</summary>
+    private void ResumePostponed()
+    {
+        foreach (ModelSchedule schedule in _schedules.Values.Where(schedule => schedule.IsPostponed))
+        {
+            if (EndsFull || (Queue(schedule.Spec.Queue) is null && !HasRoomForQueue))
+                continue;
+            schedule.IsPostponed = false;
+            UpdateTimer(schedule, schedule.ErrorAt!.Value + RetryPostponedMs);
+        }
     }
 
     /// <summary>
@@ -160,6 +198,7 @@ public sealed partial class JobModel
         if (done.Code != ResultCode.Ok)
             return done;
         schedule.Last = Last.Enqueued[0].Job;
+        UpdateTimer(schedule);
         return done;
     }
 }

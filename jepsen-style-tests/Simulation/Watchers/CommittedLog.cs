@@ -93,7 +93,7 @@ internal sealed class CommittedLog
             var type = (CommandType)frame.Type;
             bool isUnconditional = type.IsShardMessage()
                 ? entry.Index.Value < _receiptsWithoutKeysFrom
-                : type.IsFinishing() && !type.IsRepeatable();
+                : type.IsAdmittedWhenFull() && !type.IsRepeatable();
             if (isUnconditional && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope) && envelope.HasKey)
                 UnconditionalKeys++;
         }

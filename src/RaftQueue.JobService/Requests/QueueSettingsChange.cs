@@ -1,6 +1,5 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.JobService;
 
@@ -13,7 +12,7 @@ public sealed class QueueSettingsChange : EncodedRequest
     public QueueSettingsChange(PooledBuffer buffer, byte[] queue, bool replaceAll, ReadOnlySpan<byte> settings)
         : base(buffer)
     {
-        (Queue, DeadLetterQueue) = (queue, DeadLetterQueueOf(settings));
+        (Queue, DeadLetterQueue) = (queue, PutQueueCommand.DeadLetterQueueOf(settings));
         buffer.Clear();
         PutQueueCommand.Write(new MessagePackWriter(buffer), default, queue, replaceAll, settings);
     }
@@ -22,21 +21,4 @@ public sealed class QueueSettingsChange : EncodedRequest
 
     /// <summary>The dead letter queue that this change sets, or null if it sets none.</summary>
     internal byte[]? DeadLetterQueue { get; }
-
-    private static byte[]? DeadLetterQueueOf(ReadOnlySpan<byte> settings)
-    {
-        var reader = new MessagePackReader(settings);
-        Invariant.That(reader.TryReadMapHeader(out int count), "locally encoded settings are a map");
-        byte[]? target = null;
-        for (; count > 0; count--)
-        {
-            Invariant.That(reader.TryReadString(out ReadOnlySpan<byte> name), "the name of a setting is a string");
-            if (name.SequenceEqual("deadLetterQueue"u8) && reader.TryReadString(out ReadOnlySpan<byte> queue))
-                target = queue.ToArray();
-            else
-                Invariant.That(reader.TrySkip(), "a setting has a value");
-        }
-
-        return target;
-    }
 }

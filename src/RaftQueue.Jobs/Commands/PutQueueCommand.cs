@@ -1,4 +1,5 @@
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Commands;
 
@@ -30,6 +31,24 @@ public ref struct PutQueueCommand
         writer.WriteString(queue);
         writer.WriteBool(replaceAll);
         writer.WriteRaw(settings);
+    }
+
+    /// <summary>Returns the dead letter queue that a map of settings sets, or null if it sets none.</summary>
+    public static byte[]? DeadLetterQueueOf(ReadOnlySpan<byte> settings)
+    {
+        var reader = new MessagePackReader(settings);
+        byte[]? target = null;
+        Invariant.That(reader.TryReadMapHeader(out int count), "the settings were already validated");
+        for (; count > 0; count--)
+        {
+            Invariant.That(reader.TryReadString(out ReadOnlySpan<byte> name), "the name of a setting is a string");
+            if (name.SequenceEqual("deadLetterQueue"u8) && reader.TryReadString(out ReadOnlySpan<byte> queue))
+                target = queue.ToArray();
+            else
+                Invariant.That(reader.TrySkip(), "a setting has a value");
+        }
+
+        return target;
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out PutQueueCommand command)

@@ -32,6 +32,7 @@ public sealed partial class JobStore
     {
         ArgumentNullException.ThrowIfNull(output);
         Invariant.That(header.Index == AppliedIndex.Next, "entries are applied in log order");
+        bool hadCapacityRules = _state.HasCapacityRules;
         if (header.ClusterVersion > Root.ClusterVersion)
         {
             ClusterVersions.RequireSupported(header.ClusterVersion, _maxClusterVersion);
@@ -49,6 +50,8 @@ public sealed partial class JobStore
         ReadOnlySpan<byte> commands = entryBytes[EntryHeader.Size..];
         if (IsFirstEntryAfterRestore(commands))
             ResumeFromBackup();
+        if (_state.HasCapacityRules && !hadCapacityRules)
+            _state.NamedQueues.AdoptSettings();
         // Ticks work off a backlog in steps that the leader sizes, so that it does not delay every request.
         if (!HasTimerBacklog)
             _entry.AllowTimers(JobLimits.TimersPerEntry);
@@ -79,8 +82,9 @@ public sealed partial class JobStore
                 + $"know in cluster version {Root.ClusterVersion}. Use the release that the other nodes run."
         );
 
-    /// <summary>Returns whether nothing remains of the queue and no operation still needs to scan it.</summary>
-    private bool CanRemoveQueue(QueueState queue) => queue.IsRemovable && !_operations.AnyFor(queue.Page);
+    /// <summary>Returns whether nothing remains of the queue, no operation still needs to scan it, and nothing names it.</summary>
+    private bool CanRemoveQueue(QueueState queue) =>
+        queue.IsRemovable && !_operations.AnyFor(queue.Page) && !_state.NamedQueues.Contains(queue.Name);
 
     private void SeedHashes(ReadOnlySpan<byte> entryBytes)
     {
@@ -103,6 +107,8 @@ public sealed partial class JobStore
         _queues.Flush();
         _operations.Flush();
         _timers.Flush();
+        _entry.Output.IsStateFull = _state.IsFull;
+        _recurring.ResumePostponed();
         Root.Save(_pages);
         _hashes.Add(header.Index, Root.StateHash);
     }
@@ -229,6 +235,7 @@ public sealed partial class JobStore
             CommandType.Bulk => _bulk.ApplyBulk(body),
             CommandType.StopMove => _bulk.StopMove(body),
             CommandType.LimitPermits => _states.Limited.ApplyPermitMessage(body),
+            CommandType.NameQueue => _state.NamedQueues.ApplyMessage(body),
             CommandType.PutLimit => _limitCommands.Put(body),
             CommandType.PutSchedule => _recurring.Put(body),
             CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule =>
@@ -328,7 +335,7 @@ public sealed partial class JobStore
                 _idempotency.Remove(slot);
         }
 
-        if (HasCapacityForKey || type.IsFinishing())
+        if (HasCapacityForKey || (_state.HasCapacityRules ? type.IsAdmittedWhenFull() : type.IsFinishing()))
             return false;
         code = ResultCode.IdempotencyFull;
         return true;
@@ -341,7 +348,7 @@ public sealed partial class JobStore
     /// may evict it.
     /// </summary>
     private bool CanEvictOldestKey =>
-        _idempotency.FirstExpiryMs <= _entry.Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs;
+        _idempotency.FirstExpiryMs <= _state.Now + Settings.IdempotencyWindowMs - JobLimits.MinIdempotencyMs;
 
     /// <summary>
     /// Responds to a request that repeats an idempotency key with the stored result. For a lease request nothing is copied here,

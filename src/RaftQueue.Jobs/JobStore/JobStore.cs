@@ -135,6 +135,19 @@ public sealed partial class JobStore : IDisposable
 
     public long IdempotencyKeyCount => _idempotency.Count;
 
+    public Views.TableUsage Usage =>
+        new(
+            _queues.Count,
+            _state.Schedules.Count,
+            _state.Limits.Count,
+            AccessTokens.Tokens.Count,
+            _operations.Running.Length,
+            RefusesKeys: !HasCapacityForKey
+        );
+
+    /// <summary>Returns whether the queue exists or could be created.</summary>
+    public bool HasRoomFor(ReadOnlySpan<byte> queueName) => _state.HasRoomForQueue || _queues.Find(queueName) is not null;
+
     /// <summary>Creates an empty state in a new page store.</summary>
     /// <param name="maxClusterVersion">The newest version to accept. Tests lower it to act as the previous release.</param>
     public static JobStore Create(PageStore pages, ShardId shard, byte maxClusterVersion = ClusterVersions.Newest)

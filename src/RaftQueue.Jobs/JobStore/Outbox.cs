@@ -92,6 +92,10 @@ internal sealed class Outbox(ShardState state, CurrentJobs current, DeadLetters 
             DeadLetterCommand.ReadRoute(content, out ReadOnlySpan<byte> queue, out _);
             to = _state.ShardOf(queue);
         }
+        else if (type == CommandType.NameQueue)
+        {
+            to = _state.ShardOf(NameQueueCommand.QueueOf(content));
+        }
 
         using var body = new PooledBuffer();
         var writer = new MessagePackWriter(body);

@@ -34,8 +34,13 @@ internal sealed class QueueCommands(
             return ResultCode.InvalidCommand;
         if (!QueueSettings.TryParse(merged.WrittenSpan, out QueueSettings parsed))
             return ResultCode.InvalidCommand;
+        byte[]? missing = MissingDeadLetterQueue(command);
+        if (missing is not null && _queues.Count + (created ? 1 : 0) >= _state.Settings.MaxQueues)
+            return ResultCode.TooManyQueues;
 
         queue ??= _queues.Create(command.Queue);
+        if (missing is not null)
+            _queues.Create(missing);
         PutSettings(queue, merged.WrittenSpan, parsed.Defaults.Limits);
         lifecycle.ScheduleTrim(queue);
         _entry.Wake(queue); // The new settings may allow more leases.
@@ -82,6 +87,19 @@ internal sealed class QueueCommands(
         return ResultCode.Ok;
     }
 
+    /// <summary>
+    /// Returns the dead letter queue that the command names, if it belongs to this shard and does not exist. A command that
+    /// changes only other settings needs no room, even if the dead letter queue has been deleted.
+    /// </summary>
+    private byte[]? MissingDeadLetterQueue(scoped in PutQueueCommand command) =>
+        _state.HasCapacityRules
+        && PutQueueCommand.DeadLetterQueueOf(command.Settings) is { } name
+        && _state.IsOwn(name)
+        && _queues.Find(name) is null
+        && !command.Queue.SequenceEqual(name)
+            ? name
+            : null;
+
     /// <summary>Replaces a queue's settings.</summary>
     /// <param name="map">The new settings as a valid encoded map, or empty for none.</param>
     /// <param name="newLimits">The <c>defaults.limits</c> value of the new settings.</param>
@@ -93,7 +111,9 @@ internal sealed class QueueCommands(
         bool changesLimits = !newLimits.SequenceEqual(limitsBefore);
         if (changesLimits)
             states.Limited.Reservations.Withdraw(queue);
+        byte[]? deadLetterQueueBefore = queue.Settings.DeadLetterQueue;
         _queues.SetSettings(queue, map);
+        _state.NamedQueues.ChangeDeadLetterQueue(queue.Name, deadLetterQueueBefore, queue.Settings.DeadLetterQueue);
         if (changesLimits)
             states.Limited.QueueWide.Change(queue, limitsBefore);
         limits.ChangeRate(queue, rateBefore);

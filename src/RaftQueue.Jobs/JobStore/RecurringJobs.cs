@@ -15,6 +15,12 @@ namespace RaftQueue.Jobs;
 internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobStorePart(state)
 {
     /// <summary>
+    /// The minimum time between two attempts at a postponed run. Setting its timer can itself fill the state again, which must
+    /// not cause a stream of ticks.
+    /// </summary>
+    private const long RetryMs = 1_000;
+
+    /// <summary>
     /// Whether any schedule is running out of precomputed run times, so that the leader must add more
     /// (<see cref="CommandType.ScheduleTimes"/>).
     /// </summary>
@@ -74,14 +80,22 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
             return ResultCode.Forbidden;
         if (created && _schedules.Count >= JobLimits.MaxSchedules)
             return ResultCode.SchedulesFull;
+        ReadOnlySpan<byte> queue = Schedules.QueueOf(command.Spec);
+        if (_state.HasCapacityRules && _queues.Find(queue) is null && !_state.HasRoomForQueue)
+            return ResultCode.TooManyQueues;
+        if (_state.HasCapacityRules)
+            _state.NamedQueues.Create(queue);
         if (created)
             slot = _schedules.Create(command.Name);
         ScheduleRecord schedule = _schedules.Load(slot);
+        if (!created)
+            _state.NamedQueues.Release(_schedules.QueueOf(schedule));
+        _schedules.SetPostponed(slot, ref schedule, false);
         // Applications often register their schedules again at every startup, which must not postpone the next run of an
         // unchanged schedule.
         if (created || !SpecOf(schedule).HasSameTiming(command.Spec))
             _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
-        _schedules.SetSpec(ref schedule, command.EncodedSpec);
+        _schedules.SetSpec(ref schedule, command.EncodedSpec, _state.HasCapacityRules ? NamedQueues.HashOf(queue) : 0);
         _schedules.Save(slot, ref schedule);
         _entry.MixOutcome(schedule.Number);
         if (_entry.NeedsResult)
@@ -107,12 +121,15 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         switch (type)
         {
             case CommandType.DeleteSchedule:
+                _state.NamedQueues.Release(_schedules.QueueOf(schedule));
                 _schedules.Remove(slot);
                 return ResultCode.Ok;
             case CommandType.RunSchedule:
                 return EnqueueFor(slot, SpecOf(schedule), _entry.Now);
             default:
                 schedule.Paused = type == CommandType.PauseSchedule;
+                if (schedule.Paused)
+                    _schedules.SetPostponed(slot, ref schedule, false);
                 _schedules.Save(slot, ref schedule);
                 if (_entry.NeedsResult)
                     WriteView(new MessagePackWriter(_entry.Reply), slot);
@@ -151,7 +168,7 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
 
     /// <summary>
     /// Removes a schedule's earliest run time, which is now due, and enqueues its job, unless the schedule is paused or its
-    /// missed-run or overlap policy skips this run.
+    /// missed-run or overlap policy skips this run. A run that is refused for lack of capacity keeps its time and is postponed.
     /// </summary>
     public void Fire(long slot)
     {
@@ -181,8 +198,38 @@ internal sealed class RecurringJobs(ShardState state, Enqueues enqueues) : JobSt
         _schedules.RunSkipped(slot, _entry.Now);
         schedule = _schedules.Load(slot);
         (schedule.ErrorAtMs, schedule.Error) = (_entry.Now, code);
+        if (_state.HasCapacityRules && code is ResultCode.StateFull or ResultCode.TooManyQueues)
+        {
+            schedule.AddFirst(time);
+            _schedules.SetPostponed(slot, ref schedule, true);
+        }
+
         _schedules.Save(slot, ref schedule);
     }
+
+    /// <summary>
+    /// Sets the timers of postponed schedules for which there is capacity again. Called at the end of each entry, so waiting needs
+    /// no entries of its own. If more schedules can resume than one entry fires, the entry that fires these resumes the next.
+    /// </summary>
+    public void ResumePostponed()
+    {
+        PostponedSchedules postponed = _schedules.Postponed;
+        if (postponed.IsEmpty || _state.IsFull)
+            return;
+        for (int i = 0; i < JobLimits.TimersPerEntry; i++)
+        {
+            long slot = _state.HasRoomForQueue ? postponed.First : postponed.FirstWithQueue(HasQueue);
+            if (slot == 0)
+                break;
+            ScheduleRecord schedule = _schedules.Load(slot);
+            _schedules.SetPostponed(slot, ref schedule, false);
+            _schedules.Save(slot, ref schedule, notBeforeMs: schedule.ErrorAtMs + RetryMs);
+        }
+
+        _timers.Flush();
+    }
+
+    private bool HasQueue(long slot) => _queues.Find(_schedules.QueueOf(_schedules.Load(slot))) is not null;
 
     /// <summary>Enqueues the schedule's job. This modifies the schedule record, so callers must reload it.</summary>
     private ResultCode EnqueueFor(long slot, scoped in ScheduleSpec spec, long time)

@@ -15,7 +15,7 @@ internal sealed class Messages(PageStore pages, int header, BlobStore blobs, Tim
 
     /// <summary>Adds a message for another shard.</summary>
     /// <param name="number">A number from the shard's job sequence, unique among jobs and messages.</param>
-    /// <param name="to">The destination shard. Unused for a dead letter, whose queue determines the shard.</param>
+    /// <param name="to">The destination shard. Unused if the message names a dead letter queue, which determines it.</param>
     /// <param name="type">The command that the destination applies.</param>
     /// <param name="content">The record that follows the command's envelope.</param>
     public void Add(ulong number, ShardId to, CommandType type, ReadOnlySpan<byte> content)

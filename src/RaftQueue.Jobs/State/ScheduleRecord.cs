@@ -54,6 +54,12 @@ internal struct ScheduleRecord
     /// <summary>The number of the schedule's jobs that have not finished.</summary>
     public long Unfinished;
 
+    /// <summary>The <see cref="NamedQueues.HashOf"/> of the schedule's queue, or 0 if cluster version 1 stored the spec.</summary>
+    public long QueueHash;
+
+    /// <summary>Whether the first of <see cref="Times"/> was refused and waits for capacity, without a timer.</summary>
+    public bool IsPostponed;
+
     public readonly byte[] NameText() => ((ReadOnlySpan<byte>)Name)[..NameLength].ToArray();
 
     public void DropFirst()
@@ -61,6 +67,14 @@ internal struct ScheduleRecord
         Span<long> times = Times;
         times[1..].CopyTo(times);
         times[--Count] = 0;
+    }
+
+    /// <summary>Undoes <see cref="DropFirst"/>.</summary>
+    public void AddFirst(long time)
+    {
+        Span<long> times = Times;
+        times[..Count++].CopyTo(times[1..]);
+        times[0] = time;
     }
 
     public void Add(long time)

@@ -1,5 +1,8 @@
+using System.Runtime.InteropServices;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
@@ -14,6 +17,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         Comparer<(byte[] Name, long)>.Create((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name))
     );
     private readonly SortedSet<long> _needingTimes = [];
+    private readonly Dictionary<long, int> _countByQueue = []; // by NamedQueues.HashOf
 
     // These two serve only monitoring. They must not affect the replicated state, because a restart forgets skipped runs.
     private readonly SlotTimes _withoutTimer = new();
@@ -21,12 +25,15 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
 
     public int Count => _sorted.Count;
 
+    public PostponedSchedules Postponed { get; } = new();
+
     /// <summary>The slots of the schedules that are running low on precomputed fire times.</summary>
     public IReadOnlyCollection<long> NeedingTimes => _needingTimes;
 
     /// <summary>
     /// The earliest time (Unix ms) since which a schedule that is not paused has failed to create jobs, because its runs are
-    /// skipped or it has run out of fire times. The time may be in the future, and is <c>long.MaxValue</c> if there is none.
+    /// skipped or postponed, or it has run out of fire times. The time may be in the future, and is <c>long.MaxValue</c> if there
+    /// is none.
     /// </summary>
     public long OverdueSinceMs => Math.Min(_withoutTimer.EarliestMs, _skipping.EarliestMs);
 
@@ -42,7 +49,40 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
             ScheduleRecord schedule = Load(slot);
             _sorted.Add((schedule.NameText(), slot));
             UpdateIndexes(slot, schedule);
+            CountForQueue(schedule, 1);
+            if (!schedule.IsPostponed)
+                continue;
+            Postponed.Add(QueueHashOf(schedule), slot);
+            RunSkipped(slot, schedule.ErrorAtMs);
         }
+    }
+
+    /// <summary>Returns whether any schedule has the queue with this <see cref="NamedQueues.HashOf"/>.</summary>
+    public bool NamesQueue(long queueHash) => _countByQueue.ContainsKey(queueHash);
+
+    /// <summary>Returns the name of the queue in which a schedule creates its jobs.</summary>
+    public ReadOnlySpan<byte> QueueOf(scoped in ScheduleRecord schedule)
+    {
+        Invariant.That(ScheduleSpec.TryRead(ReadSpec(schedule), out ScheduleSpec spec), "a stored schedule can be read");
+        return QueueOf(spec);
+    }
+
+    public static ReadOnlySpan<byte> QueueOf(ScheduleSpec spec)
+    {
+        Invariant.That(EnqueueCommand.TryRead(spec.Enqueue, out EnqueueCommand enqueue), "a schedule's job was validated");
+        return enqueue.Queue;
+    }
+
+    /// <summary>Starts or ends a schedule's wait for capacity. The caller must save the record.</summary>
+    public void SetPostponed(long slot, ref ScheduleRecord schedule, bool isPostponed)
+    {
+        if (schedule.IsPostponed == isPostponed)
+            return;
+        schedule.IsPostponed = isPostponed;
+        if (isPostponed)
+            Postponed.Add(QueueHashOf(schedule), slot);
+        else
+            Postponed.Remove(QueueHashOf(schedule), slot);
     }
 
     /// <summary>Returns the slot of the schedule with this name, or 0 if there is none.</summary>
@@ -77,10 +117,16 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     /// <summary>
     /// Writes the schedule's record and sets its timer for the first precomputed fire time. The timer is set only if the second
     /// fire time is also known, because the handling of a missed fire time depends on whether the next one was missed too.
+    /// A postponed schedule has no timer.
     /// </summary>
-    public void Save(long slot, ref ScheduleRecord schedule)
+    /// <param name="notBeforeMs">The earliest time for the timer.</param>
+    public void Save(long slot, ref ScheduleRecord schedule, long notBeforeMs = 0)
     {
-        SetTimer(slot, ref schedule, schedule.Count > 1 ? schedule.Times[0] : 0);
+        SetTimer(
+            slot,
+            ref schedule,
+            schedule is { Count: > 1, IsPostponed: false } ? Math.Max(schedule.Times[0], notBeforeMs) : 0
+        );
         _slab.Write(slot, schedule);
         UpdateIndexes(slot, schedule);
     }
@@ -122,23 +168,42 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         return spec;
     }
 
-    public void SetSpec(ref ScheduleRecord schedule, ReadOnlySpan<byte> encoded)
+    /// <summary>Replaces the spec of a schedule that is not postponed.</summary>
+    /// <param name="queueHash">See <see cref="ScheduleRecord.QueueHash"/>.</param>
+    public void SetSpec(ref ScheduleRecord schedule, ReadOnlySpan<byte> encoded, long queueHash)
     {
         if (!schedule.Spec.IsNone)
+        {
+            CountForQueue(schedule, -1);
             blobs.Free(schedule.Spec);
-        schedule.Spec = blobs.Write(encoded);
+        }
+
+        (schedule.Spec, schedule.QueueHash) = (blobs.Write(encoded), queueHash);
+        CountForQueue(schedule, 1);
     }
 
     public void Remove(long slot)
     {
         ScheduleRecord schedule = Load(slot);
         SetTimer(slot, ref schedule, 0);
+        SetPostponed(slot, ref schedule, false);
+        CountForQueue(schedule, -1);
         blobs.Free(schedule.Spec);
         _sorted.Remove((schedule.NameText(), slot));
         _needingTimes.Remove(slot);
         _withoutTimer.Remove(slot);
         _skipping.Remove(slot);
         _slab.Free(slot);
+    }
+
+    private long QueueHashOf(in ScheduleRecord schedule) =>
+        schedule.QueueHash != 0 ? schedule.QueueHash : NamedQueues.HashOf(QueueOf(schedule));
+
+    private void CountForQueue(in ScheduleRecord schedule, int delta)
+    {
+        long queue = QueueHashOf(schedule);
+        if ((CollectionsMarshal.GetValueRefOrAddDefault(_countByQueue, queue, out _) += delta) == 0)
+            _countByQueue.Remove(queue);
     }
 
     private void SetTimer(long slot, ref ScheduleRecord schedule, long time)

@@ -43,6 +43,8 @@ internal sealed class ShardState
         Requests = new RequestWindows(pages, new PageNumber(root.RequestsPage));
         Operations = new Operations(this, RootPage.OperationsHeader);
         Schedules = new Schedules(pages, RootPage.SchedulesHeader, blobs, Timers);
+        NamedQueues = new NamedQueues(this, new OrderedTree(pages, PageNumber.Root, RootPage.NamedQueuesHeader));
+        Queues.Created = name => Schedules.Postponed.QueueCreated(NamedQueues.HashOf(name));
         Messages = new Messages(pages, RootPage.MessagesHeader, blobs, Timers);
         Receipts = new Receipts(pages, RootPage.ReceiptsHeader, blobs);
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
@@ -79,6 +81,8 @@ internal sealed class ShardState
     public Operations Operations { get; }
 
     public Schedules Schedules { get; }
+
+    public NamedQueues NamedQueues { get; }
 
     public Messages Messages { get; }
 
@@ -120,6 +124,11 @@ internal sealed class ShardState
 
     /// <summary>Returns whether the rules of one of the <see cref="ClusterVersions"/> apply.</summary>
     public bool Supports(byte version) => Root.ClusterVersion >= version;
+
+    /// <inheritdoc cref="ClusterVersions.Capacity"/>
+    public bool HasCapacityRules => Root.ClusterVersion >= ClusterVersions.Capacity;
+
+    public bool HasRoomForQueue => Queues.Count < Settings.MaxQueues;
 
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 

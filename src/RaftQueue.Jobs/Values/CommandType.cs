@@ -93,4 +93,10 @@ public enum CommandType : ushort
     ValidTokens = 82,
     TokenUsed = 83,
     Audit = 84,
+
+    /// <summary>
+    /// Reports that a queue of another shard has started or stopped using a queue of this shard as its dead letter queue. It is
+    /// sent by that shard's leader.
+    /// </summary>
+    NameQueue = 85,
 }

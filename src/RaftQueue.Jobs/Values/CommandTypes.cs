@@ -13,12 +13,13 @@ public static class CommandTypes
         {
             (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 => clusterVersion >= 1,
             >= 80 and <= 84 => clusterVersion >= ClusterVersions.AccessTokens,
+            85 => clusterVersion >= ClusterVersions.Capacity,
             _ => false,
         };
 
     /// <summary>
-    /// Returns whether the command finishes work, frees capacity, or results from work that finished in another shard. Such
-    /// commands are admitted even while new work is rejected, as are revocations and audit entries.
+    /// Returns whether the command finishes work, frees capacity, or results from work that finished in another shard, or is
+    /// a revocation or an audit entry. In cluster version 1, only these commands pass a full table of idempotency keys.
     /// </summary>
     public static bool IsFinishing(this CommandType type) =>
         type
@@ -42,6 +43,20 @@ public static class CommandTypes
         || type.IsShardMessage();
 
     /// <summary>
+    /// Returns whether the command is admitted while new work is rejected: it finishes work, or an operator needs it to restrain
+    /// a producer or to drain a queue.
+    /// </summary>
+    public static bool IsAdmittedWhenFull(this CommandType type) =>
+        type.IsFinishing()
+        || type
+            is CommandType.PutQueue
+                or CommandType.Pause
+                or CommandType.Resume
+                or CommandType.PutLimit
+                or CommandType.StopMove
+                or CommandType.CreateToken;
+
+    /// <summary>
     /// Returns whether the command is a message from another shard's outbox. Only these types may be added to an outbox.
     /// </summary>
     public static bool IsShardMessage(this CommandType type) =>
@@ -51,7 +66,8 @@ public static class CommandTypes
                 or CommandType.Await
                 or CommandType.DependencyChanged
                 or CommandType.MovedJob
-                or CommandType.LimitPermits;
+                or CommandType.LimitPermits
+                or CommandType.NameQueue;
 
     /// <summary>Returns whether the command is idempotent even without an idempotency key.</summary>
     public static bool IsRepeatable(this CommandType type) =>

@@ -34,7 +34,7 @@ public enum ResultCode : byte
     /// </summary>
     StateFull = 13,
 
-    /// <summary>Too many purges, redrives and bulk changes are running, or too many finished ones are kept.</summary>
+    /// <summary>Too many purges, redrives and bulk changes are running.</summary>
     OperationsFull = 14,
 
     /// <summary>The batch has more jobs than the queue's total capacity.</summary>

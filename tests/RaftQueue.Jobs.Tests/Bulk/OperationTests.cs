@@ -102,9 +102,8 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
-    public void OperationsAreLimitedInNumberAndKeptForAnHour()
+    public void OperationsAreKeptForAnHour()
     {
-        _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { MaxOperations = 2 }));
         // A queue that has its own settings is kept when it is empty.
         _shard.Run(
             CommandType.PutQueue,
@@ -113,7 +112,6 @@ public sealed class OperationTests : IDisposable
         _shard.Enqueue("q", new PlainJob { Payload = "1" });
         OperationId first = Begin(CommandType.Purge);
         Begin(CommandType.Purge);
-        Assert.Equal("OperationsFull at 6", _shard.Run(CommandType.Purge, Bodies.Operation("q")));
         Assert.False(_shard.Store.HasDueWork);
         _shard.Advance(3_599_999);
         Assert.Equal("done 1/1/0", _shard.Replica.Operation(first));

@@ -13,11 +13,14 @@ public sealed class OutboxTests : IDisposable
     private readonly Shard _sender = BulkShard.Create(jobsPerEntry: 1);
     private readonly Shard _receiver = new();
 
-    public OutboxTests() =>
+    public OutboxTests()
+    {
         _sender.Run(
             CommandType.PutQueue,
             Bodies.PutQueue(Source, true, new SettingsPatch { Limits = [("deadLetterQueue", Target)] }.Write)
         );
+        _sender.DiscardMessages();
+    }
 
     public void Dispose()
     {

@@ -32,6 +32,7 @@ public sealed class ReceiptTests : IDisposable
             CommandType.PutQueue,
             Bodies.PutQueue(Source, true, new SettingsPatch { Limits = [("deadLetterQueue", Target)] }.Write)
         );
+        _sender.DiscardMessages();
         _sender.Enqueue(Source, new PlainJob());
         if (type == CommandType.MovedJob)
             _sender.Begin(BulkAction.Move, new ModelFilter { Queue = Source }, Target);

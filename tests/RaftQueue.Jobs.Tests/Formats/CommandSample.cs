@@ -135,6 +135,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             CommandType.DeadLetter => [new(Bodies.DeadLetter(Other, Rich, s_key), "/1/4")],
             CommandType.MovedJob => [new(Message(Pack(Other, origin, job, yes)))],
             CommandType.FollowUps => [new(Message(Pack(ModelFollowUp.Encode(s_followUps), 7)), "/1/0")],
+            CommandType.NameQueue => [new(Message(Pack("named", "source", yes)))],
             CommandType.LimitPermits => [new(Message(Pack("open", 1, null, 2, 0, 0, 0)))],
             CommandType.Await => [new(Bodies.Await(new ShardId(1), awaited, s_key), "/1/1")],
             CommandType.DependencyChanged =>

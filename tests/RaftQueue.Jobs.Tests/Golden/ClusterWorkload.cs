@@ -46,6 +46,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.UseManyOrigins();
         workload.RunRareCases();
         workload.UseJobLogs();
+        workload.ExhaustCapacity();
         workload.UseAccessTokens();
         workload.RunAround(trafficSteps: 700, () =>
         {

@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
 
@@ -89,4 +90,12 @@ public sealed partial class ModelRun
         Add(CommandType.PutQueue, Bodies.PutQueue(queue, patch.ReplaceAll, patch.Write), () =>
             _model.PutQueue(queue, patch.ReplaceAll, patch.ToMap())
         );
+
+    private void AddNaming(Choices choices, Views.ShardMessage message, ulong previous)
+    {
+        Assert.True(Commands.NameQueueCommand.TryRead(message.Body, out Commands.NameQueueCommand naming));
+        (string queue, string source) = (Encoding.UTF8.GetString(naming.Queue), Encoding.UTF8.GetString(naming.Source));
+        (bool isNamed, Int128 key) = (naming.IsNamed, (Int128)message.From.Sequence - 1);
+        AddMessage(choices, message, previous, () => _model.NameQueue(queue, source, isNamed, (key, key)));
+    }
 }

@@ -303,8 +303,10 @@ public sealed partial class ModelRun : IDisposable
         ModelMessage[] pending = [.. _model.Sent.Where(message => !message.IsDelivered)];
         Assert.Equal(pending.Select(message => message.Number), moves.Select(move => move.From.Sequence));
         Assert.Equal(
-            pending.Where(message => message.Dead is null).Select(message => (message.Number, message.To)),
-            moves.Where(move => move.Type != CommandType.DeadLetter).Select(move => (move.From.Sequence, move.To))
+            pending.Where(message => message is { Dead: null, Named: null }).Select(message => (message.Number, message.To)),
+            moves
+                .Where(move => move.Type is not (CommandType.DeadLetter or CommandType.NameQueue))
+                .Select(move => (move.From.Sequence, move.To))
         );
         Assert.Equal(moves.Length > 0, _local.Store.HasMessages);
         if (moves.Length == 0)
@@ -322,6 +324,12 @@ public sealed partial class ModelRun : IDisposable
             ];
             Int128? predecessor = earlier.Length == 0 ? null : (Int128)earlier[^1].From.Sequence - 1;
             AddMessage(choices, move, previous, () => _model.ReceiveMoved(moved, (key, key), predecessor));
+            return;
+        }
+
+        if (move.Type == CommandType.NameQueue && choices.OneIn(2))
+        {
+            AddNaming(choices, move, previous);
             return;
         }
 
@@ -523,6 +531,7 @@ public sealed partial class ModelRun : IDisposable
             _ids[id.Sequence] = id;
         foreach (ResultCode code in _local.Output.FireCodes)
             _model.FireCodes.Enqueue(code);
+        _model.EndsFull = _local.Output.IsStateFull;
         _model.Index = _index;
         _model.RaiseClusterVersion(_local.Store.ClusterVersion);
         _model.HasParents = _local.Store.ClusterVersion >= Primitives.ClusterVersions.Flows;

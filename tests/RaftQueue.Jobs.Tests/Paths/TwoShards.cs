@@ -10,8 +10,9 @@ internal sealed class TwoShards : IDisposable
 {
     private readonly Shard[] _shards = [new(new Replica(shard: 0)), new(new Replica(shard: 1))];
 
-    public TwoShards()
+    public TwoShards(byte clusterVersion = Primitives.ClusterVersions.Newest)
     {
+        Array.ForEach(_shards, shard => shard.ClusterVersion = clusterVersion);
         foreach (Shard shard in _shards)
             shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
     }
@@ -43,6 +44,14 @@ internal sealed class TwoShards : IDisposable
         ShardOf(queue).Lease(queue, maxJobs: 10, leaseMs, pullAheadMs);
 
     public JobDetails Read(JobId id) => _shards[id.Shard.Value].Replica.Snapshot(id)!;
+
+    public bool Exists(string queue) => ShardOf(queue).Replica.Queue(queue) is not null;
+
+    public void Upgrade()
+    {
+        Array.ForEach(_shards, shard => shard.ClusterVersion = Primitives.ClusterVersions.Newest);
+        Advance(0);
+    }
 
     public ModelLog? Log(JobId id) => _shards[id.Shard.Value].Replica.Log(id);
 

@@ -21,6 +21,9 @@ public sealed record ModelMessage(ulong Number, ShardId From, ShardId To)
     /// </summary>
     public (ModelJob Job, ModelDeadLetter Letter)? Dead { get; init; }
 
+    /// <summary>For a message about a changed <c>deadLetterQueue</c>: that queue, which determines the target shard.</summary>
+    public string? Named { get; init; }
+
     /// <summary>The key by which the receiving shard deduplicates the message.</summary>
     public Int128 Key => (Int128)Number | ((Int128)From.Value << 96);
 }

@@ -83,6 +83,9 @@ public sealed class ModelQueue
 
     public bool IsPaused { get; set; }
 
+    /// <summary>Whether a schedule or another queue has stopped naming this queue, which is then no longer needed.</summary>
+    public bool WasNamed { get; set; }
+
     public ModelRate? Rate { get; set; }
 
     public ModelStarts Starts { get; } = new();

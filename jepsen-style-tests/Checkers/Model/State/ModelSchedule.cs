@@ -14,6 +14,9 @@ public sealed class ModelSchedule
 
     public bool Paused { get; set; }
 
+    /// <summary>Whether the first occurrence was refused and waits for capacity.</summary>
+    public bool IsPostponed { get; set; }
+
     public long KnownThrough { get; set; }
 
     /// <summary>The occurrences recorded in the log that have not fired yet.</summary>

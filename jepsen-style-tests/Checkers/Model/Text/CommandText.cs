@@ -83,6 +83,7 @@ internal static class CommandText
             or CommandType.MovedJob
             or CommandType.FollowUps
             or CommandType.Await
+            or CommandType.NameQueue
             or CommandType.DependencyChanged:
                 return ApplyShardMessage(model, type, frame.Body);
             case CommandType.HoldDependencies:
@@ -143,6 +144,9 @@ internal static class CommandText
             case CommandType.FollowUps:
                 Require.Readable(FollowUpsCommand.TryRead(body, out FollowUpsCommand followUps));
                 return model.FollowUps(Plain(followUps.FollowUps), followUps.Owner, KeyOf(followUps.Envelope));
+            case CommandType.NameQueue:
+                Require.Readable(NameQueueCommand.TryRead(body, out NameQueueCommand naming));
+                return model.NameQueue(Text(naming.Queue), Text(naming.Source), naming.IsNamed, KeyOf(naming.Envelope));
             case CommandType.Await:
                 return Await(model, body);
             default:

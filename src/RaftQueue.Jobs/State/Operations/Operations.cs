@@ -8,7 +8,8 @@ namespace RaftQueue.Jobs.State;
 
 /// <summary>
 /// Purges, redrives and bulk changes. The running ones, at most <see cref="JobLimits.MaxRunningOperations"/>, are held in memory
-/// and written to their pages at the end of each entry (<see cref="Flush"/>). Finished ones are kept until a timer removes them.
+/// and written to their pages at the end of each entry (<see cref="Flush"/>). Finished ones are kept until a timer removes them
+/// or a new operation needs their place.
 /// </summary>
 /// <remarks>
 /// An operation applies to the jobs that matched when it was accepted. Its scan spans many entries, during which jobs change and
@@ -26,6 +27,7 @@ internal sealed class Operations
     private readonly int _header;
     private readonly RecordSlab _slab;
     private readonly List<RunningOperation> _running = [];
+    private readonly SortedSet<(long RetainUntil, ulong Number, long Slot)> _finished = [];
     private ulong _number;
     private bool _dirty;
 
@@ -50,6 +52,12 @@ internal sealed class Operations
             _running.Add(new RunningOperation(state.Pages, slot, record, arguments));
             slot = record.Next;
         }
+
+        for (slot = _slab.NextAllocated(0); slot != 0; slot = _slab.NextAllocated(slot))
+        {
+            if (_slab.Read<OperationRecord>(slot) is { Arguments.IsNone: true } finished)
+                _finished.Add((finished.RetainUntil, finished.Number, slot));
+        }
     }
 
     public bool AnyRunning => _running.Count > 0;
@@ -57,8 +65,10 @@ internal sealed class Operations
     /// <summary>The running operations in round-robin order. Valid until one is added, takes a turn or ends.</summary>
     public ReadOnlySpan<RunningOperation> Running => CollectionsMarshal.AsSpan(_running);
 
-    /// <summary>Whether no further operation can be accepted, because too many are running or retained.</summary>
-    public bool IsFull => _running.Count >= JobLimits.MaxRunningOperations || _slab.Count >= _state.Settings.MaxOperations;
+    /// <summary>Whether too many operations are running to accept another. In cluster version 1, finished ones count too.</summary>
+    public bool IsFull =>
+        _running.Count >= JobLimits.MaxRunningOperations
+        || (_state.HasCapacityRules ? _running.Count : _slab.Count) >= _state.Settings.MaxOperations;
 
     /// <summary>
     /// Advances the counter that numbers bulk operations. Called after a restore, because the original cluster may have issued
@@ -76,6 +86,8 @@ internal sealed class Operations
     /// </summary>
     public OperationId Add(OperationRecord record, ReadOnlySpan<byte> arguments)
     {
+        if (_slab.Count >= _state.Settings.MaxOperations)
+            Remove(_finished.Min.Slot);
         record.Number = ++_number;
         record.Arguments = _state.Jobs.Blobs.Write(arguments);
         record.SelectionPage = _state.Pages.Allocate().Value;
@@ -230,6 +242,7 @@ internal sealed class Operations
     {
         OperationRecord operation = _slab.Read<OperationRecord>(slot);
         _state.Timers.Remove(TimerKind.Operation, operation.RetainUntil, operation.Number, slot);
+        _finished.Remove((operation.RetainUntil, operation.Number, slot));
         _slab.Free(slot);
     }
 
@@ -271,6 +284,7 @@ internal sealed class Operations
         _state.Timers.Insert(TimerKind.Operation, record.RetainUntil, record.Number, operation.Slot);
         _slab.Write(operation.Slot, record);
         _running.Remove(operation);
+        _finished.Add((record.RetainUntil, record.Number, operation.Slot));
         _dirty = true;
     }
 }

@@ -74,6 +74,9 @@ internal struct QueueRecord
     /// <summary>The number of ready jobs with named limits.</summary>
     public long ReadyLimited;
 
+    /// <summary>Whether a schedule or another queue has stopped naming this queue (see <see cref="NamedQueues"/>).</summary>
+    public bool WasNamed;
+
     [InlineArray(QueueState.Priorities)]
     public struct ReadyLists
     {

@@ -52,12 +52,12 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     public QueueRecord Record;
 
     /// <summary>
-    /// Whether the queue can be removed: it has no jobs, settings or other state left, and it has either received a job at some
-    /// time or been deleted.
+    /// Whether the queue can be removed: it has no jobs, settings or other state left, and it has received a job, been named
+    /// or been deleted. A queue that is still named is kept nevertheless.
     /// </summary>
     public bool IsRemovable =>
         Record is { HeldKeys: 0, Settings.IsNone: true, Trimming: false, Paused: false, IsAdmitting: false }
-        && (Record.EnqueuedTotal > 0 || IsDeleted)
+        && (Record.EnqueuedTotal > 0 || Record.WasNamed || IsDeleted)
         && !HasJobs;
 
     /// <summary>

@@ -44,6 +44,9 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
 
     public int Count => _sorted.Count;
 
+    /// <summary>Called with the name of each queue that is created.</summary>
+    public Action<byte[]>? Created { get; set; }
+
     /// <summary>Gets the queue at an index in the ordinal order of the names.</summary>
     public QueueState this[int index] => Loaded(_sorted[index]);
 
@@ -106,6 +109,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         QueueState queue = Index(page, name.ToArray(), slot);
         _sorted.Insert(IndexAfter(name), queue);
         MarkDirty(queue);
+        Created?.Invoke(queue.Name);
         return Loaded(queue);
     }
 

@@ -1,0 +1,32 @@
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.Jobs.Views;
+using RaftQueue.Primitives;
+using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
+
+namespace RaftQueue.Jobs.Tests.Golden;
+
+/// <summary>Directed steps for full tables and a full state, which do nothing before cluster version 2.</summary>
+internal sealed partial class ClusterWorkload
+{
+    /// <summary>Postpones a schedule for both reasons, and evicts finished operations.</summary>
+    private void ExhaustCapacity()
+    {
+        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.Capacity)
+            return;
+        string queue = QueueOf(0, "postponed");
+        cluster.Run(queue, CommandType.PutSchedule, Bodies.PutSchedule("postponed", new() { EveryMs = 1_000, Queue = queue }));
+        ScheduleTiming timing = cluster.StoreOf(0).AwaitingTimes().First(one => one.Name.AsSpan().SequenceEqual("postponed"u8));
+        long[] times = [.. Enumerable.Range(1, 8).Select(i => timing.AfterMs + (i * 1_000L))];
+        cluster.Run(queue, CommandType.ScheduleTimes, Bodies.ScheduleTimes("postponed", timing.Number, timing.AfterMs, times));
+        foreach (ReplicatedSettings full in new[] { Settings with { StateHighWaterPages = 1 }, Settings with { MaxQueues = 0 } })
+        {
+            Configure(full with { MaxOperations = 1 });
+            DeleteQueue(queue);
+            cluster.Settle(2_000);
+            Configure(Settings);
+            cluster.Settle(1_000);
+        }
+
+        cluster.Run(queue, CommandType.DeleteSchedule, Bodies.Schedule("postponed"));
+    }
+}

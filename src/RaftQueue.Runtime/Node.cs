@@ -299,6 +299,14 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Returns this node's current status without blocking.</summary>
     public NodeStatus Status() => StatusReader.Read(_parts);
 
+    /// <summary>Returns the usage of each bound that has a limit. Of a bound per shard, only the fullest shard is listed.</summary>
+    /// <param name="ofHost">The bounds that the host enforces, such as its connections.</param>
+    public IReadOnlyList<BoundUsage> Capacity(IEnumerable<BoundUsage> ofHost) =>
+        CapacityReader.Read(_parts, _backups.Running, ofHost);
+
+    /// <summary>Where the node and its host record that a bound has refused a request.</summary>
+    public RecentRefusals Refusals => _shared.Refusals;
+
     /// <summary>
     /// Returns the running hash over log entries and their results at an index, by which nodes' states can be compared. Returns
     /// null unless the index is among the last 100,000 that this node has applied since it started.
@@ -397,8 +405,14 @@ public sealed class Node : IAsyncDisposable
     {
         ShardApply shard = _parts.Applies[read.Shard.Value];
         if (!_shared.Reads.TryAdd(read))
+        {
+            if (!_shared.Replies.IsClosed)
+                Refusals.Add(Bound.PendingReads);
             read.Undecided();
-        else if (consistency == ReadConsistency.Stale)
+            return;
+        }
+
+        if (consistency == ReadConsistency.Stale)
             shard.ReadNow(read);
         else
             _parts.Replica.Post(_ => shard.Replica.Reads.Add(read));

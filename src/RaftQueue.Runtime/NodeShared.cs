@@ -31,6 +31,8 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
 
     public ReadTable Reads { get; } = new(options.MaxOpenReads);
 
+    public RecentRefusals Refusals { get; } = new(environment.Clock);
+
     /// <summary>Whether the apply code is JIT-compiled before the first entry is applied.</summary>
     public bool WarmsUpJit { get; } = environment.WarmsUpJit;
 

@@ -33,8 +33,8 @@ internal sealed record Command(
         ["BEAT"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false, AccessPolicy.AnyToken),
         ["END"] = new(static _ => Task.FromResult(Reply.Ok), ShortLimit, IsNewWork: false, AccessPolicy.AnyToken),
         ["INFO"] = new(InfoHandler.RunAsync, ShortLimit, IsNewWork: false, AccessPolicy.Read),
-        ["QUEUE"] = new(QueueCommands.RunAsync, ShortLimit, IsNewWork: true, AccessPolicy.Operate),
-        ["MUTATE"] = new(MutateHandler.RunAsync, ShortLimit, IsNewWork: true, AccessPolicy.Operate),
+        ["QUEUE"] = new(QueueCommands.RunAsync, ShortLimit, IsNewWork: false, AccessPolicy.Operate),
+        ["MUTATE"] = new(MutateHandler.RunAsync, ShortLimit, IsNewWork: false, AccessPolicy.Operate),
         ["FLUSH"] = Unsupported(
             "FLUSH is refused: it would delete the jobs of every application in this cluster; delete queues individually instead"
         ),

@@ -20,7 +20,7 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
     public ILoopHandle? Handle { get; set; }
 
     /// <summary>
-    /// The memory used by the lease requests waiting on this node, across all shards. Accessed only on this loop.
+    /// The memory used by the lease requests waiting on this node, across all shards. Written only on this loop.
     /// </summary>
     public long WaitingLeaseBytes { get; set; }
 

@@ -37,7 +37,6 @@ internal sealed class ShardApply
     private bool _waitsForSpace;
     private LogIndex _checkpointIndex;
     private LogIndex _startedCheckpointIndex;
-    private bool _warnedAboutKeys;
     private long _longestPause;
     private StepPace _pace = StepPace.Initial;
 
@@ -430,21 +429,6 @@ internal sealed class ShardApply
         Publish();
     }
 
-    /// <summary>
-    /// Warns before the limit on idempotency keys is reached, because new work may then be rejected until keys expire.
-    /// </summary>
-    private void WarnIfNearKeyLimit((long Count, long Max) keys)
-    {
-        bool isNearLimit = keys.Count > keys.Max / 5 * 4;
-        if (isNearLimit && !_warnedAboutKeys)
-            _node.Log.Warning(
-                $"shard {Shard}: {keys.Count} of at most {keys.Max} idempotency keys are stored. At the limit, "
-                    + $"the oldest keys are evicted, and new work is rejected if they are less than five minutes old"
-            );
-        if (isNearLimit || keys.Count < keys.Max / 2)
-            _warnedAboutKeys = isNearLimit;
-    }
-
     private void Publish()
     {
         long publishedDueMs = Link.NextDueMs;
@@ -465,6 +449,8 @@ internal sealed class ShardApply
             Term = Store.AppliedTerm,
             ClusterVersion = Store.ClusterVersion,
             IdempotencyKeys = (Store.IdempotencyKeyCount, Store.Settings.MaxIdempotencyKeys),
+            Settings = Store.Settings,
+            Tables = Store.Usage,
             DeliveryPausedUntilMs = Store.DeliveryPausedUntilMs,
             StartedCheckpointIndex = _startedCheckpointIndex,
             Pace = _pace,
@@ -472,7 +458,6 @@ internal sealed class ShardApply
             ScheduleOverdueSinceMs = Store.ScheduleOverdueSinceMs,
         };
         _node.HighestClusterVersion = Math.Max(_node.HighestClusterVersion, Store.ClusterVersion);
-        WarnIfNearKeyLimit(Link.Applied.IdempotencyKeys);
         // The replica loop sleeps until the earliest timer that it knows of, so wake it if that timer's due time changed, a step
         // of background work ended, or the leader already has work to do.
         if (

@@ -8,11 +8,13 @@ internal sealed class BackupService(NodeParts parts)
     /// <summary>
     /// The maximum number of concurrent backups. It is small because each keeps one checkpoint of every shard on disk.
     /// </summary>
-    private const int MaxRunning = 4;
+    public const int MaxRunning = 4;
 
     private const int MaxCuts = 100;
 
     private int _running;
+
+    public int Running => Volatile.Read(ref _running);
 
     /// <inheritdoc cref="Node.WriteBackupAsync"/>
     public async Task<NotAppliedReason> WriteAsync(

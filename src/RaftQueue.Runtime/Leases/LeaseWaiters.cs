@@ -129,7 +129,11 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         long maxBytes = node.Options.MaxLeaseWaiterBytes;
         if (bodyBytes > ManyQueuesBytes)
             maxBytes -= maxBytes / 4;
-        return _byRequest.Count < node.Options.MaxLeaseWaiters && loop.WaitingLeaseBytes + bodyBytes <= maxBytes;
+        bool areTooMany = _byRequest.Count >= node.Options.MaxLeaseWaiters;
+        if (!areTooMany && loop.WaitingLeaseBytes + bodyBytes <= maxBytes)
+            return true;
+        node.Refusals.Add(areTooMany ? Bound.WaitingLeases : Bound.WaitingLeaseBytes);
+        return false;
     }
 
     /// <summary>Cancels a request whose client is no longer waiting.</summary>

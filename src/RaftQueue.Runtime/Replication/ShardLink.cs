@@ -1,3 +1,5 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Views;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
@@ -114,19 +116,25 @@ internal sealed record AppliedView(
     bool HasMessages
 )
 {
+    private static readonly ReplicatedSettings s_defaultSettings = new();
+
     /// <summary>The term of the last applied entry.</summary>
     public Term Term { get; init; }
 
-    /// <inheritdoc cref="Jobs.JobStore.ClusterVersion"/>
+    /// <inheritdoc cref="JobStore.ClusterVersion"/>
     public byte ClusterVersion { get; init; }
+
+    public ReplicatedSettings Settings { get; init; } = s_defaultSettings;
+
+    public TableUsage Tables { get; init; }
 
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Max) IdempotencyKeys { get; init; }
 
-    /// <inheritdoc cref="Jobs.JobStore.ScheduleOverdueSinceMs"/>
+    /// <inheritdoc cref="JobStore.ScheduleOverdueSinceMs"/>
     public long ScheduleOverdueSinceMs { get; init; } = long.MaxValue;
 
-    /// <inheritdoc cref="Jobs.JobStore.DeliveryPausedUntilMs"/>
+    /// <inheritdoc cref="JobStore.DeliveryPausedUntilMs"/>
     public long DeliveryPausedUntilMs { get; init; }
 
     /// <summary>
@@ -138,6 +146,6 @@ internal sealed record AppliedView(
     /// <summary>How the leader proposes the next step while <see cref="HasDueWork"/> is true.</summary>
     public StepPace Pace { get; init; }
 
-    /// <inheritdoc cref="Jobs.JobStore.HasTimerBacklog"/>
+    /// <inheritdoc cref="JobStore.HasTimerBacklog"/>
     public bool HasTimerBacklog { get; init; }
 }

@@ -27,7 +27,7 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// Whether the command finishes existing work, such as acknowledging a job, and is therefore admitted when new work is
     /// rejected.
     /// </summary>
-    public bool IsFinishing => Type.IsFinishing();
+    public bool IsFinishing => Type.IsAdmittedWhenFull();
 
     /// <summary>
     /// Whether this is a lease request, which waits in the leader's memory instead of being proposed immediately.

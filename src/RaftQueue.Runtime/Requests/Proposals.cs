@@ -7,13 +7,13 @@ namespace RaftQueue.Runtime;
 /// <summary>The commands that wait on a shard's leader to be batched into the next entry. Owned by the replica loop.</summary>
 internal sealed class Proposals(ShardReplica replica, NodeShared node)
 {
-    private const long MaxWaitingBytes = 32L * 1024 * 1024;
+    public const long MaxWaitingBytes = 32L * 1024 * 1024;
 
     /// <summary>
     /// The limit on 64 MiB log segments that are not yet covered by a checkpoint. Above it, new work is held back until
     /// checkpoints catch up.
     /// </summary>
-    private const int MaxPinnedSegments = 12;
+    public const int MaxPinnedSegments = 12;
 
     /// <summary>
     /// How long small commands are batched while an earlier entry is being replicated. An entry costs every node about the same
@@ -40,6 +40,9 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     public bool IsEmpty => _waiting.Count == 0;
 
     public int Count => _waiting.Count;
+
+    /// <summary>The size of the waiting commands. Other threads may read it and <see cref="Count"/> for monitoring.</summary>
+    public long Bytes => _waitingBytes;
 
     /// <summary>
     /// Returns whether the applied cluster version has this type of command. Any other command would stop every node that applies
@@ -217,12 +220,14 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     {
         if (node.StateOutOfSpace)
             return NotAppliedReason.DiskFull;
-        bool finishing = type.IsFinishing();
+        bool finishing = type.IsAdmittedWhenFull();
         if (!finishing && LogRejectionReason() is not NotAppliedReason.None and var reason)
             return reason;
         int factor = finishing ? ReplyTable.FinishingFactor : 1;
         bool full =
             _waitingBytes > ReplyTable.BytesFor(finishing, MaxWaitingBytes) || _waiting.Count > factor * MaxWaitingCommands;
+        if (full)
+            node.Refusals.Add(_waiting.Count > factor * MaxWaitingCommands ? Bound.Proposals : Bound.ProposalBytes);
         return full ? NotAppliedReason.Overloaded : NotAppliedReason.None;
     }
 

@@ -35,6 +35,16 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         }
     }
 
+    /// <summary>The total size of the requests' bodies.</summary>
+    public long Bytes
+    {
+        get
+        {
+            lock (_gate)
+                return _bytes;
+        }
+    }
+
     /// <summary>Whether the node is stopping and accepts no more requests.</summary>
     public bool IsClosed { get; private set; }
 
@@ -78,6 +88,10 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
             return true;
         }
     }
+
+    /// <summary>Returns which of the two limits has refused a request whose body has this size.</summary>
+    public Bound FullerBound(int bodyBytes) =>
+        (double)Count / maxRequests >= (double)(Bytes + bodyBytes) / maxBytes ? Bound.PendingRequests : Bound.PendingRequestBytes;
 
     /// <summary>Removes a request, which the caller must then complete.</summary>
     public bool TryTake(ShardId shard, ulong number, [NotNullWhen(true)] out PendingRequest? request)

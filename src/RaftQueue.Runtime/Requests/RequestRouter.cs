@@ -49,6 +49,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             : node.Replies.TryAdd(request) ? NotAppliedReason.None
             : node.Replies.IsClosed ? NotAppliedReason.Stopping
             : NotAppliedReason.Overloaded;
+        if (reason is NotAppliedReason.Overloaded)
+            node.Refusals.Add(node.Replies.FullerBound(body.Length));
         if (reason is not NotAppliedReason.None)
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
         // Two kinds of request are not batched: lease requests, which go to the apply loop first, and large commands.

@@ -1,4 +1,5 @@
 // Detects cluster problems from the status that one node reports, and recommends what to do about each.
+import { capacityProblems } from './capacity.js';
 import { count } from './format.js';
 
 const unresponsiveAfterMs = 3000;
@@ -39,13 +40,9 @@ export function troubles(cluster) {
         'No requests are served until this is resolved. Start the node that is down, because its copy breaks the tie. '
         + 'If all nodes are running, they resolve this within a minute. Do not delete any data directory.');
     }
-    if (shard.idempotencyKeys > 0.8 * shard.maxIdempotencyKeys) {
-      add(`${count(shard.idempotencyKeys)} of at most ${count(shard.maxIdempotencyKeys)} idempotency keys are stored.`,
-        'At the limit, the oldest keys are evicted. If they are less than five minutes old, new jobs are rejected instead. '
-        + 'Find the clients that send a new key with every request, or raise MaxIdempotencyKeys.', false);
-    }
     for (const trouble of [...availabilityProblems(shard, scope, here), ...recoveryProblems(shard, here)]) add(...trouble);
   }
+  for (const trouble of capacityProblems(cluster)) add(...trouble);
   return [...found.values()];
 }
 

@@ -36,7 +36,7 @@ internal static class LimitEndpoints
     {
         routes.MapGetAndHead("/v1/limits", server.Handle(AccessPolicy.Read, WorkLane.NewWork, Listing.ListAsync));
         routes.MapGetAndHead("/v1/limits/{name}", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
-        routes.MapPut("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, PutAsync));
+        routes.MapPut("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, PutAsync));
         routes.MapDelete("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, DeleteAsync));
     }
 

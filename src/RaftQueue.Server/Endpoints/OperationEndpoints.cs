@@ -41,7 +41,7 @@ internal static class OperationEndpoints
             )
         );
         routes.MapPost("/v1/jobs/bulk", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, BeginBulkAsync));
-        routes.MapGetAndHead("/v1/operations/{id}", server.Handle(ReadProgress, WorkLane.NewWork, GetAsync));
+        routes.MapGetAndHead("/v1/operations/{id}", server.Handle(ReadProgress, WorkLane.Finishing, GetAsync));
     }
 
     private static async Task<Problem?> BeginAsync(

@@ -32,22 +32,22 @@ internal static class QueueEndpoints
         routes.MapGetAndHead("/v1/queues/{queue}", server.Handle(AccessPolicy.Read, WorkLane.NewWork, GetAsync));
         routes.MapPut(
             "/v1/queues/{queue}",
-            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context => SetAsync(context, replaceAll: true))
+            server.Handle(AccessPolicy.Operate, WorkLane.Finishing, context => SetAsync(context, replaceAll: true))
         );
         routes.MapPatch(
             "/v1/queues/{queue}",
-            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context => SetAsync(context, replaceAll: false))
+            server.Handle(AccessPolicy.Operate, WorkLane.Finishing, context => SetAsync(context, replaceAll: false))
         );
         routes.MapDelete("/v1/queues/{queue}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, DeleteAsync));
         routes.MapPost(
             "/v1/queues/{queue}/pause",
-            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context =>
+            server.Handle(AccessPolicy.Operate, WorkLane.Finishing, context =>
                 ControlAsync(context, server.Services.Queues.PauseAsync)
             )
         );
         routes.MapPost(
             "/v1/queues/{queue}/resume",
-            server.Handle(AccessPolicy.Operate, WorkLane.NewWork, context =>
+            server.Handle(AccessPolicy.Operate, WorkLane.Finishing, context =>
                 ControlAsync(context, server.Services.Queues.ResumeAsync)
             )
         );

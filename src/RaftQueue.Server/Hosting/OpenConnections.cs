@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using RaftQueue.Primitives;
+using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Hosting;
 
@@ -32,6 +33,17 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
         {
             lock (_gate)
                 return _all.Count;
+        }
+    }
+
+    /// <summary>The connections that cannot be closed to make space, because they are not idle.</summary>
+    public BoundUsage Usage
+    {
+        get
+        {
+            long before = clock.MonotonicMicroseconds - IdleMicroseconds;
+            lock (_gate)
+                return new(Bound.Connections, _all.Count(connection => connection.IdleSince > before), maxConnections);
         }
     }
 

@@ -115,6 +115,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
                 ServerLog.ListeningForFaktory(logger, address);
             _ = host.WatchAsync();
             _ = host.WatchRemovalAsync();
+            _ = new CapacityMonitor(server.Capacity, logger).RunAsync(server.Stopping);
             host.WatchCertificate("PeerTls", options.PeerTls);
             host.WatchCertificate("HTTPS", options.HttpsCertificate);
             return host;

@@ -41,7 +41,8 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public HostNames HostNames { get; } = new(options, node.Status);
 
-    public RequestLimiter Limiter { get; } = new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes);
+    public RequestLimiter Limiter { get; } =
+        new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes, refusals: node.Refusals);
 
     public ObjectPool<RequestScratch> Scratch { get; } = ObjectPool.Create<RequestScratch>();
 
@@ -75,6 +76,30 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     /// <summary>Gets whether a load balancer should send requests to this node.</summary>
     public bool IsReady => node.IsReady && !_isAboutToStop && !_stopping.IsCancellationRequested;
+
+    /// <inheritdoc cref="OpenConnections.MayBeginWork"/>
+    public bool MayBeginWork(OpenConnection connection)
+    {
+        if (connections.MayBeginWork(connection))
+            return true;
+        node.Refusals.Add(Bound.Connections);
+        return false;
+    }
+
+    /// <summary>Returns the usage of every bound at which this node refuses work.</summary>
+    public IReadOnlyList<BoundUsage> Capacity()
+    {
+        List<BoundUsage> own = [connections.Usage, Limiter.Usage];
+        // A node inside an application's tests has no data directory.
+        if (Directory.Exists(options.DataDirectory))
+        {
+            var volume = new DriveInfo(Path.GetFullPath(options.DataDirectory));
+            long size = volume.TotalSize;
+            own.Add(new(Bound.DiskBytes, size - volume.AvailableFreeSpace, size) { IsReached = node.Status().IsDiskFull });
+        }
+
+        return node.Capacity(own);
+    }
 
     /// <summary>Makes the node report that it is not ready, and close each HTTP connection after its next response.</summary>
     public void BeginShutdownDelay() => _isAboutToStop = true;

@@ -86,7 +86,7 @@ internal sealed class FaktoryListener : IDisposable
             server.Leave();
         }
 
-        public bool MayBeginWork() => _tracked is null || server.Connections.MayBeginWork(_tracked);
+        public bool MayBeginWork() => _tracked is null || server.MayBeginWork(_tracked);
 
         public ValueTask<IDisposable?> ReserveBufferAsync(int bytes, bool isFinishing) =>
             server.Limiter.AcquireAsync(bytes, isFinishing ? WorkLane.Finishing : WorkLane.NewWork, Closed);

@@ -161,7 +161,7 @@ internal static class RequestHandler
         ServerContext server = context.Server;
         if (server.IsRemoved && lane != WorkLane.Status)
             return Outcomes.NotApplied(NotAppliedReason.Removed);
-        if (lane == WorkLane.NewWork && connection is { IsExtra: true } && !server.Connections.MayBeginWork(connection))
+        if (lane == WorkLane.NewWork && connection is { IsExtra: true } && !server.MayBeginWork(connection))
         {
             context.Http.Response.Headers.Connection = "close";
             return ConnectionLimitReached;

@@ -1,5 +1,6 @@
 using System.Threading.RateLimiting;
 using Microsoft.AspNetCore.Http;
+using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Http;
 
@@ -13,7 +14,8 @@ internal enum WorkLane
     Status,
 
     /// <summary>
-    /// Requests that finish existing work, such as acks and cancellations. They are admitted even when new work is rejected.
+    /// Requests that finish existing work, such as acks and cancellations, and an operator's remedies, such as capping a queue.
+    /// They are admitted even when new work is rejected.
     /// </summary>
     Finishing,
 
@@ -32,16 +34,29 @@ internal enum WorkLane
 /// How long a request waits for capacity. A request that finishes a job waits five times as long, because the job's lease would
 /// otherwise expire.
 /// </param>
-internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs = 2_000) : IDisposable
+/// <param name="refusals">Where a timeout is recorded.</param>
+internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs = 2_000, RecentRefusals? refusals = null)
+    : IDisposable
 {
     /// <summary>Bodies up to this size are not counted, because the connection limit already bounds them.</summary>
     private const int UnlimitedBytes = 16 * 1024;
     private const int BytesPerPermit = 1024;
 
-    private readonly ConcurrencyLimiter _newWork = Limiter(Math.Max(maxBytes / 4 * 3, maxBodyBytes));
+    private readonly ConcurrencyLimiter _newWork = Limiter(NewWorkBytes(maxBytes, maxBodyBytes));
     private readonly ConcurrencyLimiter _finishing = Limiter(Math.Max(maxBytes / 4, maxBodyBytes));
     private readonly long _maxRetainedBytes = maxBytes / 8 * 3;
     private long _retainedBytes;
+
+    /// <summary>The memory that the bodies of new work use. A request that finds it full waits before it is refused.</summary>
+    public BoundUsage Usage
+    {
+        get
+        {
+            long permits = PermitsFor(NewWorkBytes(maxBytes, maxBodyBytes));
+            long used = permits - _newWork.GetStatistics()!.CurrentAvailablePermits;
+            return new(Bound.RequestBodyBytes, used * BytesPerPermit, permits * BytesPerPermit) { IsReached = false };
+        }
+    }
 
     /// <summary>
     /// Acquires capacity for the request's body, or returns null on timeout. Dispose the result after the response has been sent.
@@ -96,9 +111,12 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
         }
         catch (OperationCanceledException) when (!requestAborted.IsCancellationRequested)
         {
+            refusals?.Add(Bound.RequestBodyBytes);
             return null;
         }
     }
+
+    private static long NewWorkBytes(long maxBytes, int maxBodyBytes) => Math.Max(maxBytes / 4 * 3, maxBodyBytes);
 
     private static int PermitsFor(long bytes) => (int)((bytes + BytesPerPermit - 1) / BytesPerPermit);
 

@@ -48,8 +48,8 @@ internal static class Metrics
             return QueueMetrics.MaxNames * JobStates.Count;
         if (StartsWithAny("raftqueue.queue.", "raftqueue.job.", "http.server.request."))
             return QueueMetrics.MaxNames;
-        // These have one series per shard, per loop or per generation of the garbage collector. Others are labeled by error type.
-        return instrument != "dotnet.exceptions" && StartsWithAny("raftqueue.", "dotnet.") ? Math.Max(shards, 16) : 200;
+        // These have one series per shard, loop, bound or generation of the garbage collector. Others are labeled by error type.
+        return instrument != "dotnet.exceptions" && StartsWithAny("raftqueue.", "dotnet.") ? Math.Max(shards, 32) : 200;
 
         bool StartsWithAny(params string[] prefixes) =>
             prefixes.Any(prefix => instrument.StartsWith(prefix, StringComparison.Ordinal));

@@ -63,6 +63,12 @@ internal sealed class QueueMetrics : IDisposable
             "Scheduled jobs waiting to be retried after a failed attempt."
         );
         meter.CreateObservableGauge(
+            "raftqueue.queue.max_jobs",
+            () => Each(row => row.MaxJobs),
+            "{job}",
+            "Number of unfinished jobs at which the queue refuses further ones. Absent unless maxJobs is set."
+        );
+        meter.CreateObservableGauge(
             "raftqueue.queue.oldest_ready",
             () => Each(row => row.OldestReadySeconds),
             "s",
@@ -181,7 +187,8 @@ internal sealed class QueueMetrics : IDisposable
                     queue.SucceededTotal,
                     queue.FailedTotal,
                     queue.Retrying,
-                    queue.Paused
+                    queue.Paused,
+                    QueueSettings.TryParse(queue.Settings, out QueueSettings settings) ? settings.MaxJobs : null
                 )
             );
         }
@@ -197,6 +204,7 @@ internal sealed class QueueMetrics : IDisposable
         long Succeeded,
         long Failed,
         long Retrying,
-        bool IsPaused
+        bool IsPaused,
+        long? MaxJobs
     );
 }

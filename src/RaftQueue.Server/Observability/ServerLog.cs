@@ -133,4 +133,10 @@ internal static partial class ServerLog
         "Received SIGTERM; reporting not ready and serving for another {DelayMs} ms (ShutdownDelayMs), or until a second signal"
     )]
     public static partial void ShutdownDelayed(ILogger logger, int delayMs);
+
+    [LoggerMessage(40, LogLevel.Warning, "The limit on {Bound} of {Scope} was reached; {Used} of {Limit} are in use. {Advice}")]
+    public static partial void BoundReached(ILogger logger, string bound, string scope, long used, long limit, string advice);
+
+    [LoggerMessage(41, LogLevel.Information, "There is capacity for {Bound} again; {Used} of {Limit} are in use")]
+    public static partial void BoundCleared(ILogger logger, string bound, long used, long limit);
 }

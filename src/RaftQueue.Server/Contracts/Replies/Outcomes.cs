@@ -121,8 +121,7 @@ internal static class Outcomes
             ),
             ResultCode.OperationsFull => new Problem(
                 ProblemCode.TooManyOperations,
-                $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently and keeps a limited "
-                    + $"number of finished ones. Retry later."
+                $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently. Retry later."
             ),
             ResultCode.Unauthorized => new Problem(ProblemCode.Unauthorized, "The token has expired or was revoked."),
             ResultCode.Forbidden => new Problem(

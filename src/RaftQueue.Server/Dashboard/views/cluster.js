@@ -1,6 +1,7 @@
 // The cluster view: the status of each node, as reported by the node that serves the dashboard.
 import { html } from '../lib/preact.js';
 import { connection, useLive } from '../api.js';
+import { Capacity, capacityProblems } from '../capacity.js';
 import { ViewAt } from '../connection.js';
 import { count, duration } from '../format.js';
 import { Empty, Failure, Heading } from '../parts.js';
@@ -20,10 +21,11 @@ export function Cluster() {
     <div role="status">
       ${found.map(({ title, advice, bad }) =>
         html`<p key=${title} class=${bad ? 'notice bad' : 'notice'}><strong>${title}</strong> ${advice}</p>`)}
-      ${found.length === 0 && !isLost
-        && html`<p class="notice good"><strong>All nodes are responding.</strong> No action is needed.</p>`}
+      ${found.length === capacityProblems(cluster).length && !isLost && html`<p class="notice good">
+        <strong>All nodes are responding.</strong>${found.length === 0 && ' No action is needed.'}</p>`}
     </div>
-    ${cluster.shards.map((shard) => html`<${Shard} key=${shard.id} cluster=${cluster} shard=${shard} isLost=${isLost} />`)}`;
+    ${cluster.shards.map((shard) => html`<${Shard} key=${shard.id} cluster=${cluster} shard=${shard} isLost=${isLost} />`)}
+    <${Capacity} cluster=${cluster} />`;
 }
 
 /** `isLost` is true if the node that serves the dashboard has stopped responding. */

@@ -17,6 +17,7 @@ export function Queue({ name }) {
   if (!queue) return html`<${Heading} title=${name} /><${Failure} error=${error} />`;
   const { counts, settings, paused, oldestReadyAgeMs, heldBy } = queue;
   const limits = describeLimits(settings);
+  const unfinished = counts.scheduled + counts.ready + counts.leased + counts.blocked;
   return html`
     <${Heading} title=${name}>
       ${!error && html`<a class="button" href=${to('jobs', '', { queue: name })}>View jobs</a>`}
@@ -24,6 +25,9 @@ export function Queue({ name }) {
     <//>
     <${Failure} error=${error} />
     ${paused && html`<p class="notice">This queue is paused. Jobs can be enqueued, but none are leased until it is resumed.</p>`}
+    ${unfinished > 0.8 * settings.maxJobs && html`<p class="notice">
+      This queue is ${unfinished < settings.maxJobs ? 'nearly full' : 'full'}: it has ${plural(unfinished, 'unfinished job')},
+      ${' '}and its limit is ${count(settings.maxJobs)}.</p>`}
     ${!paused && isHeld && html`<p class="notice"><${WhyWaiting} queue=${name} /></p>`}
     ${operation
       && html`<${Operation} key=${operation.id} ...${operation} finished=${refresh} close=${() => setOperation(null)} />`}

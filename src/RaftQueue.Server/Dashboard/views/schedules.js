@@ -110,7 +110,7 @@ function Row({ schedule, edit, refresh }) {
       <td data-label="Last job"><span>
         ${lastJob ? html`<${LastJob} key=${lastJob} id=${lastJob} />` : 'None yet'}
         ${lastError
-          && html`<br /><span class="alarm">Skipped <${Time} at=${lastError.at} />: ${lastError.detail}</span>`}</span></td>
+          && html`<br /><span class="alarm">Rejected <${Time} at=${lastError.at} />: ${lastError.detail}</span>`}</span></td>
       <td class="actions">${may('operate') && html`<div class="buttons">
         <${Action} label="Run now: ${name}" press=${act('POST', '/run')}>Run now<//>
         <${Action} label="${paused ? 'Resume' : 'Pause'} ${name}"

@@ -45,7 +45,7 @@ internal static class TokenEndpoints
             "/v1/tokens",
             server.Handle(AccessPolicy.Admin with { IsAudited = false }, WorkLane.NewWork, ListAsync)
         );
-        routes.MapPost("/v1/tokens", server.Handle(AccessPolicy.Admin, WorkLane.NewWork, CreateAsync));
+        routes.MapPost("/v1/tokens", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, CreateAsync));
         routes.MapDelete("/v1/tokens/{name}", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, DeleteAsync));
     }
 

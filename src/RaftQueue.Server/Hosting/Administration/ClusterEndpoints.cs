@@ -41,11 +41,21 @@ internal static class ClusterEndpoints
 
         ServerOptions options = context.Server.Options;
         string durability = options.QuorumMemory ? "quorum-memory" : "quorum-fsync";
-        return await context.WriteAsync(
-            StatusCodes.Status200OK,
-            Describe(status, hashes, durability, options.PeerTls?.Tls.ExpiresAt)
-        );
+        JsonObject cluster = Describe(status, hashes, durability, options.PeerTls?.Tls.ExpiresAt);
+        cluster["capacity"] = context.Server.Capacity().ToJsonArray(Describe);
+        return await context.WriteAsync(StatusCodes.Status200OK, cluster);
     }
+
+    private static JsonObject Describe(BoundUsage usage) =>
+        new()
+        {
+            ["bound"] = usage.Bound.Name,
+            ["shard"] = (int?)usage.Shard?.Value,
+            ["used"] = usage.Used,
+            ["limit"] = usage.Limit,
+            ["reached"] = usage.IsReached,
+            ["advice"] = usage.IsReached || usage.IsNearLimit ? usage.Bound.Advice : null,
+        };
 
     internal static JsonObject Describe(
         NodeStatus status,

@@ -19,6 +19,7 @@ internal static class MetricsEndpoint
         IMeterFactory scope = app.Services.GetRequiredService<IMeterFactory>();
         NodeMetrics.Add(scope.Create("RaftQueue"), server);
         MaintenanceMetrics.Add(scope.Create("RaftQueue"), server);
+        new CapacityMonitor(server.Capacity, server.Logger).AddMetrics(scope.Create("RaftQueue"));
         var queues = new QueueMetrics(server, scope);
         app.Lifetime.ApplicationStopped.Register(queues.Dispose);
         RequestDelegate scrape = ((IApplicationBuilder)app).New().UseOpenTelemetryPrometheusScrapingEndpoint(_ => true).Build();

@@ -111,7 +111,7 @@ internal static class SchedulesCommand
         if (schedule.LastJob is not null)
             Console.Out.WriteLine($"last job: {schedule.LastJob}");
         if (schedule.LastError is { } error)
-            Console.Out.WriteLine($"skipped:  {Times(error.At)}, {error.Code}: {error.Detail}");
+            Console.Out.WriteLine($"rejected: {Times(error.At)}, {error.Code}: {error.Detail}");
         foreach (DateTimeOffset next in schedule.NextRuns)
             Console.Out.WriteLine($"next:     {Times(next)}");
     }

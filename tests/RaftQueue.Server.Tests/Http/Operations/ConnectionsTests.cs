@@ -72,6 +72,15 @@ public sealed class ConnectionsTests : IAsyncLifetime
         Reply acked = await _node.Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{token}}"}]}""");
         Assert.Equal("ok", acked.Json["results"]![0]!["status"]!.GetValue<string>());
 
+        byte[] cap = """{"maxJobs":1}"""u8.ToArray();
+        Assert.Equal(200, (await _node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/begun", cap, "application/json")).Status);
+        Assert.Equal(200, (await _node.Http.PostAsync("/v1/queues/begun/pause", "{}")).Status);
+        Assert.Contains(
+            """raftqueue_capacity_reached{bound="connections"} 1""",
+            (await _node.Http.GetReplyAsync("/metrics")).Text,
+            StringComparison.Ordinal
+        );
+
         // The client requests keep-alive, but the server closes the connection after the rejection.
         using RawConnection added = await RawConnection.OpenAsync(_node.Host.Address);
         await added.SendAsync(

@@ -94,6 +94,26 @@ groups:
           summary: The disk of node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} is full.
           runbook: docs/operations/runbooks.md#7-disk-space-is-low
 
+      # These two cover every bound at which a node refuses work, except for the disk, which has the alerts above.
+      - alert: RaftQueueCapacityLow
+        expr: max by (raftqueue_cluster, bound) (raftqueue_capacity_used{bound!="disk_bytes"} / raftqueue_capacity_limit) > 0.8
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Cluster {{ $labels.raftqueue_cluster }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.bound }}.
+          runbook: docs/operations/runbooks.md#16-capacity-is-running-out
+
+      # A single refusal keeps the metric at 1 for a minute, which is too short to fire this alert.
+      - alert: RaftQueueCapacityReached
+        expr: max by (raftqueue_cluster, bound) (raftqueue_capacity_reached{bound!="disk_bytes"}) == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Cluster {{ $labels.raftqueue_cluster }} has reached its limit on {{ $labels.bound }} and rejects work.
+          runbook: docs/operations/runbooks.md#16-capacity-is-running-out
+
   # Every node reports these metrics from its own state, which may be outdated unless the node is ready.
   - name: raftqueue-jobs
     rules:
@@ -110,6 +130,19 @@ groups:
         annotations:
           summary: A job in queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has waited for {{ $value | humanizeDuration }}.
           runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
+
+      - alert: RaftQueueQueueNearlyFull
+        expr: |
+          max by (raftqueue_cluster, queue) (
+            sum without (state) (raftqueue_queue_jobs{state=~"scheduled|ready|leased|blocked"}) / raftqueue_queue_max_jobs
+            and ignoring (queue) raftqueue_ready == 1
+          ) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} holds {{ $value | humanizePercentage }} of its maxJobs.
+          runbook: docs/operations/runbooks.md#17-a-queue-is-nearly-full
 
       - alert: RaftQueueDeadJobs
         expr: |

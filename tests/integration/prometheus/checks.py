@@ -101,6 +101,11 @@ def runbooks():
             yield f"{rule['name']} has no runbook"
 
 
+def bounds():
+    """Every bound that the nodes export has a row in the runbooks."""
+    return (f"no row for {name}" for name in api("label/bound/values") if f"`{name}`" not in RUNBOOKS.read_text())
+
+
 def commands(program):
     """The subcommands and options of every raftqueue command in the runbooks appear in the program's help."""
     options = {}
@@ -114,5 +119,5 @@ def commands(program):
         yield from (f"raftqueue {subcommand} has no {option}" for option in used - set(re.findall(r"--[a-z-]+", text)))
 
 
-CHECKS = {check.__name__: check for check in (metrics, dashboard, evaluated, returns, tested, runbooks, commands)}
+CHECKS = {check.__name__: check for check in (metrics, dashboard, evaluated, returns, tested, runbooks, bounds, commands)}
 sys.exit("\n".join(sorted(set(CHECKS[sys.argv[2]](*sys.argv[3:])))) or 0)

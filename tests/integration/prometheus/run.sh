@@ -51,6 +51,7 @@ start_node() { # start_node NODE
   "RaftQueue": {
     "ClusterId": "monitored", "NodeId": $1, "DataDirectory": "$scratch/data$1", "AdminToken": "$RAFTQUEUE_TOKEN",
     "Http": "https://127.0.0.1:$((port + $1))", "Peer": "127.0.0.1:$((port + 10 + $1))", "ElectionTimeoutMs": 2000,
+    "MaxQueues": 3,
     "PeerTls": { "Certificate": "$scratch/node.crt", "Key": "$scratch/node.key", "CertificateAuthority": "$scratch/ca.crt" },
     "Members": [$(member 1), $(member 2), $(member 3)]
   }
@@ -73,9 +74,11 @@ start_prometheus() {
 
 create_token() { raftqueue tokens create prometheus --role read --queue '*' >"$scratch/raftqueue.token"; }
 
-# Leaves a job that keeps waiting, a dead job, a schedule that is blocked by its first job, and a backup.
+# Leaves a full queue whose jobs keep waiting, a dead job, a schedule that is blocked by its first job, as many queues as
+# MaxQueues allows, and a backup.
 create_data() {
   raftqueue enqueue waiting '{}' &&
+    raftqueue queues set waiting --max-jobs 2 &&
     raftqueue schedules set blocked --every 1s --overlap skip --queue waiting &&
     curl -fsS --retry 10 --noproxy '*' --cacert "$RAFTQUEUE_CA" -H "Authorization: Bearer $RAFTQUEUE_TOKEN" \
       --json '{"state":"dead","error":"invalid"}' "https://127.0.0.1:$((port + 1))/v1/queues/failing/jobs" &&
@@ -111,7 +114,10 @@ check "every alert links to its runbook" holds runbooks
 check "every metric in a rule or a dashboard query exists" eventually metrics
 check "every dashboard query returns data" eventually dashboard
 check "every rule is evaluated without an error" eventually evaluated
-for alert in QueueDelayed DeadJobs ScheduleStopped; do check "RaftQueue$alert fires" eventually returns "$(firing "$alert")"; done
+for alert in QueueDelayed QueueNearlyFull DeadJobs ScheduleStopped CapacityLow CapacityReached; do
+  check "RaftQueue$alert fires" eventually returns "$(firing "$alert")"
+done
+check "every bound is in the runbook" holds bounds
 check "RaftQueueCertificateExpiring fires for all six certificates" \
   eventually returns "count($(firing CertificateExpiring)) == 6"
 

@@ -100,7 +100,7 @@ internal sealed class RestoredCluster : IDisposable
         _cluster.RunUntil(() => Node.IsReady, "the restored cluster is ready");
         LiftLimits();
         AwaitQuiet();
-        _cluster.AfterStep = null;
+        _cluster.AfterSlice = null;
         (ShardExchange, bool)[] delivered = Array.ConvertAll(pending, message =>
             (
                 ShardExchange.Read(message.To, message.Type, message.Body)!.Value,
@@ -151,14 +151,14 @@ internal sealed class RestoredCluster : IDisposable
         );
 
     /// <summary>
-    /// Collects the log index in each message's receipt after every step, because later messages discard the receipt.
+    /// Collects the log index in each message's receipt after every slice, because later messages discard the receipt.
     /// </summary>
     private Dictionary<JobId, LogIndex> WatchReceipts(ShardMessage[] messages)
     {
         var indexes = new Dictionary<JobId, LogIndex>();
         var checkedAt = new LogIndex[Node.Shards.Count];
         ILookup<ShardId, ShardMessage> byReceiver = messages.ToLookup(message => message.To);
-        _cluster.AfterStep = () =>
+        _cluster.AfterSlice = () =>
         {
             foreach (ShardId shard in Node.Shards.Where(shard => StoreOf(shard).AppliedIndex != checkedAt[shard.Value]))
             {

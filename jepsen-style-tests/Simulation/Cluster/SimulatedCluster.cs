@@ -44,6 +44,9 @@ internal sealed class SimulatedCluster : IDisposable
     /// <summary>Called after every step of the simulation.</summary>
     public Action? AfterStep { get; set; }
 
+    /// <summary>Called after every slice of a node's loop. A step can contain many round trips between a node's shards.</summary>
+    public Action? AfterSlice { get; set; }
+
     /// <summary>
     /// Called when an exception escapes a node's loop. Return true if it was expected and has been handled; otherwise it fails
     /// the test.
@@ -332,6 +335,7 @@ internal sealed class SimulatedCluster : IDisposable
                 if (node.Disk == disk)
                     RequireNoSyncErrors(node, syncErrors);
                 _guard.RecordEvent(node.LastLoop);
+                AfterSlice?.Invoke();
             }
         }
         catch (Exception exception) when (NodeFailed is not null)

@@ -31,13 +31,11 @@ public sealed class CapacityTests(Chromium chromium) : IAsyncLifetime
             await Expect(page.GetByText("The cluster has reached its limit on queues. 6 of 6 in use."))
                 .ToContainTextAsync("raise MaxQueues");
             await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Capacity" })).ToContainTextAsync("6 of 6");
-            await page.ScreenshotAsync(new() { Path = "/tmp/cap-shot1.png", FullPage = true }); // SHOT
             await Chromium.AssertAccessibleAsync(page);
 
             await page.GotoAsync(new Uri(_cluster.Http(1), "#/queues/q0").AbsoluteUri);
             await Expect(page.GetByText("This queue is full: it has 1 unfinished job, and its limit is 1.")).ToBeVisibleAsync();
             await Expect(page.GetByText("The cluster has reached its limit on queues. View details")).ToBeVisibleAsync();
-            await page.ScreenshotAsync(new() { Path = "/tmp/cap-shot2.png" }); // SHOT
         });
     }
 }

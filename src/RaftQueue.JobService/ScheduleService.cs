@@ -35,7 +35,7 @@ public sealed class ScheduleService(Node node)
         caller.RequireQueue(queue);
         ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
         return new SharedName(node, name).ChangeAsync(
-            claim => PutClaimedAsync(caller, claim, home, name, command),
+            claim => PutClaimedAsync(caller, claim, home, name, queue, command),
             () => PutUnclaimedAsync(caller, home, name, command)
         );
     }
@@ -91,7 +91,7 @@ public sealed class ScheduleService(Node node)
     }
 
     /// <summary>Sends the put to the shard that has the schedule, which moves it if necessary, or else to its queue's.</summary>
-    private async Task<ShardOutcomes> PutClaimedAsync(Caller caller, NameClaim claim, ShardId home, byte[] name, byte[] command)
+    private async Task<ShardOutcomes> PutClaimedAsync(Caller caller, NameClaim claim, ShardId home, byte[] name, byte[] queue, byte[] command)
     {
         ReadOutcome[] copies = await ReadAsync(name, node.Shards, ReadConsistency.Stale).ConfigureAwait(false);
         if (Array.Exists(copies, static read => !read.Decided))
@@ -99,7 +99,7 @@ public sealed class ScheduleService(Node node)
         RequireQueues(caller, copies);
         ShardId[] holders = [.. node.Shards.Where((_, i) => copies[i].Found)];
         ShardId holder = holders.Length == 0 || holders.Contains(home) ? home : holders[0];
-        if (holder != home && await CheckRoomAsync(home).ConfigureAwait(false) is { } refused)
+        if (holder != home && await CheckRoomAsync(home, queue).ConfigureAwait(false) is { } refused)
             return new([refused]);
 
         // Concurrent requests in cluster version 1 may have left further copies.
@@ -123,11 +123,11 @@ public sealed class ScheduleService(Node node)
     }
 
     /// <summary>Returns the outcome of a put for which a shard has no room, or null if it has room.</summary>
-    private async Task<CommandOutcome?> CheckRoomAsync(ShardId shard)
+    private async Task<CommandOutcome?> CheckRoomAsync(ShardId shard, byte[] queue)
     {
-        ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, 0, static (store, _, into) =>
+        ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, queue, static (store, name, into) =>
             {
-                into.Write([(byte)store.CheckRoomForSchedule()]);
+                into.Write([(byte)store.CheckRoomForSchedule(name)]);
                 return true;
             })
             .ConfigureAwait(false);

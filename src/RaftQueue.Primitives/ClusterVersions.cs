@@ -51,6 +51,12 @@ public static class ClusterVersions
     /// <summary>The version from which a change to a schedule or a limit first claims its name in every shard.</summary>
     public const byte NameClaims = 2;
 
+    /// <summary>
+    /// The version from which refused runs of schedules are postponed, the queues that schedules and dead letter settings name
+    /// are kept, and finished operations make way for new ones.
+    /// </summary>
+    public const byte Capacity = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

@@ -100,6 +100,10 @@ internal sealed class Outbox(
             DeadLetterCommand.ReadRoute(content, out ReadOnlySpan<byte> queue, out _);
             to = _state.ShardOf(queue);
         }
+        else if (type == CommandType.NameQueue)
+        {
+            to = _state.ShardOf(NameQueueCommand.QueueOf(content));
+        }
 
         using var body = new PooledBuffer();
         var writer = new MessagePackWriter(body);

@@ -11,5 +11,5 @@ public sealed partial class JobStore
     }
 
     /// <inheritdoc cref="RecurringJobs.CheckRoom"/>
-    public ResultCode CheckRoomForSchedule() => _recurring.CheckRoom();
+    public ResultCode CheckRoomForSchedule(ReadOnlySpan<byte> queue) => _recurring.CheckRoom(queue);
 }

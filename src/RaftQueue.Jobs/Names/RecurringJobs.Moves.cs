@@ -13,10 +13,13 @@ namespace RaftQueue.Jobs;
 internal sealed partial class RecurringJobs
 {
     /// <summary>
-    /// Returns whether the shard could store another schedule. A schedule that is about to move here is checked in advance,
-    /// because it cannot be rejected when it arrives.
+    /// Returns whether the shard could store another schedule and its queue. A schedule that is about to move here is
+    /// checked in advance, because it cannot be rejected when it arrives.
     /// </summary>
-    public ResultCode CheckRoom() => _schedules.Count >= JobLimits.MaxSchedules ? ResultCode.SchedulesFull : ResultCode.Ok;
+    public ResultCode CheckRoom(ReadOnlySpan<byte> queue) =>
+        _schedules.Count >= JobLimits.MaxSchedules ? ResultCode.SchedulesFull
+        : _queues.Find(queue) is null && !_state.HasRoomForQueue ? ResultCode.TooManyQueues
+        : ResultCode.Ok;
 
     public ResultCode ApplyMoved(ReadOnlySpan<byte> body)
     {
@@ -26,7 +29,7 @@ internal sealed partial class RecurringJobs
         if (!ScheduleView.TryRead(ref reader, out ScheduleView moved) || !IsValid(moved))
             return ResultCode.InvalidCommand;
         if (_schedules.Find(moved.Name) is not 0 and var outdated)
-            _schedules.Remove(outdated);
+            Remove(outdated);
         long slot = _schedules.Create(moved.Name);
         ScheduleRecord schedule = _schedules.Load(slot);
         _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, moved.KnownThroughMs);
@@ -37,7 +40,9 @@ internal sealed partial class RecurringJobs
         schedule.LastShardPlusOne = (ushort)(moved.LastShard?.Value + 1 ?? 0);
         using var spec = new PooledBuffer();
         moved.Spec.Write(new MessagePackWriter(spec));
-        _schedules.SetSpec(ref schedule, spec.WrittenSpan);
+        ReadOnlySpan<byte> queue = Schedules.QueueOf(moved.Spec);
+        _state.NamedQueues.Create(queue);
+        _schedules.SetSpec(ref schedule, spec.WrittenSpan, NamedQueues.HashOf(queue));
         _schedules.Save(slot, ref schedule);
         return ResultCode.Ok;
     }
@@ -60,7 +65,7 @@ internal sealed partial class RecurringJobs
             schedule.LastShardPlusOne = (ushort)(_state.Shard.Value + 1);
         using var view = new PooledBuffer();
         WriteView(new MessagePackWriter(view), schedule, command.EncodedSpec);
-        _schedules.Remove(slot);
+        Remove(slot);
         _state.Claims.Send(command.Envelope.Claim, _state.ShardOf(enqueue.Queue), CommandType.MovedSchedule, view.WrittenSpan);
         if (_entry.NeedsResult)
         {

@@ -43,6 +43,8 @@ internal sealed class ShardState
         Requests = new RequestWindows(pages, new PageNumber(root.RequestsPage));
         Operations = new Operations(this, RootPage.OperationsHeader);
         Schedules = new Schedules(pages, RootPage.SchedulesHeader, blobs, Timers);
+        NamedQueues = new NamedQueues(this, new OrderedTree(pages, PageNumber.Root, RootPage.NamedQueuesHeader));
+        Queues.Created = name => Schedules.Postponed.QueueCreated(NamedQueues.HashOf(name));
         Messages = new Messages(pages, RootPage.MessagesHeader, blobs, Timers);
         Receipts = new Receipts(pages, RootPage.ReceiptsHeader, blobs);
         Dependencies = new Dependencies(pages, RootPage.DependenciesHeader, blobs, Timers);
@@ -80,6 +82,8 @@ internal sealed class ShardState
     public Operations Operations { get; }
 
     public Schedules Schedules { get; }
+
+    public NamedQueues NamedQueues { get; }
 
     public Messages Messages { get; }
 
@@ -132,6 +136,11 @@ internal sealed class ShardState
 
     /// <inheritdoc cref="ClusterVersions.LastingSubscriptions"/>
     public bool HasLastingSubscriptions => Root.ClusterVersion >= ClusterVersions.LastingSubscriptions;
+
+    /// <inheritdoc cref="ClusterVersions.Capacity"/>
+    public bool HasCapacityRules => Root.ClusterVersion >= ClusterVersions.Capacity;
+
+    public bool HasRoomForQueue => Queues.Count < Settings.MaxQueues;
 
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 

@@ -94,6 +94,12 @@ public enum CommandType : ushort
     TokenUsed = 83,
     Audit = 84,
 
+    /// <summary>
+    /// Reports that a queue of another shard has started or stopped using a queue of this shard as its dead letter queue. It is
+    /// sent by that shard's leader.
+    /// </summary>
+    NameQueue = 85,
+
     /// <summary>Stores a <see cref="NameClaim"/>, which supersedes the earlier claims on a schedule's or a limit's name.</summary>
     ClaimName = 87,
 

@@ -43,6 +43,8 @@ public sealed partial class JobModel
         DeleteSchedule(schedule.Name);
         schedule.Number = ++_sequence;
         _schedules.Add(schedule.Name, schedule);
+        if (Queue(schedule.Spec.Queue) is null && HasRoomForQueue)
+            AddQueue(schedule.Spec.Queue);
         UpdateTimer(schedule);
         return Accept(null, "");
     }

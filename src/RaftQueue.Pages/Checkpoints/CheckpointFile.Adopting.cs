@@ -101,7 +101,7 @@ public sealed partial class CheckpointFile
     /// Returns the path of the marker file, which records that a peer's checkpoint is being fetched. It exists from the start of
     /// that transfer until the next checkpoint.
     /// </summary>
-    internal static string FetchingPath(string path) => path + ".fetching";
+    public static string FetchingPath(string path) => path + ".fetching";
 
     /// <summary>Ends an aborted transfer. The pages fetched so far are kept for the next attempt.</summary>
     internal void InstallerEnded()

@@ -26,7 +26,14 @@ public sealed class BackupFile : IDisposable
         _name = name;
         _stream.Position = 0;
         if (!TryReadHeader(out string clusterId, out int shards))
-            throw new BackupCorruptException($"'{name}' is not a backup that this version of raftqueue can read.");
+            throw new BackupCorruptException(
+                $"'{name}' is not a backup that this version of raftqueue can read."
+                    + (
+                        Path.GetFileName(name) == "checkpoint"
+                            ? " To back up a data directory, run 'raftqueue backup --from DIR FILE'."
+                            : ""
+                    )
+            );
         ClusterId = clusterId;
         ReadShards(shards);
         if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length)

@@ -26,7 +26,8 @@ internal sealed class BackupService(NodeParts parts)
             if (Interlocked.Increment(ref _running) > MaxRunning)
                 return NotAppliedReason.Overloaded;
             var cutter = new BackupCutter(parts);
-            var writer = new BackupWriter(parts.Shared, parts.Replica.Delays, to);
+            NodeOptions options = parts.Shared.Options;
+            var writer = new BackupWriter(options.ClusterId, options.Shards, to, (parts.Shared.Clock, parts.Replica.Delays));
             for (int cuts = 0; cuts < MaxCuts; cuts++)
             {
                 using BackupCut? cut = await cutter.TakeAsync(cancellationToken).ConfigureAwait(false);

@@ -10,7 +10,8 @@ namespace RaftQueue.Runtime;
 /// Writes a backup from a <see cref="BackupCut"/>, a consistent set of one checkpoint per shard. If the node discards these
 /// checkpoints before all pages are written, the backup continues with a newer set and appends only the pages that differ.
 /// </summary>
-internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output)
+/// <param name="pace">Limits the rate of writing, so that a backup does not slow down a running node. Null for no limit.</param>
+internal sealed class BackupWriter(string clusterId, int shards, Stream output, (IClock Clock, Delays Delays)? pace)
 {
     /// <summary>The backup format version that this program writes and reads.</summary>
     public const int Format = 3;
@@ -34,7 +35,7 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
     /// The hash of each page that the backup already contains, by shard and page number, so that unchanged pages are not written
     /// twice.
     /// </summary>
-    private readonly ulong[][] _written = [.. Enumerable.Repeat(Array.Empty<ulong>(), node.Options.Shards)];
+    private readonly ulong[][] _written = [.. Enumerable.Repeat(Array.Empty<ulong>(), shards)];
 
     private ShardId _shard;
     private bool _hasHeader;
@@ -74,8 +75,8 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
         var writer = new MessagePackWriter(buffer);
         writer.WriteArrayHeader(3);
         writer.WriteInt64(Format);
-        writer.WriteString(node.Options.ClusterId);
-        writer.WriteInt64(node.Options.Shards);
+        writer.WriteString(clusterId);
+        writer.WriteInt64(shards);
         return buffer.WrittenSpan.ToArray();
     }
 
@@ -167,7 +168,9 @@ internal sealed class BackupWriter(NodeShared node, Delays delays, Stream output
         new BackupBlock(kind, _shard, length).Seal(_block);
         int bytes = BackupBlock.HeaderBytes + length;
         await output.WriteAsync(_block.AsMemory(0, bytes), cancellationToken).ConfigureAwait(false);
-        long now = node.Clock.MonotonicMicroseconds;
+        if (pace is not var (clock, delays))
+            return;
+        long now = clock.MonotonicMicroseconds;
         _busyUntilMicroseconds = Math.Max(_busyUntilMicroseconds, now) + (bytes * 1_000_000L / TransferLimits.BytesPerSecond);
         if (_busyUntilMicroseconds - now > BurstMs * 1000)
             await delays.WaitAsync(BurstMs / 2, cancellationToken).ConfigureAwait(false);

@@ -40,6 +40,11 @@ public static class RaftQueueRestore
 
     private static string Restore(string file, ServerOptions options)
     {
+        if (Directory.Exists(file))
+            throw new NodeStartException(
+                $"'{file}' is a directory, not a backup. To restore a stopped node's data directory, "
+                    + $"first run 'raftqueue backup --from {file} FILE'."
+            );
         if (options.Join)
             throw new SettingsException(
                 "RaftQueue:Join is \"True\"; remove it and list all nodes of the new cluster in Members, "

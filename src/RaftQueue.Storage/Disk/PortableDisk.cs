@@ -44,7 +44,7 @@ public sealed class PortableDisk : SystemDisk
     /// Returns whether the error means that another process holds the lock: EWOULDBLOCK on Linux and macOS, or
     /// ERROR_SHARING_VIOLATION on Windows.
     /// </summary>
-    private static bool IsHeld(int errno) => errno is 11 or 35 or 32;
+    internal static bool IsHeld(int errno) => errno is 11 or 35 or 32;
 
     private static SafeFileHandle OpenHandle(string path, FileMode mode, FileShare share) =>
         Try("open", path, () => File.OpenHandle(path, mode, FileAccess.ReadWrite, share));

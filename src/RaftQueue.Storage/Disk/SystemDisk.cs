@@ -28,7 +28,7 @@ public abstract class SystemDisk : IDisk
 
     public abstract void Rename(string from, string to);
 
-    public void Delete(string path) => Try("unlink", path, () =>
+    public virtual void Delete(string path) => Try("unlink", path, () =>
         {
             File.Delete(path);
             return true;

@@ -28,6 +28,12 @@ internal sealed class ReplayedShard
     /// </summary>
     public LogPosition Floor { get; private set; }
 
+    /// <summary>
+    /// Gets every contiguous range of intact entries, oldest first, including those that corruption has cut off from
+    /// <see cref="Slots"/>. Set by <see cref="Finish"/>.
+    /// </summary>
+    public IReadOnlyList<EntrySlots> Ranges { get; private set; } = [];
+
     /// <summary>Gets whether this scan found that entries which no checkpoint covers are missing.</summary>
     public bool IsCorrupt { get; private set; }
 
@@ -96,6 +102,7 @@ internal sealed class ReplayedShard
         LogPosition released = Recorded.Released;
         bool complete = Slots.Last == Recorded.Last && Slots.Base.Index <= released.Index && released.Index <= Slots.Last.Index;
         Floor = Recorded.Floor;
+        Ranges = [.. _islands, Slots];
         if (!complete)
         {
             IsCorrupt = true;

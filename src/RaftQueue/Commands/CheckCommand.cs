@@ -34,7 +34,7 @@ internal static class CheckCommand
             return CheckBackup(directory, json);
         if (!Directory.Exists(directory))
             throw new UsageException($"directory \"{directory}\" does not exist.");
-        CheckReport report = DirectoryCheck.Check(SystemDisk.Create(), directory, Console.Error.WriteLine);
+        CheckReport report = DirectoryCheck.Check(new ReadOnlyDisk(), directory, Console.Error.WriteLine);
         foreach (string note in report.Notes)
             Report("note", note, json);
         foreach (string problem in report.Problems)

@@ -127,6 +127,7 @@ internal static class Examples
         [
             "raftqueue backup monday.rq",
             "raftqueue backup /backup/monday.rq --server http://node1:8080,http://node2:8080",
+            "raftqueue backup --from /var/lib/raftqueue survivor.rq",
         ],
         ["raftqueue restore"] =
         [

@@ -243,6 +243,9 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         return isFound;
     }
 
+    /// <summary>Returns the slot of the next record after <paramref name="slot"/>, or 0 if there is none.</summary>
+    public long NextRecord(long slot) => _records.NextAllocated(slot);
+
     public int ResultLength(in DependencyRecord record) => record.Result.IsNone ? 0 : blobs.Length(record.Result);
 
     /// <summary>Returns the JSON text of the result; empty if there is none.</summary>

@@ -103,6 +103,8 @@ restores_backup() {
   session 'raftqueue enqueue mail-load "\"after the backup\""' && follow "Restore a backup" && has_confirmed_jobs
 }
 
+restores_surviving_volume() { follow "Restore a backup" && has_confirmed_jobs; }
+
 keeps_pods_apart() {
   session "$install --set antiAffinity.required=true"'
     until [ "$(kubectl get pods --output json | grep -c "match pod anti-affinity rules")" = 2 ]; do sleep 1; done
@@ -143,6 +145,8 @@ recover_from_outages() {
   check "the backup is intact" session '../out/raftqueue check backup.rq'
   require "guide: Restore a backup" restores_backup
   require "the restore can be repeated" restores_backup
+  step "Recover from a lost majority" 'last entry at'
+  require "the surviving volume has all jobs" restores_surviving_volume
   step "Uninstall"
   require "the required anti-affinity admits only one pod to a machine" keeps_pods_apart
   require "a corrected reinstallation without TLS has all jobs" reinstalls_without_tls

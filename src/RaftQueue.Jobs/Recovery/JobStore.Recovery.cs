@@ -1,6 +1,5 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
-using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;
 
@@ -45,24 +44,30 @@ public sealed partial class JobStore
     internal long Resubscribe(long slot)
     {
         _pages.BeginStep();
+        AwaitMode mode = _state.HasLastingSubscriptions ? AwaitMode.Lasting : AwaitMode.UntilFinal;
+        var subscriptions = new List<(JobId, ulong)>();
         for (int i = 0; i < JobLimits.MaxMessagesInFlight && (slot = _state.Dependencies.NextRecord(slot)) != 0; i++)
         {
             DependencyRecord record = _state.Dependencies[slot];
             if (record.Job.Shard == Shard || record.IsFinal)
                 continue;
-            var dependency = new Dependency
-            {
-                Sequence = record.Job.Sequence,
-                Slot = record.Job.Slot,
-                Shard = record.Job.Shard.Value,
-                Number = record.Number,
-            };
-            using var body = new PooledBuffer();
-            AwaitCommand.WriteContent(new MessagePackWriter(body), Shard, [dependency]);
-            _state.Send(record.Job.Shard, CommandType.Await, body.WrittenSpan);
+            // The message that begins a lasting subscription holds a reference until it has been delivered.
+            if (mode == AwaitMode.Lasting)
+                _state.Dependencies.Retain(slot);
+            subscriptions.Add((record.Job, record.Number));
         }
 
+        _dependents.Subscriptions.Send(subscriptions, _ => mode);
         return slot;
+    }
+
+    /// <summary>Removes the subscriptions to this shard's jobs that the subscribing shards do not have.</summary>
+    internal void RemoveOrphanedSubscriptions(IReadOnlyList<JobStore> shards)
+    {
+        _pages.BeginStep();
+        _state.Dependencies.RemoveOrphans(
+            (shard, number) => shards[shard.Value]._state.Dependencies.TryFindByNumber(number, out _)
+        );
     }
 
     /// <summary>Returns whether this shard knows that the secret with this id was revoked.</summary>

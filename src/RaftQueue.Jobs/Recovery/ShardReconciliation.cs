@@ -50,9 +50,13 @@ public static class ShardReconciliation
         CopyMissingSettings(latestFirst);
         ShareRevocations(shards);
         DeliverMessages(shards);
+        // A message may have brought an outdated schedule or limit.
+        DeleteDuplicateSchedules(latestFirst);
         CopyLimits(latestFirst);
         DeliverMessages(shards);
-        Array.ForEach(shards, static shard => shard.Store.CancelPermitLoans());
+        JobStore[] stores = [.. shards.Select(static shard => shard.Store)];
+        Array.ForEach(stores, static store => store.CancelPermitLoans());
+        Array.ForEach(stores, store => store.RemoveOrphanedSubscriptions(stores));
         Array.ForEach(shards, static shard => shard.ApplyEmpty());
         foreach (OfflineShard shard in shards)
         {

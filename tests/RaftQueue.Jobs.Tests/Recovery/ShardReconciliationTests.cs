@@ -133,6 +133,54 @@ public sealed class ShardReconciliationTests : IDisposable
     }
 
     [Fact]
+    public void APendingMoveOfAScheduleDoesNotAddAnOutdatedCopy()
+    {
+        PutSchedule(holder: 0, to: 0, ballot: 1);
+        PutSchedule(holder: 0, to: 1, ballot: 2);
+        int[] early = _lost.Position;
+        _lost.Settle();
+        PutSchedule(holder: 1, to: 2, ballot: 3);
+        _lost.Settle();
+
+        using LoggedCluster recovered = _lost.CutAfter(early[0], early[1], _lost.Position[2]).Recover();
+        Assert.Equal([0, 0, 1], recovered.Shards.Select(shard => shard.Replica.Schedules().Count));
+
+        void PutSchedule(int holder, int to, long ballot)
+        {
+            var claim = NameClaim.Of(NameClaim.BucketOf("s"u8), ballot);
+            _lost.RunEverywhere(CommandType.ClaimName, NameBodies.Claim(claim));
+            byte[] put = Bodies.PutSchedule("s", new PlainSchedule { EveryMs = 60_000, Queue = QueueIn(to) });
+            Assert.Equal(ResultCode.Ok, _lost.Run(holder, CommandType.PutSchedule, CommandEnvelope.WithClaim(put, claim)));
+        }
+    }
+
+    /// <summary>A job is dead-lettered only if it has no dependents.</summary>
+    [Theory]
+    [InlineData(0, JobState.Dead)]
+    [InlineData(1, JobState.Cancelled)]
+    public void AJobHasDependentsExactlyIfTheyWereRecovered(int behind, JobState expected)
+    {
+        var settings = new SettingsPatch { Limits = [("deadLetterQueue", QueueIn(0, "dead"))] };
+        _lost.Run(0, CommandType.PutQueue, Bodies.PutQueue(QueueIn(0), replaceAll: false, settings.Write));
+        JobId dependency = _lost.Enqueue(0);
+        int[] early = _lost.Position;
+        _lost.Enqueue(1, DependingOn(dependency));
+        _lost.Settle();
+
+        using LoggedCluster recovered = RecoverWithShardAt(behind, early);
+        if (behind == 0)
+        {
+            // The subscription must outlast the job's success.
+            recovered.Run(0, CommandType.Ack, Bodies.Ack(recovered.Lease(0)));
+            recovered.Settle();
+            recovered.Run(0, CommandType.Retry, Bodies.CancelOrRetry(dependency));
+        }
+
+        recovered.Run(0, CommandType.Nack, Bodies.Nack(recovered.Lease(0), dead: true));
+        Assert.Equal(expected, recovered.Read(dependency)!.State);
+    }
+
+    [Fact]
     public void EveryShardHasTheLatestLimits()
     {
         _lost.RunEverywhere(CommandType.PutLimit, Bodies.PutLimit("changed", new Limit(1, null)));

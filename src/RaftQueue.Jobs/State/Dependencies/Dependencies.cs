@@ -12,7 +12,7 @@ namespace RaftQueue.Jobs.State;
 /// time, so that a large fan-out is spread over several log entries. Links remain until the status is final, even if the
 /// dependent has ended, because it may be retried.
 /// </summary>
-internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs, Timers timers)
+internal sealed partial class Dependencies(PageStore pages, int header, BlobStore blobs, Timers timers)
 {
     /// <summary>
     /// A flag in a timer's value. If set, the timer ends the temporary retention of a job's outcome (see <see cref="Hold"/>)
@@ -292,9 +292,6 @@ internal sealed class Dependencies(PageStore pages, int header, BlobStore blobs,
         link = new DependencyLink(next);
         return isFound;
     }
-
-    /// <summary>Returns the slot of the next record after <paramref name="slot"/>, or 0 if there is none.</summary>
-    public long NextRecord(long slot) => _records.NextAllocated(slot);
 
     public int ResultLength(in DependencyRecord record) => record.Result.IsNone ? 0 : blobs.Length(record.Result);
 

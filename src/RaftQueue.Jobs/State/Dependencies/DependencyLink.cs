@@ -38,6 +38,13 @@ internal readonly record struct DependencyLink(TreeEntry Entry)
     public static TreeEntry MarkOf(in JobId job, ShardId shard, ulong number) =>
         new(Dependencies.Key(job.Sequence), RemoteBit | (long)number, shard.Value);
 
+    /// <summary>Returns false if the entry is not a result of <see cref="MarkOf"/>.</summary>
+    public static bool TryReadMark(in TreeEntry entry, out ShardId shard, out ulong number)
+    {
+        (shard, number) = (new ShardId((ushort)entry.Value), (ulong)(entry.Sequence & ~RemoteBit));
+        return (entry.Sequence & RemoteBit) != 0;
+    }
+
     public static DependencyLink OfShard(long record, ShardId shard, ulong number) =>
         new(new TreeEntry(record, RemoteBit | (long)(number << 1), shard.Value));
 }

@@ -91,7 +91,14 @@ public sealed class ScheduleService(Node node)
     }
 
     /// <summary>Sends the put to the shard that has the schedule, which moves it if necessary, or else to its queue's.</summary>
-    private async Task<ShardOutcomes> PutClaimedAsync(Caller caller, NameClaim claim, ShardId home, byte[] name, byte[] queue, byte[] command)
+    private async Task<ShardOutcomes> PutClaimedAsync(
+        Caller caller,
+        NameClaim claim,
+        ShardId home,
+        byte[] name,
+        byte[] queue,
+        byte[] command
+    )
     {
         ReadOutcome[] copies = await ReadAsync(name, node.Shards, ReadConsistency.Stale).ConfigureAwait(false);
         if (Array.Exists(copies, static read => !read.Decided))

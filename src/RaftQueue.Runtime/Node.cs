@@ -299,7 +299,7 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Returns this node's current status without blocking.</summary>
     public NodeStatus Status() => StatusReader.Read(_parts);
 
-    /// <summary>Returns the usage of each bound that has a limit. Of a bound per shard, only the fullest shard is listed.</summary>
+    /// <summary>Returns the usage of each bound that has a limit. A bound per shard lists only its fullest shard.</summary>
     /// <param name="ofHost">The bounds that the host enforces, such as its connections.</param>
     public IReadOnlyList<BoundUsage> Capacity(IEnumerable<BoundUsage> ofHost) =>
         CapacityReader.Read(_parts, _backups.Running, ofHost);

@@ -282,7 +282,8 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         Assert.Equal(1, (await cluster.CommandAsync("job", "cancel", "nope")).Code);
         Assert.Equal(1, (await cluster.CommandAsync("job", "nope")).Code);
         Assert.Equal($"{id} ready", (await cluster.CommandAsync("job", "retry", id)).Ok());
-        await cluster.PostAsync("v1/leases", $$"""{"queues":["{{job.GetProperty("queue")}}"]}""");
+        using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = [cluster.Http(1)] });
+        Assert.Single(await client.LeaseAsync(new LeaseRequest([job.GetProperty("queue").GetString()!])));
         Assert.Equal($"{id} cancellation requested", (await cluster.CommandAsync("job", "cancel", id)).Ok());
         Assert.Equal($"{id} cancelled", (await cluster.CommandAsync("job", "cancel", id, "--force")).Ok());
         Assert.Equal(1, (await cluster.CommandAsync("job", "retry", "nope")).Code);

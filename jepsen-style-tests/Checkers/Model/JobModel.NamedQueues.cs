@@ -3,7 +3,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A queue that a schedule or a <c>deadLetterQueue</c> setting names is created, and is kept while it is named.</summary>
+/// <summary>A queue that a schedule or a <c>deadLetterQueue</c> setting names is created, and kept while it is named.</summary>
 public sealed partial class JobModel
 {
     // How often each source queue has named a dead letter queue of this shard, minus how often it has dropped it.

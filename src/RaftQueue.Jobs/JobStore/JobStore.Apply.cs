@@ -84,7 +84,7 @@ public sealed partial class JobStore
                 + $"know in cluster version {Root.ClusterVersion}. Use the release that the other nodes run."
         );
 
-    /// <summary>Returns whether nothing remains of the queue, no operation still needs to scan it, and nothing names it.</summary>
+    /// <summary>Returns whether nothing remains of the queue, no operation needs to scan it, and nothing names it.</summary>
     private bool CanRemoveQueue(QueueState queue) =>
         queue.IsRemovable && !_operations.AnyFor(queue.Page) && !_state.NamedQueues.Contains(queue.Name);
 

@@ -209,7 +209,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     }
 
     /// <summary>
-    /// Sets the timers of postponed schedules for which there is capacity again. Called at the end of each entry, so waiting needs
+    /// Sets the timers of postponed schedules that have capacity again. Called at the end of each entry, so waiting needs
     /// no entries of its own. If more schedules can resume than one entry fires, the entry that fires these resumes the next.
     /// </summary>
     public void ResumePostponed()

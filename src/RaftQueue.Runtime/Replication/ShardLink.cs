@@ -116,7 +116,7 @@ internal sealed record AppliedView(
     bool HasMessages
 )
 {
-    private static readonly ReplicatedSettings s_defaultSettings = new();
+    private static readonly ReplicatedSettings DefaultSettings = new();
 
     /// <summary>The term of the last applied entry.</summary>
     public Term Term { get; init; }
@@ -124,7 +124,7 @@ internal sealed record AppliedView(
     /// <inheritdoc cref="JobStore.ClusterVersion"/>
     public byte ClusterVersion { get; init; }
 
-    public ReplicatedSettings Settings { get; init; } = s_defaultSettings;
+    public ReplicatedSettings Settings { get; init; } = DefaultSettings;
 
     public TableUsage Tables { get; init; }
 

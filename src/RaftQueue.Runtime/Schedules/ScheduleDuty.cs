@@ -39,8 +39,8 @@ internal sealed class ScheduleDuty(ShardReplica replica, NodeShared node)
     /// </summary>
     public void Run(long nowMicroseconds)
     {
-        // A full disk cannot refuse a run, because applying the log must not depend on it. Withholding further times postpones the
-        // runs instead, so that they do not use up the space that is reserved for finishing jobs.
+        // A full disk cannot refuse a run, because applying the log must not depend on it. Withholding further times postpones
+        // the runs instead, so that they do not use up the space that is reserved for finishing jobs.
         if (node.IsDiskFull || replica.VotersAreFull)
             return;
         AppliedView applied = replica.Link.Applied;

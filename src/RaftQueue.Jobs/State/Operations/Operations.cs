@@ -65,7 +65,7 @@ internal sealed class Operations
     /// <summary>The running operations in round-robin order. Valid until one is added, takes a turn or ends.</summary>
     public ReadOnlySpan<RunningOperation> Running => CollectionsMarshal.AsSpan(_running);
 
-    /// <summary>Whether too many operations are running to accept another. In cluster version 1, finished ones count too.</summary>
+    /// <summary>Whether too many operations are running to accept another. Cluster version 1 counts finished ones too.</summary>
     public bool IsFull =>
         _running.Count >= JobLimits.MaxRunningOperations
         || (_state.HasCapacityRules ? _running.Count : _slab.Count) >= _state.Settings.MaxOperations;

@@ -27,7 +27,8 @@ public sealed class ScheduleService(Node node)
     }
 
     /// <summary>
-    /// Creates or replaces a schedule. If its new queue is in another shard, the call returns when the schedule has arrived there.
+    /// Creates or replaces a schedule. If its new queue is in another shard, the call returns when the schedule has arrived
+    /// there.
     /// </summary>
     public Task<ShardOutcomes> PutAsync(Caller caller, ScheduleDefinition schedule)
     {

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The first field of every client command: <c>[ key?, body?, previous?, caller?, claim? ]</c>, or nil if all are absent. The idempotency
-/// key consists of two 16-byte hashes, one of the caller, path and key, and one of the request body.
+/// The first field of every client command: <c>[ key?, body?, previous?, caller?, claim? ]</c>, or nil if all are absent. The
+/// idempotency key consists of two 16-byte hashes, one of the caller, path and key, and one of the request body.
 /// </summary>
 public ref struct CommandEnvelope
 {
@@ -26,7 +26,9 @@ public ref struct CommandEnvelope
     /// </summary>
     public ReadOnlySpan<byte> Caller;
 
-    /// <summary>If set, the command takes effect only while this claim is the latest. Cluster version 1 ignores this field.</summary>
+    /// <summary>
+    /// If set, the command takes effect only while this claim is the latest. Cluster version 1 ignores this field.
+    /// </summary>
     public NameClaim Claim;
 
     public readonly bool HasKey => !ScopedKey.IsEmpty;

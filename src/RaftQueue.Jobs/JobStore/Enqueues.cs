@@ -238,7 +238,9 @@ internal sealed class Enqueues(
         return false;
     }
 
-    /// <summary>Subscribes to the dependencies in other shards, and finds the jobs that later jobs of the command depend on.</summary>
+    /// <summary>
+    /// Subscribes to the dependencies in other shards, and finds the jobs that later jobs of the command depend on.
+    /// </summary>
     private void PrepareDependencies(scoped in EnqueueCommand command)
     {
         MessagePackReader jobs = command.Jobs;

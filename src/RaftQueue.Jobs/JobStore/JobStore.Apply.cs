@@ -40,10 +40,10 @@ public sealed partial class JobStore
         }
 
         Invariant.That(Root.ClusterVersion != ClusterVersions.None, "the first entry sets the cluster version");
+        _state.OtherShard = null;
         _pages.BeginStep();
         _entry.Begin(header.Index, Math.Clamp(header.TimestampMs, LastTimestampMs, JobLimits.MaxTimeMs), output);
         _state.Recent.Advance(_entry.Now);
-        _state.OtherShard = null;
         _leases.BeginEntry();
         if (Root.HashSeed == 0)
             SeedHashes(entryBytes);

@@ -8,7 +8,9 @@ namespace RaftQueue.Jobs.State;
 /// then sends one command, which takes effect only if its claim is still the latest. If the change concerns other shards, it
 /// reaches them through the outbox, and no new claim is accepted until then. See docs/decisions/0029-names-are-claimed.md.
 /// </summary>
-/// <param name="tree">One entry per bucket that was ever claimed: the bucket, the number of its last message, and its ballot.</param>
+/// <param name="tree">
+/// One entry per bucket that was ever claimed: the bucket, the number of its last message, and its ballot.
+/// </param>
 internal sealed class NameClaims(ShardState state, OrderedTree tree)
 {
     public NameStatus StatusOf(int bucket)

@@ -60,7 +60,9 @@ internal sealed class EntryContext : IDisposable
         RecentTimersLeft += count;
     }
 
-    /// <summary>Counts further work of a timer as timers, first against the regular ones and then against the recent ones.</summary>
+    /// <summary>
+    /// Counts further work of a timer as timers, first against the regular ones and then against the recent ones.
+    /// </summary>
     public void ChargeTimers(int count)
     {
         RecentTimersLeft = Math.Max(0, RecentTimersLeft - Math.Max(0, count - TimersLeft));

@@ -34,7 +34,9 @@ internal sealed partial class ClusterWorkload
             );
     }
 
-    /// <summary>Shares a result among subscriptions from before and after the success, and ends a hold and a subscription.</summary>
+    /// <summary>
+    /// Shares a result among subscriptions from before and after the success, and ends a hold and a subscription.
+    /// </summary>
     private void ShareResults()
     {
         if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.LastingSubscriptions)

@@ -26,8 +26,8 @@ internal sealed partial class ObservedNode(int shards, ulong seed) : IDisposable
     public IEnumerable<string> Leased => _tokens.Keys.Order(StringComparer.Ordinal);
 
     /// <summary>
-    /// Sends a request, lets the node become quiet, and returns the outcome. In the request, a job's name stands for its id, and
-    /// the name followed by <c>.token</c> for its latest lease token.
+    /// Sends a request, lets the node become quiet, and returns the outcome. In the request, a job's name replaces its id, and
+    /// the name followed by <c>.token</c> replaces its latest lease token.
     /// </summary>
     public string Send(string request, string? json)
     {

@@ -6,8 +6,9 @@ namespace RaftQueue.Server.Tests.Shards;
 /// <summary>Generates one request of a random workload from a seed and the jobs that exist.</summary>
 /// <remarks>
 /// The outcome of a request must not depend on the order in which messages from different shards arrive. Therefore, each dead
-/// letter queue has one source, and jobs with dependencies do not compete for groups, permits or keys that a retry acquires. Every
-/// duration ends a few seconds after a step, which leaves time for idle permits to return to their shard before the next step.
+/// letter queue has one source, and jobs with dependencies do not compete for groups, permits or keys that a retry acquires.
+/// Every duration ends a few seconds after a step, which leaves time for idle permits to return to their shard before the next
+/// step.
 /// </remarks>
 internal sealed class RandomRequests(ObservedNode node, int seed, int step)
 {
@@ -57,7 +58,9 @@ internal sealed class RandomRequests(ObservedNode node, int seed, int step)
         return ($"PUT /v1/queues/{Queues[index]}", settings);
     }
 
-    /// <summary>Sets a cluster-wide limit. Limits stay set, because jobs that are leased before count only in their shard.</summary>
+    /// <summary>
+    /// Sets a cluster-wide limit. Limits stay set, because jobs that are leased before count only in their shard.
+    /// </summary>
     public (string Request, JsonNode? Body) ConfigureLimit(string name) =>
         ($"PUT /v1/limits/{name}", new JsonObject { ["concurrency"] = _choices.Of(1, 2, 3), ["scope"] = "cluster" });
 

@@ -4,7 +4,9 @@ using Xunit.Abstractions;
 
 namespace RaftQueue.Server.Tests.Shards;
 
-/// <summary>Jobs in queue <c>f</c> depend on a job in queue <c>d</c>. With two shards, the queues are in different ones.</summary>
+/// <summary>
+/// Jobs in queue <c>f</c> depend on a job in queue <c>d</c>. With two shards, the queues are in different ones.
+/// </summary>
 public sealed class RemoteDependentTests(ITestOutputHelper output)
 {
     private static readonly string s_result = new('x', 100_000);

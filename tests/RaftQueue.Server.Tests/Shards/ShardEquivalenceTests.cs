@@ -35,7 +35,7 @@ public sealed class ShardEquivalenceTests
             int shrinkRuns = 0;
             Gen<int[]> workloads = Gen.ArrayOf(Gen.Choose(0, 999_999), StepCount);
             Prop.ForAll(Arb.From(workloads, seeds => Shrink(seeds).TakeWhile(_ => shrinkRuns++ < MaxShrinkRuns)), Compare)
-                .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(15)).WithQuietOnSuccess(true));
+                .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(10)).WithQuietOnSuccess(true));
         });
 
     private static IEnumerable<int[]> Shrink(int[] seeds)

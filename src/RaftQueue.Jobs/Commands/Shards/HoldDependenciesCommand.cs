@@ -3,10 +3,10 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Announces that another shard is about to enqueue a job that depends on jobs in this shard: <c>[ envelope, dependencies ; ends ]</c>
-/// (see <see cref="DependencyList"/>). This shard retains their outcomes for <see cref="JobLimits.DependencyHoldMs"/>, so that
-/// the later <see cref="AwaitCommand"/> finds them even if their retention has ended. The result's rows are the positions
-/// of the jobs that do not exist.
+/// Announces that another shard is about to enqueue a job that depends on jobs in this shard: <c>[ envelope, dependencies ; ends
+/// ]</c> (see <see cref="DependencyList"/>). This shard retains their outcomes for <see cref="JobLimits.DependencyHoldMs"/>, so
+/// that the later <see cref="AwaitCommand"/> finds them even if their retention has ended. The result's rows are the positions of
+/// the jobs that do not exist.
 /// </summary>
 public ref struct HoldDependenciesCommand
 {

@@ -20,7 +20,9 @@ internal sealed class Subscriptions(ShardState state) : JobStorePart(state)
     private readonly List<JobId> _wanted = [];
     private Dictionary<JobId, long> _slots = [];
 
-    /// <summary>Notes the jobs of other shards in a <see cref="DependencyList"/> for the next call of <see cref="Begin"/>.</summary>
+    /// <summary>
+    /// Notes the jobs of other shards in a <see cref="DependencyList"/> for the next call of <see cref="Begin"/>.
+    /// </summary>
     public void Want(ReadOnlySpan<byte> dependsOn)
     {
         for (var each = new DependencyList(dependsOn); _state.HasLastingSubscriptions && each.MoveNext(); )
@@ -31,8 +33,8 @@ internal sealed class Subscriptions(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Subscribes to the wanted jobs before their dependents are created. A dependent may turn out to be a duplicate, but the hold
-    /// on its dependencies must end all the same.
+    /// Subscribes to the wanted jobs before their dependents are created. A dependent may turn out to be a duplicate, but the
+    /// hold on its dependencies must end all the same.
     /// </summary>
     /// <param name="holdsJobs">Whether a shard holds its jobs for this command.</param>
     public void Begin(Predicate<ShardId> holdsJobs)

@@ -34,7 +34,9 @@ internal readonly record struct DependencyLink(TreeEntry Entry)
     public static DependencyLink OfJob(long record, ulong dependent, long dependentSlot, bool runsAfterFailure) =>
         new(new TreeEntry(record, (long)(dependent << 1) | (runsAfterFailure ? 1L : 0L), dependentSlot));
 
-    /// <summary>Returns the entry that marks a job as having dependents in another shard. It sorts after the job's records.</summary>
+    /// <summary>
+    /// Returns the entry that marks a job as having dependents in another shard. It sorts after the job's records.
+    /// </summary>
     public static TreeEntry MarkOf(in JobId job, ShardId shard, ulong number) =>
         new(Dependencies.Key(job.Sequence), RemoteBit | (long)number, shard.Value);
 

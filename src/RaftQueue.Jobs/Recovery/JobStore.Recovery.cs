@@ -70,6 +70,20 @@ public sealed partial class JobStore
         );
     }
 
+    /// <inheritdoc cref="NamedQueues.ListSettings"/>
+    internal List<(byte[] Source, byte[] Queue)> DeadLetterSettings()
+    {
+        _pages.BeginStep();
+        return _state.NamedQueues.ListSettings();
+    }
+
+    /// <inheritdoc cref="NamedQueues.Rebuild"/>
+    internal void RebuildNamedQueues(IEnumerable<(byte[] Source, byte[] Queue)> settings)
+    {
+        _pages.BeginStep();
+        _state.NamedQueues.Rebuild(settings);
+    }
+
     /// <summary>Returns whether this shard knows that the secret with this id was revoked.</summary>
     internal bool KnowsRevoked(ulong secretId) => IsRevoked(secretId);
 

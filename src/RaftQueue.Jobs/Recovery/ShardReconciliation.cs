@@ -57,6 +57,8 @@ public static class ShardReconciliation
         JobStore[] stores = [.. shards.Select(static shard => shard.Store)];
         Array.ForEach(stores, static store => store.CancelPermitLoans());
         Array.ForEach(stores, store => store.RemoveOrphanedSubscriptions(stores));
+        List<(byte[], byte[])> deadLetterSettings = [.. stores.SelectMany(static store => store.DeadLetterSettings())];
+        Array.ForEach(stores, store => store.RebuildNamedQueues(deadLetterSettings));
         Array.ForEach(shards, static shard => shard.ApplyEmpty());
         foreach (OfflineShard shard in shards)
         {

@@ -180,6 +180,29 @@ public sealed class ShardReconciliationTests : IDisposable
         Assert.Equal(expected, recovered.Read(dependency)!.State);
     }
 
+    [Theory]
+    [InlineData(0, "old", "new")]
+    [InlineData(1, "new", "old")]
+    public void ExactlyTheDeadLetterQueuesThatSettingsNameAreKept(int behind, string named, string unnamed)
+    {
+        SetDeadLetterQueue(_lost, QueueIn(1, "old"));
+        int[] early = _lost.Position;
+        SetDeadLetterQueue(_lost, QueueIn(1, "new"));
+
+        using LoggedCluster recovered = RecoverWithShardAt(behind, early);
+        Assert.Equal((true, false), (SurvivesItsLastJob(named), SurvivesItsLastJob(unnamed)));
+        SetDeadLetterQueue(recovered, null);
+        Assert.False(SurvivesItsLastJob(named));
+
+        bool SurvivesItsLastJob(string prefix)
+        {
+            recovered.Enqueue(1, prefix: prefix);
+            recovered.Run(1, CommandType.Purge, Bodies.Operation(QueueIn(1, prefix)));
+            recovered.Settle();
+            return recovered.Shards[1].Replica.Queue(QueueIn(1, prefix)) is not null;
+        }
+    }
+
     [Fact]
     public void EveryShardHasTheLatestLimits()
     {
@@ -247,6 +270,13 @@ public sealed class ShardReconciliationTests : IDisposable
     {
         cluster.Enqueue(0);
         cluster.Run(0, CommandType.Ack, Bodies.Ack(cluster.Lease(0), followUps: [new ModelFollowUp(QueueIn(1), new PlainJob())]));
+    }
+
+    private static void SetDeadLetterQueue(LoggedCluster cluster, string? name)
+    {
+        var settings = new ModelMap { ["deadLetterQueue"] = name };
+        cluster.Run(0, CommandType.PutQueue, Bodies.PutQueue(QueueIn(0), replaceAll: false, settings.Write));
+        cluster.Settle();
     }
 
     private LoggedCluster RecoverWithShardAt(int shard, int[] earlier)

@@ -67,6 +67,40 @@ internal sealed class NamedQueues(ShardState state, OrderedTree references)
         }
     }
 
+    /// <summary>Returns the <c>deadLetterQueue</c> settings of this shard's queues.</summary>
+    public List<(byte[] Source, byte[] Queue)> ListSettings()
+    {
+        var settings = new List<(byte[], byte[])>();
+        for (int i = 0; i < state.Queues.Count; i++)
+        {
+            if (state.Queues[i] is { Settings.DeadLetterQueue: { } queue } source)
+                settings.Add((source.Name, queue));
+            state.Queues.TrimSettings();
+        }
+
+        return settings;
+    }
+
+    /// <summary>
+    /// Replaces the references with those of the given settings of all shards. It must run while no message is pending. The
+    /// messages carry increments, so a balance stays wrong after one of them was lost.
+    /// </summary>
+    public void Rebuild(IEnumerable<(byte[] Source, byte[] Queue)> settings)
+    {
+        if (!state.HasCapacityRules)
+            return;
+        for (int i = 0; i < state.Queues.Count; i++)
+        {
+            if (Contains(state.Queues[i].Name))
+                Release(state.Queues[i].Name);
+        }
+
+        while (references.TryFirst(out TreeEntry first))
+            references.Remove(first);
+        foreach ((byte[] source, byte[] queue) in settings.Where(setting => state.IsOwn(setting.Queue)))
+            Route(source, queue, isNamed: true);
+    }
+
     public ResultCode ApplyMessage(ReadOnlySpan<byte> body)
     {
         if (!NameQueueCommand.TryRead(body, out NameQueueCommand command))

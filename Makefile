@@ -16,9 +16,10 @@ test: ## runs the tests that need only the SDK
 soak: ## runs the long suites and an hour of simulation; needs root and Debian
 	.ci/run soak
 
-lint: ## fails if 'make format' would change a file
+lint: ## runs the analyzers, and fails if 'make format' would change a file
 	dotnet tool restore
 	dotnet csharpier check .
+	dotnet build -c Release --no-incremental -p:RunAnalyzers=true
 
 format: ## formats the C# code with CSharpier
 	dotnet tool restore

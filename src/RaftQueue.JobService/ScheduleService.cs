@@ -34,10 +34,9 @@ public sealed class ScheduleService(Node node)
     {
         (byte[] name, byte[] queue, byte[] command) = (schedule.Name, schedule.Queue, schedule.Body.ToArray());
         caller.RequireQueue(queue);
-        ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
         return new SharedName(node, name).ChangeAsync(
-            claim => PutClaimedAsync(caller, claim, home, name, queue, command),
-            () => PutUnclaimedAsync(caller, home, name, command)
+            claim => PutClaimedAsync(caller, claim, queue, name, command),
+            () => PutUnclaimedAsync(caller, queue, name, command)
         );
     }
 
@@ -92,15 +91,9 @@ public sealed class ScheduleService(Node node)
     }
 
     /// <summary>Sends the put to the shard that has the schedule, which moves it if necessary, or else to its queue's.</summary>
-    private async Task<ShardOutcomes> PutClaimedAsync(
-        Caller caller,
-        NameClaim claim,
-        ShardId home,
-        byte[] name,
-        byte[] queue,
-        byte[] command
-    )
+    private async Task<ShardOutcomes> PutClaimedAsync(Caller caller, NameClaim claim, byte[] queue, byte[] name, byte[] command)
     {
+        ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
         ReadOutcome[] copies = await ReadAsync(name, node.Shards, ReadConsistency.Stale).ConfigureAwait(false);
         if (Array.Exists(copies, static read => !read.Decided))
             return new([CommandOutcome.NotApplied(home, NotAppliedReason.CannotRespond)]);
@@ -133,9 +126,9 @@ public sealed class ScheduleService(Node node)
     /// <summary>Returns the outcome of a put for which a shard has no room, or null if it has room.</summary>
     private async Task<CommandOutcome?> CheckRoomAsync(ShardId shard, byte[] queue)
     {
-        ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, queue, static (store, name, into) =>
+        ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, queue, static (store, wanted, into) =>
             {
-                into.Write([(byte)store.CheckRoomForSchedule(name)]);
+                into.Write([(byte)store.CheckRoomForSchedule(wanted)]);
                 return true;
             })
             .ConfigureAwait(false);
@@ -149,14 +142,20 @@ public sealed class ScheduleService(Node node)
     /// Puts a schedule without a claim. With several shards, a schedule that moves is deleted in the old shard first, so that it
     /// does not fire in both, and stays paused if it was. Concurrent calls that all succeed leave exactly one schedule.
     /// </summary>
-    private async Task<ShardOutcomes> PutUnclaimedAsync(Caller caller, ShardId home, byte[] name, byte[] command)
+    private async Task<ShardOutcomes> PutUnclaimedAsync(Caller caller, byte[] queue, byte[] name, byte[] command)
     {
+        ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
         ShardId[] others = [.. node.Shards.Where(shard => shard != home)];
         ReadOutcome[] previous = await ReadAsync(name, others, ReadConsistency.Linearizable).ConfigureAwait(false);
         int unread = Array.FindIndex(previous, static read => !read.Decided);
         if (unread >= 0)
             return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
         RequireQueues(caller, previous);
+        if (
+            Array.Exists(previous, static read => read.Found)
+            && await CheckRoomAsync(home, queue).ConfigureAwait(false) is { } refused
+        )
+            return new([refused]);
         CommandOutcome[] deleted = await DeleteAsync(caller, name, others).ConfigureAwait(false);
         if (!Array.TrueForAll(deleted, IsOkOrNotFound))
             return new ShardOutcomes(deleted);

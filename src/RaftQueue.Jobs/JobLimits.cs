@@ -127,7 +127,7 @@ public static class JobLimits
     /// </summary>
     public const int MinRecentTimersPerEntry = 64;
 
-    /// <summary>The number of leases that a queue's deletion ends immediately. Its purge begins with the remaining ones.</summary>
+    /// <summary>The number of leases that a queue's deletion ends immediately. Its purge begins with the others.</summary>
     public const int LeasesEndedByDeletion = 1_000;
 
     /// <summary>The maximum number of secrets of all access tokens.</summary>

@@ -34,8 +34,13 @@ public sealed partial class JobModel
         bool created = !_schedules.TryGetValue(name, out ModelSchedule? schedule);
         if (!created && IsForbidden(schedule!.Spec.Queue))
             return Forbidden();
-        bool moves = !created && IsGiven(claim) && !IsOwn(spec.Queue);
-        if (HasCapacityRules && !moves && Queue(spec.Queue) is null)
+        bool sameTimes =
+            !created
+            && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs)
+            && schedule.Spec.DayMatch == spec.DayMatch;
+        if (!created && IsGiven(claim) && !IsOwn(spec.Queue))
+            return MoveSchedule(schedule!, spec, sameTimes, claim);
+        if (HasCapacityRules && Queue(spec.Queue) is null)
         {
             if (!HasRoomForQueue)
                 return Head(ResultCode.TooManyQueues);
@@ -46,12 +51,6 @@ public sealed partial class JobModel
             _schedules.Add(name, schedule = new ModelSchedule { Name = name });
         else
             StopNaming(schedule!.Spec.Queue);
-        bool sameTimes =
-            !created
-            && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs)
-            && schedule.Spec.DayMatch == spec.DayMatch;
-        if (moves)
-            return MoveSchedule(schedule!, spec, sameTimes, claim);
         schedule!.Spec = spec;
         schedule.IsPostponed = false;
         UpdateTimer(schedule);

@@ -13,12 +13,12 @@ namespace RaftQueue.Jobs;
 internal sealed partial class RecurringJobs
 {
     /// <summary>
-    /// Returns whether the shard could store another schedule and its queue. A schedule that is about to move here is
-    /// checked in advance, because it cannot be rejected when it arrives.
+    /// Returns whether the shard could store another schedule and its queue. A schedule that is about to move here is checked in
+    /// advance, because it cannot be rejected when it arrives.
     /// </summary>
     public ResultCode CheckRoom(ReadOnlySpan<byte> queue) =>
         _schedules.Count >= JobLimits.MaxSchedules ? ResultCode.SchedulesFull
-        : _queues.Find(queue) is null && !_state.HasRoomForQueue ? ResultCode.TooManyQueues
+        : _state.HasCapacityRules && _queues.Find(queue) is null && !_state.HasRoomForQueue ? ResultCode.TooManyQueues
         : ResultCode.Ok;
 
     public ResultCode ApplyMoved(ReadOnlySpan<byte> body)
@@ -55,8 +55,8 @@ internal sealed partial class RecurringJobs
     /// <summary>Applies a put that gives the schedule a queue of another shard. Returns false for any other put.</summary>
     private bool TryMove(long slot, scoped in PutScheduleCommand command)
     {
-        Invariant.That(EnqueueCommand.TryRead(command.Spec.Enqueue, out EnqueueCommand enqueue), "the job was already validated");
-        if (_state.Settings.Shards == 0 || _state.IsOwn(enqueue.Queue))
+        ReadOnlySpan<byte> queue = Schedules.QueueOf(command.Spec);
+        if (_state.Settings.Shards == 0 || _state.IsOwn(queue))
             return false;
         ScheduleRecord schedule = _schedules.Load(slot);
         if (!SpecOf(schedule).HasSameTiming(command.Spec))
@@ -66,7 +66,7 @@ internal sealed partial class RecurringJobs
         using var view = new PooledBuffer();
         WriteView(new MessagePackWriter(view), schedule, command.EncodedSpec);
         Remove(slot);
-        _state.Claims.Send(command.Envelope.Claim, _state.ShardOf(enqueue.Queue), CommandType.MovedSchedule, view.WrittenSpan);
+        _state.Claims.Send(command.Envelope.Claim, _state.ShardOf(queue), CommandType.MovedSchedule, view.WrittenSpan);
         if (_entry.NeedsResult)
         {
             var writer = new MessagePackWriter(_entry.Reply);

@@ -33,7 +33,7 @@ internal struct RootPage
     public const int RevocationsHeader = 2368;
     public const int AuditHeader = 2432;
     public const int SuccessorsHeader = 2560;
-    public const int NamedQueuesHeader = 3072;
+    public const int NamedQueuesHeader = 2624;
 
     private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
     private const int SettingsField = 128;

@@ -95,17 +95,14 @@ public enum CommandType : ushort
     Audit = 84,
 
     /// <summary>
-<<<<<<< ours
     /// Reports that a queue of another shard has started or stopped using a queue of this shard as its dead letter queue. It is
     /// sent by that shard's leader.
     /// </summary>
     NameQueue = 85,
 
-    /// <summary>Stores a <see cref="NameClaim"/>, which supersedes the earlier claims on a schedule's or a limit's name.</summary>
-=======
+    /// <summary>
     /// Stores a <see cref="NameClaim"/>, which supersedes the earlier claims on a schedule's or a limit's name.
     /// </summary>
->>>>>>> theirs
     ClaimName = 87,
 
     /// <summary>Inserts a schedule that was given a queue of this shard. It is sent by the leader of its former shard.</summary>

@@ -162,7 +162,7 @@ class Lease:
             self._sent_progress = progress
             self._expires_at = sent_at + result["remainingMs"] / 1000
         # A job that died because its last lease expired runs nowhere else, and an ack still counts.
-        return result["status"] != "lease_lost" or result.get("mayFinish", False)
+        return result["status"] != "lease_lost" or result.get("mayFinish") is True
 
     async def finish(self, verb: str, fields: Json) -> Json:
         """Ends the lease, and returns the last result. Giving up wastes finished work, so it is retried until it is abandoned."""

@@ -54,7 +54,12 @@ internal sealed class SocketStream : SequentialStream
         {
             _socket.Shutdown(SocketShutdown.Both);
         }
-        catch (SocketException)
+        catch (SocketException exception)
+            when (exception.SocketErrorCode
+                    is SocketError.NotConnected
+                        or SocketError.ConnectionReset
+                        or SocketError.ConnectionAborted
+            )
         {
             // The connection has already ended, so no read is waiting.
         }

@@ -10,7 +10,7 @@ namespace RaftQueue.JobService;
 
 /// <summary>
 /// Makes the requests for a schedule or a limit take effect one at a time, although its name is shared by all shards. See
-/// docs/decisions/0029-names-are-claimed.md.
+/// docs/decisions/0027-names-are-claimed.md.
 /// </summary>
 internal sealed class SharedName(Node node, byte[] name)
 {

@@ -6,7 +6,7 @@ namespace RaftQueue.Jobs.State;
 /// <summary>
 /// Orders the changes to a schedule or a limit, whose name is shared by all shards. A request stores a claim in every shard and
 /// then sends one command, which takes effect only if its claim is still the latest. If the change concerns other shards, it
-/// reaches them through the outbox, and no new claim is accepted until then. See docs/decisions/0029-names-are-claimed.md.
+/// reaches them through the outbox, and no new claim is accepted until then. See docs/decisions/0027-names-are-claimed.md.
 /// </summary>
 /// <param name="tree">
 /// One entry per bucket that was ever claimed: the bucket, the number of its last message, and its ballot.

@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// Makes the shards of one stopped node consistent with each other, although their logs end at unrelated points. The result is a
 /// state that a cluster could have reached, so it is backed up and restored like any other. See
-/// docs/decisions/0026-a-surviving-directory-becomes-a-backup.md.
+/// docs/decisions/0025-a-surviving-directory-becomes-a-backup.md.
 /// </summary>
 public static class ShardReconciliation
 {

@@ -25,7 +25,7 @@ else
   worker=(dotnet tests/integration/aot/bin/Release/net10.0/AotWorker.dll)
   jit=True
 fi
-dotnet "${build[@]}" tests/integration/aot -c Release -v q -nologo -warnaserror >"$scratch/build.log" 2>&1 ||
+dotnet "${build[@]}" tests/integration/aot -c Release -v q -nologo -warnaserror -p:RunAnalyzers=true >"$scratch/build.log" 2>&1 ||
   abort "the worker builds without warnings" "$scratch/build.log"
 publish "$scratch/bin"
 "$scratch/bin/raftqueue" dev --nodes 1 --port "$port" --peer-port $((port + 1)) --data "$scratch/data" >"$scratch/dev.log" 2>&1 &

@@ -18,9 +18,13 @@ public sealed class LimitService(Node node)
     public Task<ShardOutcomes> PutAsync(Caller caller, byte[] name, Limit? limit)
     {
         caller.RequireQueue(name);
-        using var body = new PooledBuffer();
-        PutLimitCommand.Write(new MessagePackWriter(body), default, name, limit);
-        byte[] command = body.WrittenSpan.ToArray();
+        byte[] command;
+        using (var body = new PooledBuffer())
+        {
+            PutLimitCommand.Write(new MessagePackWriter(body), default, name, limit);
+            command = body.WrittenSpan.ToArray();
+        }
+
         return new SharedName(node, name).ChangeAsync(
             claim => PutClaimedAsync(caller, name, CommandEnvelope.WithClaim(command, claim)),
             async () =>

@@ -67,6 +67,7 @@ public sealed class StarvedPoolTests(Cluster cluster) : IDisposable
         return _program = Process.Start(
             new ProcessStartInfo("dotnet", [.. arguments, .. _relay.Servers])
             {
+                UseShellExecute = false,
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,

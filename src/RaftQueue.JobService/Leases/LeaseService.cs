@@ -1,4 +1,3 @@
-using System.Buffers;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;

@@ -124,7 +124,7 @@ internal sealed partial class ObservedNode(int shards, ulong seed) : IDisposable
             // Two jobs of a schedule can have been moved together.
             while (!_ids.TryAdd(name, id))
                 name = name.Insert(name.Length - 1, "+");
-            _names.Add(id, name);
+            _names[id] = name;
         }
 
         return id;

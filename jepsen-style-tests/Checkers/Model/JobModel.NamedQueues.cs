@@ -1,3 +1,4 @@
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 

@@ -43,11 +43,10 @@ public sealed class OrderedTreeTests
                     Assert.Equal(expected, next);
                     Assert.Equal(found, expected != default);
                     var through = new TreeEntry(entry.Time, TreeEntry.MaxSequence, TreeEntry.MaxValue);
-                    SortedSet<TreeEntry> earlier = model.GetViewBetween(default, through);
-                    Assert.Equal(
-                        (earlier.Overlaps([earlier.Max]), earlier.Max),
-                        (tree.TryLastThrough(entry.Time, out TreeEntry last), last)
-                    );
+                    found = tree.TryLastThrough(entry.Time, out TreeEntry last);
+                    expected = model.GetViewBetween(default, through).Max;
+                    Assert.Equal(expected, last);
+                    Assert.Equal(found, model.Contains(expected));
                 }
                 else if (choice < (growing ? 8 : 4))
                 {

@@ -10,7 +10,7 @@ namespace RaftQueue.JobService;
 public sealed class JobLogService(Node node)
 {
     /// <summary>Reads a job's log, which requires the permission to read its payload.</summary>
-    /// <returns>The read, and the encoded <see cref="LogView"/>, or null if the cluster version has no job logs.</returns>
+    /// <returns>The read, and the encoded <see cref="JobLogView"/>, or null if the cluster version has no job logs.</returns>
     public async ValueTask<(ReadOutcome Read, ReadOnlyMemory<byte>? Log)> ReadAsync(
         Caller caller,
         JobId id,

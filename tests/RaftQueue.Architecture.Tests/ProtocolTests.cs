@@ -15,7 +15,7 @@ public sealed class ProtocolTests
     private static readonly HashSet<string> BannedNames =
     [
         .. Repository
-            .CSharpFiles("src/RaftQueue.Jobs/Commands")
+            .CSharpFiles("src/RaftQueue.Jobs")
             .Select(file => Path.GetFileNameWithoutExtension(file))
             .Where(name => name.EndsWith("Command", StringComparison.Ordinal)),
         "CommandType",

@@ -46,8 +46,8 @@ internal sealed class Successors(ShardState state, OrderedTree tree)
         successor = default;
         if (
             !tree.TryNext(position, out TreeEntry next)
-            || next.Time != position.Time
-            || next.Sequence >> ShardShift != position.Sequence >> ShardShift
+            || next.Major != position.Major
+            || next.Minor >> ShardShift != position.Minor >> ShardShift
         )
             return false;
         position = next;

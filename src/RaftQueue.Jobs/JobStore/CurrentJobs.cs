@@ -118,11 +118,11 @@ internal sealed class CurrentJobs(ShardState state, StateChanges states, JobLife
     /// <summary>Makes the queue's earliest due job or retry ready. Returns false if none is due.</summary>
     public bool TryPromoteEarliest(QueueState queue)
     {
-        bool scheduled = queue.Scheduled.Entries.TryFirst(out TreeEntry first) && first.Time <= _entry.Now;
-        bool retry = queue.Retries.Entries.TryFirst(out TreeEntry second) && second.Time <= _entry.Now;
+        bool scheduled = queue.Scheduled.Entries.TryFirst(out TreeEntry first) && first.Major <= _entry.Now;
+        bool retry = queue.Retries.Entries.TryFirst(out TreeEntry second) && second.Major <= _entry.Now;
         if (!scheduled && !retry)
             return false;
-        bool takeRetry = !scheduled || (retry && (second.Time, second.Sequence).CompareTo((first.Time, first.Sequence)) < 0);
+        bool takeRetry = !scheduled || (retry && (second.Major, second.Minor).CompareTo((first.Major, first.Minor)) < 0);
         Promote(queue, takeRetry ? queue.Retries : queue.Scheduled);
         return true;
     }

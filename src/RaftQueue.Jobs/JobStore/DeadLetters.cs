@@ -11,7 +11,7 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Moves jobs that die in a queue with a dead-letter queue, by creating a new job there. Within a shard this is atomic; otherwise
-/// the job is sent through the <see cref="Outbox"/>.
+/// the job is sent through <see cref="ShardMessages"/>.
 /// </summary>
 internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqueues enqueues, ViewWriter views)
     : JobStorePart(state)

@@ -7,7 +7,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Enqueues follow-up jobs atomically when another job ends. Those for other shards are sent through the <see cref="Outbox"/>.
+/// Enqueues follow-up jobs atomically when another job ends. Those for other shards are sent through
+/// <see cref="ShardMessages"/>.
 /// </summary>
 internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents)
     : JobStorePart(state)

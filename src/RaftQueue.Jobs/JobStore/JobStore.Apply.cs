@@ -195,7 +195,7 @@ public sealed partial class JobStore
             CommandType.Tick => ApplyTick(body),
             CommandType.Checkpoint => RequestCheckpoint(),
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
-            CommandType.Delivered => _outbox.ApplyDelivered(body),
+            CommandType.Delivered => _shardMessages.ApplyDelivered(body),
             CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim)
                 ? _state.Claims.Claim(claim)
                 : ResultCode.InvalidCommand,

@@ -89,7 +89,7 @@ public sealed partial class JobStore
     {
         var leases = new List<TreeEntry>();
         for (
-            var at = new TreeEntry(_entry.Now, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+            var at = new TreeEntry(_entry.Now, TreeEntry.MaxMinor, TreeEntry.MaxValue);
             _timers.TryNext(at, out TreeEntry next);
             at = next
         )

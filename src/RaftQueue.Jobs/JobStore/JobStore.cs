@@ -38,7 +38,7 @@ public sealed partial class JobStore : IDisposable
     private readonly LeaseVerbs _verbs;
     private readonly JobCommands _jobCommands;
     private readonly DeadLetters _deadLetters;
-    private readonly Outbox _outbox;
+    private readonly ShardMessages _shardMessages;
     private readonly FollowUps _followUps;
     private readonly MovedJobs _moved;
     private readonly BulkOperations _bulk;
@@ -74,7 +74,7 @@ public sealed partial class JobStore : IDisposable
         _dependencyChanges = new DependencyChanges(_state, _states, _lifecycle, _current, _dependents, _jobCommands);
         _deadLetters = new DeadLetters(_state, _lifecycle, _enqueues, _views);
         _moved = new MovedJobs(_state, _states, _lifecycle, _enqueues, _views);
-        _outbox = new Outbox(_state, _current, _deadLetters, _moved, _dependents.Subscriptions);
+        _shardMessages = new ShardMessages(_state, _current, _deadLetters, _moved, _dependents.Subscriptions);
         _followUps = new FollowUps(_state, _enqueues, _current, _dependents);
         _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps);
         _bulk = new BulkOperations(_state, _lifecycle, _current, _jobCommands, _moved, _readAhead);
@@ -416,10 +416,10 @@ public sealed partial class JobStore : IDisposable
     ) => _finder.TryWriteLease(id, worker, allowedQueues, isExpired, writer);
 
     /// <summary>Whether there are messages for other shards, which the leader must deliver.</summary>
-    public bool HasMessages => _outbox.HasMessages;
+    public bool HasMessages => _shardMessages.HasMessages;
 
-    /// <inheritdoc cref="Outbox.Messages"/>
-    public IEnumerable<Views.ShardMessage> Messages() => _outbox.Messages();
+    /// <inheritdoc cref="ShardMessages.Messages"/>
+    public IEnumerable<Views.ShardMessage> Messages() => _shardMessages.Messages();
 
     /// <inheritdoc cref="RecurringJobs.AwaitsTimes"/>
     public bool AwaitsScheduleTimes => _recurring.AwaitsTimes;

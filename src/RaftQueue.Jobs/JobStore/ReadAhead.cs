@@ -262,7 +262,7 @@ internal sealed class ReadAhead(ShardState state) : JobStorePart(state)
         FetchRecords(count);
         foreach (ref readonly TreeEntry selected in _upcoming.AsSpan(0, count))
         {
-            if (!_jobs.TryLoad(selected.Value, (ulong)selected.Sequence, out JobRecord job))
+            if (!_jobs.TryLoad(selected.Value, (ulong)selected.Minor, out JobRecord job))
                 continue;
             AddBlobs(job, payload: operation.Record.Action is BulkAction.Delete or BulkAction.Move or BulkAction.MoveBack);
             if (job.State != JobState.Scheduled)

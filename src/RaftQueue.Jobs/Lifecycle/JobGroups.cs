@@ -116,11 +116,11 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     public void AdmitNext(QueueState queue, in TreeEntry timer)
     {
         _queues.MarkDirty(queue);
-        var last = new TreeEntry(queue.Record.AdmittedThrough, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+        var last = new TreeEntry(queue.Record.AdmittedThrough, TreeEntry.MaxMinor, TreeEntry.MaxValue);
         if (queue.Groups.TryNext(last, out TreeEntry next))
         {
-            if (!TryAdmitNext(queue, next.Time))
-                queue.Record.AdmittedThrough = next.Time;
+            if (!TryAdmitNext(queue, next.Major))
+                queue.Record.AdmittedThrough = next.Major;
             return;
         }
 
@@ -147,7 +147,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
                 )
             )
                 return false;
-            if (entry.Time > until)
+            if (entry.Major > until)
                 return false;
             JobRecord job = _jobs.Load(entry.Value);
             long? group = job.Has(JobFlags.Grouped) ? GroupOf(job) : null;

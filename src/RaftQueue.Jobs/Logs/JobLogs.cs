@@ -14,7 +14,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
 {
     private const int RememberedCalls = 8;
 
-    /// <summary>Returns the encoded <see cref="LogView"/>, or an empty array if the job has no log.</summary>
+    /// <summary>Returns the encoded <see cref="JobLogView"/>, or an empty array if the job has no log.</summary>
     public byte[] Read()
     {
         if (_jobs.Run.Log.IsNone)
@@ -37,7 +37,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
             stored.Advance(_jobs.Run.Log.Length);
         }
 
-        Invariant.That(LogView.TryRead(stored.WrittenSpan, out LogView log), "a stored log can be read");
+        Invariant.That(JobLogView.TryRead(stored.WrittenSpan, out JobLogView log), "a stored log can be read");
         ReadOnlySpan<ulong> calls = MemoryMarshal.Cast<byte, ulong>(log.Calls);
         (int repeated, int count, ulong hash) = FindRepeated(lines, job.Fence, calls);
         if (repeated == count)
@@ -60,7 +60,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
     {
         if (encoded.IsEmpty || !_state.HasJobLogs)
             return;
-        Invariant.That(LogView.TryRead(encoded, out LogView log), "the log was already validated");
+        Invariant.That(JobLogView.TryRead(encoded, out JobLogView log), "the log was already validated");
         log.Calls = default;
         Write(log, added: default, skipped: 0, attempt: 0);
     }
@@ -107,7 +107,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>Replaces the job's log with the newest of the existing and the added lines that fit.</summary>
-    private void Write(scoped in LogView log, ReadOnlySpan<byte> added, int skipped, uint attempt)
+    private void Write(scoped in JobLogView log, ReadOnlySpan<byte> added, int skipped, uint attempt)
     {
         using var kept = new PooledBuffer();
         long excess = SizeOf(log.Lines, skipped: 0) + SizeOf(added, skipped) - JobLimits.MaxLogBytes;
@@ -123,7 +123,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
 
         using var encoded = new PooledBuffer();
         var writer = new MessagePackWriter(encoded);
-        RecordWriter record = writer.WriteRecordHeader(LogView.RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(JobLogView.RequiredFields);
         writer.WriteInt64(dropped);
         writer.WriteArrayHeader(count);
         encoded.Write(kept.WrittenSpan);

@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs;
 public sealed partial class JobStore
 {
     /// <summary>
-    /// Writes a job's <see cref="LogView"/>, or nothing if the job has no log. Returns false if there is no such job.
+    /// Writes a job's <see cref="JobLogView"/>, or nothing if the job has no log. Returns false if there is no such job.
     /// </summary>
     public bool TryWriteLog(in JobId id, PooledBuffer into)
     {

@@ -16,7 +16,7 @@ internal sealed class NameClaims(ShardState state, OrderedTree tree)
     public NameStatus StatusOf(int bucket)
     {
         TreeEntry entry = Find(bucket);
-        return new NameStatus(entry.Value, entry.Sequence, state.Timers.HasMessageThrough((ulong)entry.Sequence));
+        return new NameStatus(entry.Value, entry.Minor, state.Timers.HasMessageThrough((ulong)entry.Minor));
     }
 
     /// <summary>Returns whether a command has a claim. Cluster version 1 ignores claims.</summary>
@@ -39,18 +39,18 @@ internal sealed class NameClaims(ShardState state, OrderedTree tree)
     public void Send(NameClaim claim, ShardId to, CommandType type, ReadOnlySpan<byte> content)
     {
         state.Send(to, type, content);
-        Replace(Find(claim.Bucket) with { Sequence = (long)state.Root.LastSequence });
+        Replace(Find(claim.Bucket) with { Minor = (long)state.Root.LastSequence });
     }
 
     private TreeEntry Find(int bucket)
     {
         var unclaimed = new TreeEntry(bucket, 0, 0);
-        return tree.TryNext(unclaimed, out TreeEntry entry) && entry.Time == bucket ? entry : unclaimed;
+        return tree.TryNext(unclaimed, out TreeEntry entry) && entry.Major == bucket ? entry : unclaimed;
     }
 
     private void Replace(in TreeEntry entry)
     {
-        tree.Remove(Find((int)entry.Time));
+        tree.Remove(Find((int)entry.Major));
         tree.Insert(entry);
     }
 }

@@ -47,7 +47,7 @@ internal sealed class IdempotencyKeys
     public long ClockOffsetMs { get; set; }
 
     /// <summary>The expiry time of the oldest key that expires by time, or <c>long.MaxValue</c> if there is none.</summary>
-    public long FirstExpiryMs => _expiries.TryFirst(out TreeEntry first) ? first.Time + ClockOffsetMs : long.MaxValue;
+    public long FirstExpiryMs => _expiries.TryFirst(out TreeEntry first) ? first.Major + ClockOffsetMs : long.MaxValue;
 
     /// <summary>Looks up the envelope's key. Returns false if the key is unknown.</summary>
     public bool TryFind(in CommandEnvelope envelope, out long slot, out IdempotencyRecord record)
@@ -189,8 +189,8 @@ internal sealed class IdempotencyKeys
     }
 
     private void InsertTimer(in TreeEntry end) =>
-        _timers.Insert(TimerKind.Idempotency, end.Time + ClockOffsetMs, (ulong)end.Sequence, end.Value);
+        _timers.Insert(TimerKind.Idempotency, end.Major + ClockOffsetMs, (ulong)end.Minor, end.Value);
 
     private void RemoveTimer(in TreeEntry end) =>
-        _timers.Remove(TimerKind.Idempotency, end.Time + ClockOffsetMs, (ulong)end.Sequence, end.Value);
+        _timers.Remove(TimerKind.Idempotency, end.Major + ClockOffsetMs, (ulong)end.Minor, end.Value);
 }

@@ -44,17 +44,17 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         if (envelope.PreviousMessage is not { } previous || !TryParse(envelope.ScopedKey, out TreeEntry key))
             return true;
         bool isKnown = TryLocate(key, out TreeEntry entry, out Record record);
-        if (isKnown && entry.Sequence != key.Sequence)
+        if (isKnown && entry.Minor != key.Minor)
             return false;
         if (!isKnown)
         {
             entry = key with { Value = _slab.Allocate() };
-            record = new Record { ConfirmedAfter = key.Sequence, Result = BlobRef.None };
+            record = new Record { ConfirmedAfter = key.Minor, Result = BlobRef.None };
             _byKey.Insert(entry);
         }
 
-        TreeEntry start = key with { Sequence = (long)Math.Min(previous, (ulong)key.Sequence), Value = TreeEntry.MaxValue };
-        record.ConfirmedAfter = Math.Min(record.ConfirmedAfter, start.Sequence);
+        TreeEntry start = key with { Minor = (long)Math.Min(previous, (ulong)key.Minor), Value = TreeEntry.MaxValue };
+        record.ConfirmedAfter = Math.Min(record.ConfirmedAfter, start.Minor);
         while (_byKey.TryNext(start, out TreeEntry confirmed) && confirmed.IsBefore(entry))
         {
             var discarded = _slab.Read<Record>(confirmed.Value);
@@ -73,7 +73,7 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
     public bool WasApplied(ReadOnlySpan<byte> messageKey) =>
         TryParse(messageKey, out TreeEntry key)
         && TryLocate(key, out TreeEntry entry, out Record record)
-        && (entry.Sequence != key.Sequence || record.Index != 0);
+        && (entry.Minor != key.Minor || record.Index != 0);
 
     /// <summary>Returns whether the message's result is stored, and if so, its log index and the encoded result.</summary>
     public bool TryFind(in CommandEnvelope envelope, out LogIndex index, out byte[] result)
@@ -108,17 +108,17 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
             return false;
         bool isKnown = TryLocate(key, out TreeEntry entry, out record);
         slot = entry.Value;
-        return isKnown && entry.Sequence == key.Sequence;
+        return isKnown && entry.Minor == key.Minor;
     }
 
     /// <summary>Finds the message's own receipt, or the later receipt whose confirmed range contains the message.</summary>
     private bool TryLocate(in TreeEntry key, out TreeEntry entry, out Record record)
     {
         record = default;
-        if (!_byKey.TryNext(key, out entry) || entry.Time != key.Time)
+        if (!_byKey.TryNext(key, out entry) || entry.Major != key.Major)
             return false;
         record = _slab.Read<Record>(entry.Value);
-        return entry.Sequence == key.Sequence || record.ConfirmedAfter < key.Sequence;
+        return entry.Minor == key.Minor || record.ConfirmedAfter < key.Minor;
     }
 
     /// <summary>
@@ -130,7 +130,7 @@ internal sealed class Receipts(PageStore pages, int header, BlobStore blobs)
         key = default;
         ulong number = BinaryPrimitives.ReadUInt64LittleEndian(messageKey);
         ulong shiftedSender = BinaryPrimitives.ReadUInt64LittleEndian(messageKey[sizeof(ulong)..]);
-        if (number > TreeEntry.MaxSequence || shiftedSender > TreeEntry.MaxTime)
+        if (number > TreeEntry.MaxMinor || shiftedSender > TreeEntry.MaxMajor)
             return false;
         key = new TreeEntry((long)shiftedSender, (long)number, 0);
         return true;

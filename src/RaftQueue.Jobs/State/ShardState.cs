@@ -161,8 +161,8 @@ internal sealed class ShardState
         filter.AllowsId(Shard, job.Sequence) && Jobs.MatchesDetails(filter, job) && Text.Matches(filter, job);
 
     /// <summary>
-    /// Queues a command for another shard (see <see cref="Outbox"/>). <paramref name="content"/> is the part of the command that
-    /// follows its envelope.
+    /// Queues a command for another shard (see <see cref="ShardMessages"/>). <paramref name="content"/> is the part of the
+    /// command that follows its envelope.
     /// </summary>
     public void Send(ShardId to, CommandType type, ReadOnlySpan<byte> content) =>
         Messages.Add(++Root.LastSequence, to, type, content);

@@ -84,16 +84,16 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     }
 
     /// <summary>
-    /// Copies the smallest entries up to and including <paramref name="time"/>, as many as fit but at most 256, and returns their
+    /// Copies the smallest entries through <paramref name="major"/>, as many as fit but at most 256, and returns their
     /// number.
     /// </summary>
-    public int CopyThrough(long time, Span<TreeEntry> into)
+    public int CopyThrough(long major, Span<TreeEntry> into)
     {
         into = into[..Math.Min(into.Length, MaxCopied)];
         // The buffer is on the stack, because every queue has two of these trees and a buffer for each would waste memory.
         Span<TreeEntry> merging = stackalloc TreeEntry[MaxCopied];
-        ReadOnlySpan<TreeEntry> recent = merging[.._recent.CopyThrough(time, merging[..into.Length])];
-        int merged = _merged.CopyThrough(time, into);
+        ReadOnlySpan<TreeEntry> recent = merging[.._recent.CopyThrough(major, merging[..into.Length])];
+        int merged = _merged.CopyThrough(major, into);
         int count = Math.Min(into.Length, recent.Length + merged);
         // Merge the two sorted lists in place in `into`. First count how many entries come from each tree, then fill `into` from
         // the end, so that no unread entry is overwritten.
@@ -115,34 +115,34 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
     }
 
     /// <summary>
-    /// Counts the entries up to and including <paramref name="time"/>, stopping at <paramref name="max"/>. Reads one page per 200
+    /// Counts the entries through <paramref name="major"/>, stopping at <paramref name="max"/>. Reads one page per 200
     /// or so entries.
     /// </summary>
-    public int CountThrough(long time, int max)
+    public int CountThrough(long major, int max)
     {
-        int recent = _recent.CountThrough(time, max);
-        return recent + _merged.CountThrough(time, max - recent);
+        int recent = _recent.CountThrough(major, max);
+        return recent + _merged.CountThrough(major, max - recent);
     }
 
     /// <summary>
-    /// Returns the page to which an entry with this time would be added. New entries go to a small tree of recent insertions; if
-    /// that tree is empty, returns the default value.
+    /// Returns the page to which an entry with this major key would be added. New entries go to a small tree of recent
+    /// insertions; if that tree is empty, returns the default value.
     /// </summary>
-    public PageNumber PageOf(long time) => _recent.PageOf(time);
+    public PageNumber PageOf(long major) => _recent.PageOf(major);
 
     /// <summary>
-    /// Returns the page that would hold an entry with this time once it has been merged into the large main tree, or the default
-    /// value if that tree is empty.
+    /// Returns the page that would hold an entry with this major key once it has been merged into the large main tree, or the
+    /// default value if that tree is empty.
     /// </summary>
-    public PageNumber MergedPageOf(long time) => _merged.PageOf(time);
+    public PageNumber MergedPageOf(long major) => _merged.PageOf(major);
 
     private TreeEntry MergeCursor
     {
         get => new(_header.GetInt64(CursorField), _header.GetInt64(CursorField + sizeof(long)), TreeEntry.MaxValue);
         set
         {
-            _header.SetInt64(CursorField, value.Time);
-            _header.SetInt64(CursorField + sizeof(long), value.Sequence);
+            _header.SetInt64(CursorField, value.Major);
+            _header.SetInt64(CursorField + sizeof(long), value.Minor);
         }
     }
 
@@ -155,7 +155,7 @@ public sealed class LsmTree(PageStore pages, PageNumber headerPage, int headerOf
         if (!_recent.TryNext(MergeCursor, out TreeEntry next) && !_recent.TryFirst(out next))
             return;
         if (!_merged.TryEndOfLeaf(next, out TreeEntry end))
-            end = new TreeEntry(TreeEntry.MaxTime, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+            end = new TreeEntry(TreeEntry.MaxMajor, TreeEntry.MaxMinor, TreeEntry.MaxValue);
         Span<TreeEntry> moving = stackalloc TreeEntry[MaxMoved];
         moving = moving[.._recent.TakeRun(next, end, moving[..maxEntries])];
         foreach (ref readonly TreeEntry entry in moving)

@@ -227,10 +227,10 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return TryFirstOf(next, out entry);
     }
 
-    /// <summary>Finds the largest entry up to and including <paramref name="time"/>. Returns false if there is none.</summary>
-    public bool TryLastThrough(long time, out TreeEntry entry)
+    /// <summary>Finds the largest entry through <paramref name="major"/>. Returns false if there is none.</summary>
+    public bool TryLastThrough(long major, out TreeEntry entry)
     {
-        TreeKey above = TreeKey.From(new TreeEntry(Math.Min(time, TreeEntry.MaxTime), TreeEntry.MaxSequence, TreeEntry.MaxValue));
+        TreeKey above = TreeKey.From(new TreeEntry(Math.Min(major, TreeEntry.MaxMajor), TreeEntry.MaxMinor, TreeEntry.MaxValue));
         entry = default;
         uint root = Root(out int height);
         return root != 0 && TryLastThrough(above, root, height - 1, out entry);
@@ -259,9 +259,9 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
-    /// Copies the smallest entries up to and including <paramref name="time"/>, as many as fit, and returns their number.
+    /// Copies the smallest entries through <paramref name="major"/>, as many as fit, and returns their number.
     /// </summary>
-    public int CopyThrough(long time, Span<TreeEntry> into)
+    public int CopyThrough(long major, Span<TreeEntry> into)
     {
         uint page = _header.GetUInt32(FirstField);
         int copied = 0;
@@ -273,7 +273,7 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
             for (int i = 0; i < count; i++)
             {
                 TreeEntry entry = leaf.Key(i).ToEntry();
-                if (entry.Time > time)
+                if (entry.Major > major)
                     return copied;
                 into[copied++] = entry;
             }
@@ -285,11 +285,11 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
-    /// Returns the leaf in which an entry with this time belongs, or the default value if the tree is empty. Reads only the
+    /// Returns the leaf in which an entry with this major key belongs, or the default value if the tree is empty. Reads only the
     /// leaf's ancestors.
     /// </summary>
-    public PageNumber PageOf(long time) =>
-        new(Find(TreeKey.From(new TreeEntry(Math.Min(time, TreeEntry.MaxTime), TreeEntry.MaxSequence, TreeEntry.MaxValue))));
+    public PageNumber PageOf(long major) =>
+        new(Find(TreeKey.From(new TreeEntry(Math.Min(major, TreeEntry.MaxMajor), TreeEntry.MaxMinor, TreeEntry.MaxValue))));
 
     /// <summary>
     /// Finds the exclusive upper bound of the leaf in which <paramref name="entry"/> belongs, without reading that leaf. The
@@ -303,13 +303,13 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
     }
 
     /// <summary>
-    /// Counts the entries up to and including <paramref name="time"/>, stopping at <paramref name="max"/>. Reads one page per 200
+    /// Counts the entries through <paramref name="major"/>, stopping at <paramref name="max"/>. Reads one page per 200
     /// or so entries.
     /// </summary>
-    public int CountThrough(long time, int max)
+    public int CountThrough(long major, int max)
     {
         uint page = _header.GetUInt32(FirstField);
-        TreeKey above = TreeKey.From(new TreeEntry(Math.Min(time, TreeEntry.MaxTime), TreeEntry.MaxSequence, TreeEntry.MaxValue));
+        TreeKey above = TreeKey.From(new TreeEntry(Math.Min(major, TreeEntry.MaxMajor), TreeEntry.MaxMinor, TreeEntry.MaxValue));
         int counted = 0;
         while (page != 0 && counted < max)
         {

@@ -3,8 +3,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Structures;
 
 /// <summary>
-/// A <see cref="TreeEntry"/> packed into a 152-bit number. <c>High</c> holds the time (48 bits) and the upper 16 bits of the
-/// sequence, <c>Middle</c> the lower 40 bits of the sequence and the upper 24 bits of the value, and <c>Low</c> the lower 24 bits
+/// A <see cref="TreeEntry"/> packed into a 152-bit number. <c>High</c> holds Major (48 bits) and the upper 16 bits of
+/// Minor, <c>Middle</c> the lower 40 bits of Minor and the upper 24 bits of the value, and <c>Low</c> the lower 24 bits
 /// of the value.
 /// </summary>
 internal readonly struct TreeKey(ulong high, ulong middle, uint low)
@@ -15,12 +15,12 @@ internal readonly struct TreeKey(ulong high, ulong middle, uint low)
 
     public static TreeKey From(in TreeEntry entry)
     {
-        Invariant.That((ulong)entry.Time <= TreeEntry.MaxTime, "a tree entry's time fits in 48 bits");
-        Invariant.That((ulong)entry.Sequence <= TreeEntry.MaxSequence, "a tree entry's sequence fits in 56 bits");
+        Invariant.That((ulong)entry.Major <= TreeEntry.MaxMajor, "a tree entry's major key fits in 48 bits");
+        Invariant.That((ulong)entry.Minor <= TreeEntry.MaxMinor, "a tree entry's minor key fits in 56 bits");
         Invariant.That((ulong)entry.Value <= TreeEntry.MaxValue, "a tree entry's value fits in 48 bits");
         return new TreeKey(
-            ((ulong)entry.Time << 16) | ((ulong)entry.Sequence >> 40),
-            ((ulong)entry.Sequence << 24) | ((ulong)entry.Value >> 24),
+            ((ulong)entry.Major << 16) | ((ulong)entry.Minor >> 40),
+            ((ulong)entry.Minor << 24) | ((ulong)entry.Value >> 24),
             (uint)entry.Value & 0xFFFFFF
         );
     }

@@ -40,7 +40,7 @@ internal sealed class ShardApply
     private long _longestPause;
     private StepPace _pace = StepPace.Initial;
 
-    public ShardApply(NodeShared node, ApplyLoop loop, PageLoops loops, ShardId shard, ShardState state)
+    public ShardApply(NodeShared node, ApplyLoop loop, PageLoops loops, ShardId shard, OpenShard state)
     {
         _node = node;
         _loop = loop;
@@ -66,7 +66,7 @@ internal sealed class ShardApply
 
     public ShardLink Link { get; } = new();
 
-    public ShardState State { get; private set; }
+    public OpenShard State { get; private set; }
 
     public JobStore Store => State.Store;
 
@@ -158,7 +158,7 @@ internal sealed class ShardApply
     /// Installs a state that was fetched from a peer, is durable locally and has been reported to Raft. Called on the replica
     /// loop.
     /// </summary>
-    public void Install(ShardState state) => _loop.Post(() => InstallNow(state));
+    public void Install(OpenShard state) => _loop.Post(() => InstallNow(state));
 
     /// <summary>Applies committed entries for one time slice. Returns true if more remain.</summary>
     public bool ApplySlice()
@@ -410,13 +410,13 @@ internal sealed class ShardApply
     private void RecordPause(long beginMicroseconds) =>
         _longestPause = Math.Max(_longestPause, _node.Clock.MonotonicMicroseconds - beginMicroseconds);
 
-    private void InstallNow(ShardState state)
+    private void InstallNow(OpenShard state)
     {
         Invariant.That(
             state.Store.AppliedIndex > Store.AppliedIndex,
             "the applied index stays below a checkpoint that is being installed"
         );
-        ShardState old = State;
+        OpenShard old = State;
         _loops.Evictions.Serve(state.Pages);
         State = state;
         Store.ReadOtherShards(_loop.StoreOf);

@@ -81,7 +81,7 @@ public static class BackupRestore
     /// </summary>
     private static long RewriteForNewCluster(CheckpointFile file, byte maxClusterVersion)
     {
-        (ShardState state, CheckpointInfo info) = ShardOpening.Load(file, new PageStoreOptions(), maxClusterVersion);
+        (OpenShard state, CheckpointInfo info) = ShardOpening.Load(file, new PageStoreOptions(), maxClusterVersion);
         using (state.Pages)
         using (state.Store)
         {

@@ -17,7 +17,7 @@ internal sealed class ReplayedState(OfflineBackup backup, ShardId shard) : IDisp
 
     private readonly string _directory = Path.Combine(backup.Directory, $"shard-{shard.Value}");
     private CheckpointFile? _file;
-    private ShardState? _state;
+    private OpenShard? _state;
 
     public JobStore Store => _state!.Store;
 
@@ -91,10 +91,10 @@ internal sealed class ReplayedState(OfflineBackup backup, ShardId shard) : IDisp
         _file?.Dispose();
     }
 
-    private ShardState Blank(CheckpointFile file, PageStoreOptions options)
+    private OpenShard Blank(CheckpointFile file, PageStoreOptions options)
     {
         PageStore pages = PageStore.Create(options, file);
-        return new ShardState(pages, JobStore.Create(pages, shard), null);
+        return new OpenShard(pages, JobStore.Create(pages, shard), null);
     }
 
     private string CopyCheckpointFile(CancellationToken cancellationToken)

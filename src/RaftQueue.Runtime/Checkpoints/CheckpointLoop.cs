@@ -39,13 +39,13 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     /// Disposes a shard state that has been replaced. The disposal is queued behind the checkpoint loop's pending tasks, which
     /// may still read that state's pages. Called on the apply loop.
     /// </summary>
-    public void Retire(ShardState state) => Post(new CheckpointTask(state.Pages.Dispose));
+    public void Retire(OpenShard state) => Post(new CheckpointTask(state.Pages.Dispose));
 
     /// <summary>
     /// Syncs evicted pages and preallocates space for more. <paramref name="done"/> runs on this loop afterward and receives
     /// false if no space is available. Called on the apply loop.
     /// </summary>
-    public void MaintainPages(ShardState state, Action<bool> done) => Post(new MaintainPagesJob(state.Pages, done));
+    public void MaintainPages(OpenShard state, Action<bool> done) => Post(new MaintainPagesJob(state.Pages, done));
 
     public void Post(ICheckpointJob job)
     {

@@ -73,7 +73,7 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
         CheckpointManifest.TryAdd(files, apply.Shard, _installer.Info!);
         CheckpointFile file = files[apply.Shard];
         files.Repaired(apply.Shard);
-        (ShardState state, CheckpointInfo loaded) = ShardOpening.Load(
+        (OpenShard state, CheckpointInfo loaded) = ShardOpening.Load(
             file,
             files.StoreOptions(apply.Shard),
             files.MaxClusterVersion

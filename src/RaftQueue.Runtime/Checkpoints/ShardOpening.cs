@@ -18,7 +18,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
 
     public ShardId Shard => shard;
 
-    public ShardState State { get; private set; } = null!;
+    public OpenShard State { get; private set; } = null!;
 
     public RaftStart Start { get; private set; } = null!;
 
@@ -55,7 +55,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     }
 
     /// <summary>Loads the state and metadata of a file's newest checkpoint. Only a few pages are read.</summary>
-    public static (ShardState State, CheckpointInfo Info) Load(
+    public static (OpenShard State, CheckpointInfo Info) Load(
         CheckpointFile file,
         PageStoreOptions options,
         byte maxClusterVersion
@@ -75,7 +75,7 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
             // The loops read this value at startup. Read it here first, because a corrupt page can still be handled at this
             // point.
             _ = store.NextDueMs;
-            return (new ShardState(pages, store, membership), info);
+            return (new OpenShard(pages, store, membership), info);
         }
         catch
         {
@@ -84,10 +84,10 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
         }
     }
 
-    private ShardState Blank(CheckpointFile file, PageStoreOptions options)
+    private OpenShard Blank(CheckpointFile file, PageStoreOptions options)
     {
         PageStore pages = PageStore.Create(options, file);
-        return new ShardState(pages, JobStore.Create(pages, shard, files.MaxClusterVersion), null);
+        return new OpenShard(pages, JobStore.Create(pages, shard, files.MaxClusterVersion), null);
     }
 
     private void Run()

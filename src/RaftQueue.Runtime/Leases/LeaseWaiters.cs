@@ -16,9 +16,7 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared node)
 {
-    private const long PullAheadCheckMicroseconds = 10_000;
-
-    private const long ReservationCheckMicroseconds = 500_000;
+    private const long ConfirmationRetryMicroseconds = 10_000;
     private const long PermitCheckMicroseconds = 2_000;
     private const long MaxPermitWaitMicroseconds = 1_000_000;
 
@@ -28,34 +26,25 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// </summary>
     private const int ManyQueuesBytes = 1024;
 
-    /// <summary>
-    /// The maximum number of queues visited in one scan of the requests that accept jobs before their due time. It keeps a scan
-    /// within a few milliseconds.
-    /// </summary>
-    private const int MaxQueuesPerScan = 20_000;
-
     private readonly Dictionary<(Incarnation Origin, ulong Number), LeaseWaiter> _byRequest = [];
     private readonly Dictionary<byte[], WaitingQueue> _byQueue = new(QueueNameComparer.Instance);
     private readonly Deadlines<LeaseWaiter> _byDeadline = new(static waiter => waiter.IsCompleted);
-    private readonly LinkedList<LeaseWaiter> _pullingAhead = new();
+    private readonly PullAheadWaiters _pullingAhead = new();
+    private readonly ReservingQueues _reserving = new(apply);
     private readonly Dictionary<UInt128, LinkedList<LeaseWaiter>> _byKey = [];
     private readonly HashSet<WaitingQueue> _woken = [];
     private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRetries = [];
-
-    // Queues that may have a job that needs permits from several limits at once. Permits are reserved for such a job so that it
-    // is not starved, and waiting lease requests must renew the reservation.
-    private readonly HashSet<WaitingQueue> _reserving = [];
-    private long _reservationsCheckedAt;
     private Term _term;
     private LeaderClock? _clock;
-    private long _pullAheadCheckedAt;
-    private LinkedListNode<LeaseWaiter>? _scanFrom;
     private bool _commandReturned;
 
     public int Count => _byRequest.Count;
 
     /// <summary>The approximate memory used by the waiting requests.</summary>
     public long Bytes { get; private set; }
+
+    /// <summary>The cluster time in Unix milliseconds. It is available whenever a request is waiting.</summary>
+    public long NowMs => _clock!.NowMs;
 
     public void LeadershipChanged(Term term, LeaderClock clock)
     {
@@ -69,7 +58,6 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             waiter.IsCompleted = true;
         _byRequest.Clear();
         _byQueue.Clear();
-        _scanFrom = null;
         Charge(-Bytes);
         _byDeadline.Clear();
         _pullingAhead.Clear();
@@ -117,7 +105,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         if (TryPropose(waiter))
             return;
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
-            RenewReservation(QueueOf(listNode));
+            _reserving.Renew(this, QueueOf(listNode));
     }
 
     /// <summary>
@@ -214,9 +202,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             WakeRetries(retries);
         _wokenRetries.Clear();
         if (_commandReturned)
-            WakePullingAhead();
+            _pullingAhead.Wake(this);
         _commandReturned = false;
-        long next = Math.Min(ServePullingAhead(nowMicroseconds), RenewReservations(nowMicroseconds));
+        long next = Math.Min(_pullingAhead.Scan(this, nowMicroseconds), _reserving.RenewAll(this, nowMicroseconds));
         while (_byDeadline.TryTake(nowMicroseconds, out LeaseWaiter? waiter))
         {
             if (!TryAwaitPermits(waiter, nowMicroseconds))
@@ -282,15 +270,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         waiter.Confirming = false;
         if (!waiter.IsCompleted)
-            _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + PullAheadCheckMicroseconds);
+            _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + ConfirmationRetryMicroseconds);
     }
 
     private void Register(LeaseWaiter waiter, MessagePackReader queues)
     {
         _byRequest.Add((waiter.Origin, waiter.Number), waiter);
         _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
-        if (waiter.PullAheadMs > 0)
-            waiter.PullAheadNode = _pullingAhead.AddLast(waiter);
+        _pullingAhead.Add(waiter);
         if (waiter.Key is { } key)
         {
             if (!_byKey.TryGetValue(key, out LinkedList<LeaseWaiter>? retries))
@@ -353,13 +340,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         waiter.IsCompleted = true;
         _byRequest.Remove((waiter.Origin, waiter.Number));
         Charge(-waiter.Bytes);
-        if (waiter.PullAheadNode is { } ahead)
-        {
-            if (_scanFrom == ahead)
-                _scanFrom = ahead.Next;
-            _pullingAhead.Remove(ahead);
-        }
-
+        _pullingAhead.Remove(waiter);
         if (waiter.KeyNode is { List: { } retries } repeat)
         {
             retries.Remove(repeat);
@@ -381,46 +362,10 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         _byDeadline.RemoveCompleted(_byRequest.Count);
     }
 
-    private long RenewReservations(long nowMicroseconds)
-    {
-        if (_reserving.Count == 0)
-            return long.MaxValue;
-        if (nowMicroseconds - _reservationsCheckedAt >= ReservationCheckMicroseconds)
-        {
-            _reservationsCheckedAt = nowMicroseconds;
-            WaitingQueue[] queues = [.. _reserving];
-            _reserving.Clear();
-            foreach (WaitingQueue queue in queues)
-                RenewReservation(queue);
-        }
-
-        return _reservationsCheckedAt + ReservationCheckMicroseconds;
-    }
-
-    /// <summary>
-    /// Keeps limit permits reserved for a job in this queue that needs permits from several limits at once. A reservation expires
-    /// unless lease commands in the log show that a worker still wants jobs, so this proposes a waiting lease request even though
-    /// it cannot get a job yet.
-    /// </summary>
-    private void RenewReservation(WaitingQueue queue)
-    {
-        if (!apply.Store.MayReservePermits(queue.Name))
-            return;
-        _reserving.Add(queue);
-        if (queue.Last!.Value is not { InFlight: false } waiter)
-            return;
-        if (!apply.Store.IsReservationRenewalDue(queue.Name, _clock!.NowMs))
-            return;
-        waiter.InFlight = true;
-        queue.InFlightJobs += waiter.MaxJobs;
-        waiter.InFlightQueue = queue;
-        Propose(waiter, _term);
-    }
-
     private void Wake(WaitingQueue queue)
     {
-        if (queue.Count > 0 && apply.Store.MayReservePermits(queue.Name))
-            _reserving.Add(queue);
+        if (queue.Count > 0)
+            _reserving.TryAdd(queue);
         for (LinkedListNode<LeaseWaiter>? at = queue.First; at is not null; at = at.Next)
         {
             if (at.Value.InFlight)
@@ -444,50 +389,6 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     }
 
     /// <summary>
-    /// Offers the remaining jobs, in arrival order, to the waiting lease requests that accept jobs before their due time
-    /// (<c>pullAheadMs</c>). It stops at the first request that finds no job, to avoid scanning all requests after every log
-    /// entry. A periodic scan checks the rest within 10 ms.
-    /// </summary>
-    private void WakePullingAhead()
-    {
-        foreach (LeaseWaiter waiter in _pullingAhead)
-        {
-            if (!waiter.InFlight && !TryPropose(waiter))
-                return;
-        }
-    }
-
-    private long ServePullingAhead(long nowMicroseconds)
-    {
-        if (_pullingAhead.Count == 0)
-            return long.MaxValue;
-        if (nowMicroseconds - _pullAheadCheckedAt >= PullAheadCheckMicroseconds)
-        {
-            _pullAheadCheckedAt = nowMicroseconds;
-            ScanPullAhead();
-        }
-
-        return _pullAheadCheckedAt + PullAheadCheckMicroseconds;
-    }
-
-    /// <summary>
-    /// Proposes the waiting lease requests that accept jobs before their due time (<c>pullAheadMs</c>), if a job is now due soon
-    /// enough for them. Each call checks a limited number, and the next call resumes where this one stopped.
-    /// </summary>
-    private void ScanPullAhead()
-    {
-        LinkedListNode<LeaseWaiter>? at = _scanFrom ?? _pullingAhead.First;
-        for (int seen = 0; at is not null && seen < MaxQueuesPerScan; at = at.Next)
-        {
-            seen += at.Value.QueueNodes.Length;
-            if (!at.Value.InFlight)
-                TryPropose(at.Value);
-        }
-
-        _scanFrom = at;
-    }
-
-    /// <summary>
     /// Proposes the lease command if one of its queues has a job that no earlier command is about to lease, or if its idempotency
     /// key is known, in which case applying it returns the original result. The command of a revoked access token is proposed
     /// too, so that it is rejected instead of receiving an empty response.
@@ -497,7 +398,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// Whether the wait has expired. Commands in flight may leave jobs unleased, so they are ignored and this request's own
     /// command decides.
     /// </param>
-    private bool TryPropose(LeaseWaiter waiter, bool isLast = false)
+    public bool TryPropose(LeaseWaiter waiter, bool isLast = false)
     {
         bool isRetry =
             waiter.KeyNode is { } own && (HasStoredResult(waiter) || (isLast && own.List!.Any(other => other.InFlight)));
@@ -511,10 +412,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
                 : Available(queue) > 0 || (waiter.PullAheadMs > 0 && CanLease(waiter, queue, queue.InFlightJobs));
             if (!isRetry && !isRevoked && !hasJob)
                 continue;
-            waiter.InFlight = true;
-            queue.InFlightJobs += waiter.MaxJobs;
-            waiter.InFlightQueue = queue;
-            Propose(waiter, _term);
+            Propose(waiter, queue);
             return true;
         }
 
@@ -525,8 +423,13 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// Adds the lease command to the next log entry. It is dropped if the term has changed, because the origin node then resends
     /// the request.
     /// </summary>
-    private void Propose(LeaseWaiter waiter, Term term)
+    /// <param name="queue">The queue from which the command is expected to lease jobs.</param>
+    public void Propose(LeaseWaiter waiter, WaitingQueue queue)
     {
+        waiter.InFlight = true;
+        queue.InFlightJobs += waiter.MaxJobs;
+        waiter.InFlightQueue = queue;
+        Term term = _term;
         ShardReplica replica = apply.Replica;
         replica.Loop.PostCommand(replica, _ =>
         {
@@ -548,7 +451,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         // The job store's time advances only when an entry is applied. Add the time since the last entry to `PullAheadMs`, which
         // is how long before their due time the request accepts jobs.
-        long sinceLastEntry = waiter.PullAheadMs == 0 ? 0 : Math.Max(0, _clock!.NowMs - apply.Store.LastTimestampMs);
+        long sinceLastEntry = waiter.PullAheadMs == 0 ? 0 : Math.Max(0, NowMs - apply.Store.LastTimestampMs);
         return apply.Store.CanLease(queue.Name, waiter.PullAheadMs + sinceLastEntry, taken);
     }
 
@@ -587,7 +490,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         if (waiter.InFlight || nowMicroseconds >= waiter.PermitDeadlineMicroseconds)
             return false;
-        if (!Array.Exists(waiter.QueueNodes, listNode => apply.Store.AwaitsPermitResponse(QueueOf(listNode).Name, _clock!.NowMs)))
+        if (!Array.Exists(waiter.QueueNodes, listNode => apply.Store.AwaitsPermitResponse(QueueOf(listNode).Name, NowMs)))
             return false;
         waiter.PermitDeadlineMicroseconds ??= nowMicroseconds + MaxPermitWaitMicroseconds;
         _byDeadline.Add(waiter, nowMicroseconds + PermitCheckMicroseconds);

@@ -303,7 +303,7 @@ internal sealed class ShardReplica
     /// Switches to a checkpoint fetched from a peer, which must be durable and loaded. Raft and the log switch first, and the
     /// apply loop last.
     /// </summary>
-    public void Install(CheckpointInfo info, ShardState state, long nowMicroseconds)
+    public void Install(CheckpointInfo info, OpenShard state, long nowMicroseconds)
     {
         // First write the entries that Raft has already accepted, so that Raft and the log have the same entries after the
         // checkpoint.

@@ -19,11 +19,11 @@ internal static class EnqueueEndpoint
     {
         if (await context.ReceiveBodyAsync(allowMessagePack: true) is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
-        if (TryReadWait(context, out long waitMs) is { } queryError)
+        if (ReadWait(context, out long waitMs) is { } queryError)
             return queryError;
-        if (context.TryReadQueue(out byte[] queue) is { } nameError)
+        if (context.ReadQueue(out byte[] queue) is { } nameError)
             return nameError;
         ReadOnlyMemory<byte> trace = TraceParent(context.Http.Request);
         var request = new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace);
@@ -74,7 +74,7 @@ internal static class EnqueueEndpoint
         }
     }
 
-    private static Problem? TryReadWait(RequestContext context, out long waitMs)
+    private static Problem? ReadWait(RequestContext context, out long waitMs)
     {
         waitMs = Math.Min(DefaultWaitMs, context.Server.Limits.WaitMs);
         if (!context.Http.Request.QueryString.HasValue)

@@ -125,7 +125,7 @@ internal static class JobEndpoints
         bool force = query.Bool("force");
         if (query.End() is { } error)
             return error;
-        if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
+        if (ReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
@@ -138,9 +138,9 @@ internal static class JobEndpoints
     {
         if (await context.ReceiveNoFieldsAsync() is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
-        if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
+        if (ReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
@@ -155,9 +155,9 @@ internal static class JobEndpoints
     {
         if (await context.ReceiveAsync() is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
-        if (TryReadVersion(context.Http.Request, out long? version) is { } problem)
+        if (ReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
@@ -201,7 +201,7 @@ internal static class JobEndpoints
     }
 
     /// <summary>Reads the job version from <c>If-Match</c>, with or without quotes.</summary>
-    private static Problem? TryReadVersion(HttpRequest request, out long? version)
+    private static Problem? ReadVersion(HttpRequest request, out long? version)
     {
         version = null;
         if (request.Headers.IfMatch.Count == 0)

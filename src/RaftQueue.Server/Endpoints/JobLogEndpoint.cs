@@ -36,7 +36,7 @@ internal static class JobLogEndpoint
 
     private static bool TryWrite(ReplyWriter reply, ReadOnlySpan<byte> encoded)
     {
-        if (!LogView.TryRead(encoded, out LogView log))
+        if (!JobLogView.TryRead(encoded, out JobLogView log))
             return false;
         reply.BeginObject();
         reply.BeginArray("logs"u8);

@@ -20,7 +20,7 @@ internal static class LeaseEndpoints
     {
         if (await context.ReceiveAsync(allowMessagePack: true) is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
         using var request = new LeaseRequest(context.Server.Limits, context.Scratch, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)

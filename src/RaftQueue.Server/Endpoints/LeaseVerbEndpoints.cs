@@ -24,7 +24,7 @@ internal static class LeaseVerbEndpoints
     {
         if (await context.ReceiveAsync(allowMessagePack: true) is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
         using var request = new LeaseVerbRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)

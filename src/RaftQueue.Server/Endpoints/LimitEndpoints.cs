@@ -47,7 +47,7 @@ internal static class LimitEndpoints
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
+        if (context.ReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
         ReadOutcome[] reads = await context.Services.Limits.ReadAsync(context.Caller, NameOf(context), consistency);
         if (context.MarkRead(reads) is { } undecided)

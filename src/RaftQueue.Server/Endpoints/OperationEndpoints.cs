@@ -49,11 +49,11 @@ internal static class OperationEndpoints
         Func<Caller, byte[], IdempotencyKey?, Task<ShardOutcomes>> begin
     )
     {
-        if (context.TryReadQueue(out byte[] queue) is { } nameError)
+        if (context.ReadQueue(out byte[] queue) is { } nameError)
             return nameError;
         if (await context.ReceiveNoFieldsAsync() is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
         return await RespondAsync(context, begin(context.Caller, queue, key));
     }
@@ -62,7 +62,7 @@ internal static class OperationEndpoints
     {
         if (await context.ReceiveAsync() is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
         if (context.Parse(request) is { } invalid)
@@ -91,7 +91,7 @@ internal static class OperationEndpoints
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
+        if (context.ReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
         string text = context.Http.Request.RouteValues["id"] as string ?? "";
         if (OperationName.Parse(text, context.Server.Shards) is not { } name)

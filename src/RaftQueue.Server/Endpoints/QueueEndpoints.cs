@@ -55,9 +55,9 @@ internal static class QueueEndpoints
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
+        if (context.ReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
-        if (context.TryReadQueue(out byte[] queue) is not null)
+        if (context.ReadQueue(out byte[] queue) is not null)
             return Outcomes.Refused(ResultCode.QueueNotFound);
         ReadOutcome read = await context.Services.Queues.GetAsync(context.Caller, queue, consistency, CancellationToken.None);
         if (context.MarkRead(read) is { } undecided)
@@ -71,9 +71,9 @@ internal static class QueueEndpoints
     {
         if (await context.ReceiveAsync() is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out _) is { } keyError)
+        if (context.ReadKey(out _) is { } keyError)
             return keyError;
-        if (context.TryReadQueue(out byte[] queue) is { } nameError)
+        if (context.ReadQueue(out byte[] queue) is { } nameError)
             return nameError;
         var request = new QueueSettingsRequest(context.Server.Limits, context.Scratch, queue, replaceAll);
         if (context.Parse(request) is { } invalid)
@@ -103,9 +103,9 @@ internal static class QueueEndpoints
     {
         if (await context.ReceiveNoFieldsAsync() is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
-        if (context.TryReadQueue(out byte[] queue) is { } nameError)
+        if (context.ReadQueue(out byte[] queue) is { } nameError)
             return nameError;
         return await context.RespondAsync(control(context.Caller, queue, key), (_, result) =>
             Listing.WriteAsync(context, StatusCodes.Status200OK, result)
@@ -118,7 +118,7 @@ internal static class QueueEndpoints
         bool isForced = query.Bool("force");
         if (query.End() is { } error)
             return error;
-        if (context.TryReadQueue(out byte[] queue) is not null)
+        if (context.ReadQueue(out byte[] queue) is not null)
             return Outcomes.Refused(ResultCode.QueueNotFound);
         return await context.RespondAsync(
             context.Services.Queues.DeleteAsync(context.Caller, queue, isForced),

@@ -63,7 +63,7 @@ internal static class ScheduleEndpoints
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.TryReadConsistency(out ReadConsistency consistency) is { } error)
+        if (context.ReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
         byte[] name = NameOf(context);
         ReadOutcome[] reads = await context.Services.Schedules.ReadAsync(context.Caller, name, consistency);
@@ -123,7 +123,7 @@ internal static class ScheduleEndpoints
     {
         if (await context.ReceiveNoFieldsAsync() is { } receiveError)
             return receiveError;
-        if (context.TryReadKey(out IdempotencyKey? key) is { } keyError)
+        if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name))

@@ -131,7 +131,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// <summary>
     /// Reads the request's idempotency key, which is null if the client sent none. Call this after the body has been received.
     /// </summary>
-    public Problem? TryReadKey(out IdempotencyKey? key)
+    public Problem? ReadKey(out IdempotencyKey? key)
     {
         key = null;
         if (!http.Request.Headers.TryGetValue(IdempotencyKey.HeaderName, out var values))
@@ -143,7 +143,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     /// <summary>Reads <c>?consistency=</c> and rejects any other query parameter.</summary>
-    public Problem? TryReadConsistency(out ReadConsistency consistency)
+    public Problem? ReadConsistency(out ReadConsistency consistency)
     {
         var query = new QueryParameters(http.Request);
         consistency = query.Consistency();
@@ -151,7 +151,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     /// <summary>Reads the queue name from the URL. Returns a problem if the name is invalid.</summary>
-    public Problem? TryReadQueue(out byte[] queue)
+    public Problem? ReadQueue(out byte[] queue)
     {
         queue = System.Text.Encoding.UTF8.GetBytes(http.Request.RouteValues["queue"] as string ?? "");
         return QueueName.IsValid(queue) ? null : Problem.Invalid($"{LeaseRequest.NameRule}.");

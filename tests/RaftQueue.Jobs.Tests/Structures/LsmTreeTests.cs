@@ -55,7 +55,7 @@ public sealed class LsmTreeTests
 
     private static void AssertSamePrefix(SortedSet<TreeEntry> model, LsmTree tree, long time, int max)
     {
-        TreeEntry[] expected = [.. model.TakeWhile(e => e.Time <= time).Take(max)];
+        TreeEntry[] expected = [.. model.TakeWhile(e => e.Major <= time).Take(max)];
         var copied = new TreeEntry[max];
         int copyCount = Math.Min(expected.Length, PageStore.MaxPrefetchedPages);
         Assert.Equal(copyCount, tree.CopyThrough(time, copied));

@@ -42,8 +42,8 @@ public sealed class OrderedTreeTests
                     TreeEntry expected = model.GetViewBetween(entry, Entry(range)).FirstOrDefault(e => e != entry);
                     Assert.Equal(expected, next);
                     Assert.Equal(found, expected != default);
-                    var through = new TreeEntry(entry.Time, TreeEntry.MaxSequence, TreeEntry.MaxValue);
-                    found = tree.TryLastThrough(entry.Time, out TreeEntry last);
+                    var through = new TreeEntry(entry.Major, TreeEntry.MaxMinor, TreeEntry.MaxValue);
+                    found = tree.TryLastThrough(entry.Major, out TreeEntry last);
                     expected = model.GetViewBetween(default, through).Max;
                     Assert.Equal(expected, last);
                     Assert.Equal(found, model.Contains(expected));
@@ -67,8 +67,8 @@ public sealed class OrderedTreeTests
                 if (step % 500 == 0)
                 {
                     int max = random.Below(2_000);
-                    Assert.Equal(Math.Min(max, model.Count(e => e.Time <= entry.Time)), tree.CountThrough(entry.Time, max));
-                    var end = new TreeEntry(entry.Time + 50, 0, 0);
+                    Assert.Equal(Math.Min(max, model.Count(e => e.Major <= entry.Major)), tree.CountThrough(entry.Major, max));
+                    var end = new TreeEntry(entry.Major + 50, 0, 0);
                     Assert.Equal(
                         Math.Min(max, model.Count(e => !e.IsBefore(entry) && e.IsBefore(end))),
                         tree.CountBetween(entry, end, max)
@@ -80,7 +80,7 @@ public sealed class OrderedTreeTests
             }
 
             Assert.Equal(model.Count, tree.Count);
-            foreach (TreeEntry entry in model.OrderBy(e => SplitMix64.Mix((ulong)e.Time ^ (ulong)e.Sequence ^ (ulong)e.Value)))
+            foreach (TreeEntry entry in model.OrderBy(e => SplitMix64.Mix((ulong)e.Major ^ (ulong)e.Minor ^ (ulong)e.Value)))
                 Assert.True(tree.Remove(entry));
             Assert.False(tree.TryFirst(out _));
             TestPages.AssertOnlyHeaderLeft(pages, OrderedTree.HeaderSize);
@@ -126,7 +126,7 @@ public sealed class OrderedTreeTests
         var taken = new TreeEntry[max];
         int removed = 0;
         while (removed < max && tree.TryFirst(out TreeEntry first))
-            removed += tree.TakeRun(first, new TreeEntry(TreeEntry.MaxTime, 0, 0), taken.AsSpan(removed));
+            removed += tree.TakeRun(first, new TreeEntry(TreeEntry.MaxMajor, 0, 0), taken.AsSpan(removed));
         return removed;
     }
 
@@ -185,7 +185,7 @@ public sealed class OrderedTreeTests
     {
         using PageStore pages = TestPages.Create();
         OrderedTree tree = Open(pages);
-        var last = new TreeEntry(TreeEntry.MaxTime, TreeEntry.MaxSequence, TreeEntry.MaxValue);
+        var last = new TreeEntry(TreeEntry.MaxMajor, TreeEntry.MaxMinor, TreeEntry.MaxValue);
         Assert.True(tree.Insert(last));
         Assert.True(tree.Insert(default));
         Assert.False(tree.Insert(last));
@@ -194,9 +194,9 @@ public sealed class OrderedTreeTests
         Assert.True(tree.TryNext(default, out TreeEntry next));
         Assert.Equal(last, next);
         Assert.False(tree.TryNext(last, out _));
-        Assert.Throws<InvariantViolationException>(() => tree.Insert(new TreeEntry(TreeEntry.MaxTime + 1, 0, 0)));
+        Assert.Throws<InvariantViolationException>(() => tree.Insert(new TreeEntry(TreeEntry.MaxMajor + 1, 0, 0)));
         Assert.Throws<InvariantViolationException>(() => tree.Insert(new TreeEntry(-1, 0, 0)));
-        Assert.Throws<InvariantViolationException>(() => tree.Insert(new TreeEntry(0, TreeEntry.MaxSequence + 1, 0)));
+        Assert.Throws<InvariantViolationException>(() => tree.Insert(new TreeEntry(0, TreeEntry.MaxMinor + 1, 0)));
         Assert.Throws<InvariantViolationException>(() => tree.Insert(new TreeEntry(0, 0, TreeEntry.MaxValue + 1)));
     }
 

@@ -8,7 +8,7 @@ internal sealed class TreeOrder : IComparer<TreeEntry>
     public static readonly TreeOrder Instance = new();
 
     public static int Compare(TreeEntry left, TreeEntry right) =>
-        (left.Time, left.Sequence, left.Value).CompareTo((right.Time, right.Sequence, right.Value));
+        (left.Major, left.Minor, left.Value).CompareTo((right.Major, right.Minor, right.Value));
 
     int IComparer<TreeEntry>.Compare(TreeEntry left, TreeEntry right) => Compare(left, right);
 }

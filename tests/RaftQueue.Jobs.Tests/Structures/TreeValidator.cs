@@ -104,7 +104,7 @@ internal sealed class TreeValidator
         long low = bytes[16] | ((long)bytes[17] << 8) | ((long)bytes[18] << 16);
         return new TreeEntry(
             (long)(number >> 80),
-            (long)(number >> 24) & TreeEntry.MaxSequence,
+            (long)(number >> 24) & TreeEntry.MaxMinor,
             ((long)(number & 0xFFFFFF) << 24) | low
         );
     }

@@ -21,7 +21,7 @@ public sealed record ModelLog(long Dropped, IReadOnlyList<ModelLog.Line> Lines)
 
     public static ModelLog Decode(ReadOnlySpan<byte> encoded)
     {
-        Require.Readable(LogView.TryRead(encoded, out LogView log));
+        Require.Readable(JobLogView.TryRead(encoded, out JobLogView log));
         return new ModelLog(log.Dropped, DecodeLines(log.Lines));
     }
 

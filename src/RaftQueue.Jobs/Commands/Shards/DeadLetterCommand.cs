@@ -33,7 +33,7 @@ public ref struct DeadLetterCommand
     public MessagePackReader Attempts;
     public JobSpec Job;
 
-    /// <summary>The dead job's <see cref="LogView"/>, or empty if it has no log.</summary>
+    /// <summary>The dead job's <see cref="JobLogView"/>, or empty if it has no log.</summary>
     public ReadOnlySpan<byte> Log;
 
     public static void WriteStart(
@@ -97,7 +97,7 @@ public ref struct DeadLetterCommand
             && JobSpec.TryRead(ref reader, out read.Job)
             && read.Job.DependsOn.IsEmpty
             && (reader.TryReadAbsent(ref contentRest) || reader.TryReadRaw(out read.Log))
-            && LogView.TryRead(read.Log, out _)
+            && JobLogView.TryRead(read.Log, out _)
             && reader.TryEndRecord(contentRest)
             && reader.TryEndRecord(rest);
         command = read;

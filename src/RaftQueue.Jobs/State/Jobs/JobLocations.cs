@@ -25,7 +25,7 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly RecordSlab _slots = new(pages, headerPage, headerOffset, LocationSize);
 
-    // Location updates that have not been flushed yet. Each entry's Time is the slot, and its Value is the location.
+    // Location updates that have not been flushed yet. Each entry holds a slot and its new location.
     private readonly OrderedTree _recent = new(pages, headerPage, headerOffset + RecentField);
 
     // A direct-mapped cache of recent lookups, indexed by the slot's low bits. It helps because a job is typically looked up
@@ -117,14 +117,14 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     private static long PackLocation(BlobRef location) => location.Page | ((long)location.Cell << 32);
 
     private static BlobRef LocationOf(in TreeEntry entry) =>
-        BlobRef.InCell((uint)entry.Value, (int)(entry.Value >> 32), (int)entry.Sequence);
+        BlobRef.InCell((uint)entry.Value, (int)(entry.Value >> 32), (int)entry.Minor);
 
     private bool TryFindRecent(long slot, out TreeEntry entry)
     {
         entry = default;
-        return slot is > 0 and <= TreeEntry.MaxTime
+        return slot is > 0 and <= TreeEntry.MaxMajor
             && _recent.TryNext(new TreeEntry(slot, 0, 0), out entry)
-            && entry.Time == slot;
+            && entry.Major == slot;
     }
 
     private bool TryGetRecent(long slot, out BlobRef location)
@@ -150,14 +150,14 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     /// </summary>
     private void FlushNextPage()
     {
-        var after = new TreeEntry(_header.GetInt64(NextField), TreeEntry.MaxSequence, TreeEntry.MaxValue);
+        var after = new TreeEntry(_header.GetInt64(NextField), TreeEntry.MaxMinor, TreeEntry.MaxValue);
         if (!_recent.TryNext(after, out TreeEntry next) && !_recent.TryFirst(out next))
             return;
         Span<TreeEntry> moving = stackalloc TreeEntry[MaxFlushedEntries];
-        moving = moving[.._recent.TakeRun(next, new TreeEntry(_slots.EndOfPage(next.Time), 0, 0), moving)];
+        moving = moving[.._recent.TakeRun(next, new TreeEntry(_slots.EndOfPage(next.Major), 0, 0), moving)];
         foreach (ref readonly TreeEntry entry in moving)
-            _slots.Write(entry.Time, LocationOf(entry));
-        _header.SetInt64(NextField, moving[^1].Time);
+            _slots.Write(entry.Major, LocationOf(entry));
+        _header.SetInt64(NextField, moving[^1].Major);
         if (_cache.Length < MaxCacheSize && _slots.Count > _cache.Length * 64L)
             _cache = new CacheEntry[_cache.Length * 4];
     }

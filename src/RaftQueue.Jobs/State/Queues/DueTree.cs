@@ -19,7 +19,7 @@ internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
     public LsmTree Entries => tree;
 
     /// <summary>Returns whether any scheduled job has reached its due time but has not been made ready yet.</summary>
-    public bool HasDue(long now) => _head.Sequence != 0 && _head.Time <= now;
+    public bool HasDue(long now) => _head.Minor != 0 && _head.Major <= now;
 
     /// <summary>
     /// Adds a job that is not in the tree yet. <paramref name="isLarge"/> is true if the shard holds enough data that merging
@@ -29,7 +29,7 @@ internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
     {
         var entry = new TreeEntry(time, (long)sequence, slot);
         tree.Insert(entry, isLarge);
-        if (_head.Sequence == 0 || entry.IsBefore(_head))
+        if (_head.Minor == 0 || entry.IsBefore(_head))
             MoveHead(timers, entry);
     }
 
@@ -46,10 +46,10 @@ internal sealed class DueTree(LsmTree tree, PageNumber queue, bool isRetry)
     private void MoveHead(Timers timers, in TreeEntry head)
     {
         long value = ((long)queue.Value << 1) | (isRetry ? 1L : 0L);
-        if (_head.Sequence != 0)
-            timers.Remove(TimerKind.Due, _head.Time, (ulong)_head.Sequence, value);
+        if (_head.Minor != 0)
+            timers.Remove(TimerKind.Due, _head.Major, (ulong)_head.Minor, value);
         _head = head;
-        if (head.Sequence != 0)
-            timers.Insert(TimerKind.Due, head.Time, (ulong)head.Sequence, value);
+        if (head.Minor != 0)
+            timers.Insert(TimerKind.Due, head.Major, (ulong)head.Minor, value);
     }
 }

@@ -25,7 +25,7 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     public bool HasCapacity(long group, int concurrency) =>
         _holders.CountBetween(
             new TreeEntry(group, 0, 0),
-            new TreeEntry(group, TreeEntry.MaxSequence, TreeEntry.MaxValue),
+            new TreeEntry(group, TreeEntry.MaxMinor, TreeEntry.MaxValue),
             concurrency
         ) < concurrency;
 
@@ -46,7 +46,7 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
 
     /// <summary>Returns the record slot of the first job in the group's wait list, or 0 if the list is empty.</summary>
     public long FirstWaiting(long group) =>
-        _waiting.TryNext(new TreeEntry(group, 0, 0), out TreeEntry first) && first.Time == group ? first.Value : 0;
+        _waiting.TryNext(new TreeEntry(group, 0, 0), out TreeEntry first) && first.Major == group ? first.Value : 0;
 
     /// <summary>
     /// Advances to the group's next job that holds a group slot or, if <paramref name="waits"/> is true, is waiting for one.
@@ -55,7 +55,7 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     public bool TryNextOf(long group, ref TreeEntry at, bool waits)
     {
         TreeEntry after = at == default ? new TreeEntry(group, 0, 0) : at;
-        return (waits ? _waiting : _holders).TryNext(after, out at) && at.Time == group;
+        return (waits ? _waiting : _holders).TryNext(after, out at) && at.Major == group;
     }
 
     /// <summary>

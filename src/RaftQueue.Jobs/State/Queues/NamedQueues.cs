@@ -26,7 +26,7 @@ internal sealed class NamedQueues(ShardState state, OrderedTree references)
             return false;
         long hash = HashOf(queue);
         return state.Schedules.NamesQueue(hash)
-            || (references.TryNext(new TreeEntry(hash, 0, 0), out TreeEntry first) && first.Time == hash);
+            || (references.TryNext(new TreeEntry(hash, 0, 0), out TreeEntry first) && first.Major == hash);
     }
 
     /// <summary>Creates a queue that has just been named, unless it exists or the table of queues is full.</summary>

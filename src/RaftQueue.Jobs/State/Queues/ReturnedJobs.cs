@@ -39,7 +39,7 @@ internal sealed class ReturnedJobs(PageStore pages, PageNumber queue, int header
         if (Count == 0)
             return 0;
         long before = TimeOf(priority, dueAt: 0);
-        bool isFound = _tree.TryNext(new TreeEntry(before, 0, 0), out TreeEntry first) && first.Time <= before + LatestDue;
+        bool isFound = _tree.TryNext(new TreeEntry(before, 0, 0), out TreeEntry first) && first.Major <= before + LatestDue;
         return isFound ? first.Value : 0;
     }
 

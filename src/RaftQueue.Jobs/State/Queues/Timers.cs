@@ -16,7 +16,7 @@ internal sealed class Timers(OrderedTree tree)
     /// <summary>
     /// The due time of timers that never fire. Such a timer only marks something that is waiting for delivery to another shard.
     /// </summary>
-    public const long Never = TreeEntry.MaxTime;
+    public const long Never = TreeEntry.MaxMajor;
 
     private static readonly TreeEntry BeforeMessages = Entry(TimerKind.Message, Never, 0, 0);
 
@@ -29,7 +29,7 @@ internal sealed class Timers(OrderedTree tree)
     public long MessageCount { get; private set; }
 
     /// <summary>The time of the earliest timer in Unix milliseconds, or <c>long.MaxValue</c> if there is none.</summary>
-    public long NextMs => Tree.TryFirst(out TreeEntry first) && first.Time != Never ? first.Time : long.MaxValue;
+    public long NextMs => Tree.TryFirst(out TreeEntry first) && first.Major != Never ? first.Major : long.MaxValue;
 
     /// <summary>The tree that stores the timers. Accessing it first applies all buffered insertions and removals.</summary>
     private OrderedTree Tree
@@ -142,12 +142,12 @@ internal sealed class Timers(OrderedTree tree)
     public bool HasMessage(ulong number)
     {
         TreeEntry key = Entry(TimerKind.Message, Never, number, 0);
-        return Tree.TryNext(key, out TreeEntry found) && found.Sequence == key.Sequence;
+        return Tree.TryNext(key, out TreeEntry found) && found.Minor == key.Minor;
     }
 
     /// <summary>Whether the outbox has a message with this number or a lower one.</summary>
     public bool HasMessageThrough(ulong number) =>
-        Tree.TryNext(BeforeMessages, out TreeEntry oldest) && (ulong)(oldest.Sequence & SequenceMask) <= number;
+        Tree.TryNext(BeforeMessages, out TreeEntry oldest) && (ulong)(oldest.Minor & SequenceMask) <= number;
 
     /// <summary>Finds the first timer that sorts after <c>after</c>, which does not have to be in the tree.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry entry) => Tree.TryNext(after, out entry);
@@ -157,9 +157,9 @@ internal sealed class Timers(OrderedTree tree)
     {
         kind = TimerKind.None;
         // Usually no timer is due, in which case the pending changes need not be flushed.
-        if (_earliestPendingInsert > now && !(tree.TryFirst(out entry) && entry.Time <= now))
+        if (_earliestPendingInsert > now && !(tree.TryFirst(out entry) && entry.Major <= now))
             return false;
-        if (!(Tree.TryFirst(out entry) && entry.Time <= now))
+        if (!(Tree.TryFirst(out entry) && entry.Major <= now))
             return false;
         kind = KindOf(entry);
         return true;
@@ -171,14 +171,14 @@ internal sealed class Timers(OrderedTree tree)
     /// </summary>
     public bool TryRecent(long now, out TreeEntry entry) =>
         Tree.TryLastThrough(now, out entry)
-        && entry.Time > now - JobLimits.RecentTimerMs
+        && entry.Major > now - JobLimits.RecentTimerMs
         && tree.TryFirst(out TreeEntry first)
-        && (entry.Time != first.Time || KindOf(entry) != KindOf(first));
+        && (entry.Major != first.Major || KindOf(entry) != KindOf(first));
 
     /// <summary>Copies the earliest due timers and returns their number.</summary>
     public int CopyDue(long now, Span<TreeEntry> into) => Tree.CopyThrough(now, into);
 
-    public static TimerKind KindOf(in TreeEntry entry) => (TimerKind)(entry.Sequence >> KindShift);
+    public static TimerKind KindOf(in TreeEntry entry) => (TimerKind)(entry.Minor >> KindShift);
 
     private static TreeEntry Entry(TimerKind kind, long time, ulong sequence, long value)
     {

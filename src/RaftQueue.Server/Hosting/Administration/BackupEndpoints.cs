@@ -39,7 +39,7 @@ internal static class BackupEndpoints
 
     private static async Task<Problem?> CheckpointAsync(RequestContext context)
     {
-        Problem? error = await context.ReceiveNoFieldsAsync() ?? context.TryReadKey(out _);
+        Problem? error = await context.ReceiveNoFieldsAsync() ?? context.ReadKey(out _);
         if (error is not null)
             return error;
         context.ReleaseScratch();

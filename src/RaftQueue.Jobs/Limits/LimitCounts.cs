@@ -44,10 +44,10 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
         if (before == 0)
             _values.Insert(EntryOf(limit, Field.NameBlob, (long)blobs.Write(name).Value));
         else
-            _ranking.Remove(new TreeEntry(0, TreeEntry.MaxSequence - before, limit));
+            _ranking.Remove(new TreeEntry(0, TreeEntry.MaxMinor - before, limit));
         if (after > 0)
         {
-            _ranking.Insert(new TreeEntry(0, TreeEntry.MaxSequence - after, limit));
+            _ranking.Insert(new TreeEntry(0, TreeEntry.MaxMinor - after, limit));
             return;
         }
 
@@ -64,7 +64,7 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
             var blob = new BlobRef((ulong)Get(next.Value, Field.NameBlob));
             byte[] name = new byte[blobs.Length(blob)];
             blobs.Read(blob, name);
-            yield return (name, TreeEntry.MaxSequence - next.Sequence);
+            yield return (name, TreeEntry.MaxMinor - next.Minor);
         }
     }
 
@@ -72,10 +72,8 @@ internal sealed class LimitCounts(PageStore pages, PageNumber queue, int headerO
         new(limit, ((long)field << 32) | (value >>> 32), (uint)value);
 
     private long Get(long limit, Field field) =>
-        _values.TryNext(EntryOf(limit, field, 0), out TreeEntry entry)
-        && entry.Time == limit
-        && entry.Sequence >> 32 == (long)field
-            ? (entry.Sequence << 32) | entry.Value
+        _values.TryNext(EntryOf(limit, field, 0), out TreeEntry entry) && entry.Major == limit && entry.Minor >> 32 == (long)field
+            ? (entry.Minor << 32) | entry.Value
             : 0;
 
     private long Add(long limit, Field field, long jobs)

@@ -12,9 +12,9 @@ internal sealed partial class LimitUses
     {
         for (TreeEntry last = default; _index.TryNext(last, out TreeEntry next); last = next)
         {
-            if (next.Sequence >= FirstShard)
+            if (next.Minor >= FirstShard)
                 _index.Remove(next);
-            if (next.Sequence != 0)
+            if (next.Minor != 0)
                 continue;
             LimitUse use = _slab.Read<LimitUse>(next.Value);
             // A permit whose use was never reported may have started a job, so it counts against the rate.
@@ -23,7 +23,7 @@ internal sealed partial class LimitUses
             (use.Lent, use.Unreported, use.Borrowed, use.Spare, use.Started, use.Requested) = (0, 0, 0, 0, 0, 0);
             use.AwaitsResponse = false;
             _slab.Write(next.Value, use);
-            ScheduleCheck(next.Time, next.Value, now);
+            ScheduleCheck(next.Major, next.Value, now);
         }
     }
 }

@@ -22,10 +22,10 @@ internal sealed class UnmetDependencies(OrderedTree tree)
     {
         long key = Dependencies.Key(dependent);
         record = 0;
-        if (tree.Count == 0 || !tree.TryNext(new TreeEntry(key, 0, 0), out TreeEntry first) || first.Time != key)
+        if (tree.Count == 0 || !tree.TryNext(new TreeEntry(key, 0, 0), out TreeEntry first) || first.Major != key)
             return UnmetDependency.None;
         record = first.Value;
-        return (UnmetDependency)(first.Sequence >> ReasonShift);
+        return (UnmetDependency)(first.Minor >> ReasonShift);
     }
 
     /// <summary>Returns whether any dependency whose record has a number in this range is unmet for this reason.</summary>

@@ -7,7 +7,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Moves jobs to another queue. Each job is cancelled and recreated there, either atomically or through the <see cref="Outbox"/>.
+/// Moves jobs to another queue. Each job is cancelled and recreated there, either atomically or through
+/// <see cref="ShardMessages"/>.
 /// The destination's limits never reject a moved job, so that none is lost in transit.
 /// </summary>
 internal sealed class MovedJobs(

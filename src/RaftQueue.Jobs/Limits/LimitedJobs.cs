@@ -40,7 +40,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             job.Previous = ++queue.Record.LastTurn;
         queue.Record.ReadyLimited++;
         TreeEntry entry = EntryOf(job, slot);
-        bool hasFirst = queue.Limited.TryFirst(entry.Time, out TreeEntry first);
+        bool hasFirst = queue.Limited.TryFirst(entry.Major, out TreeEntry first);
         queue.Limited.Add(entry);
         CountReady(queue, job, 1);
         if (hasFirst && first.IsBefore(entry))
@@ -57,7 +57,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     public void Leave(QueueState queue, long slot, ref JobRecord job)
     {
         TreeEntry entry = EntryOf(job, slot);
-        bool wasFirst = queue.Limited.TryFirst(entry.Time, out TreeEntry first) && first == entry;
+        bool wasFirst = queue.Limited.TryFirst(entry.Major, out TreeEntry first) && first == entry;
         bool wasOpen = wasFirst && Close(queue, entry, job);
         queue.Limited.Remove(entry);
         if (wasFirst)
@@ -66,7 +66,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         queue.Record.ReadyLimited--;
         job.Previous = 0L;
         job.Clear(JobFlags.Returned);
-        if (wasFirst && queue.Limited.TryFirst(entry.Time, out TreeEntry next))
+        if (wasFirst && queue.Limited.TryFirst(entry.Major, out TreeEntry next))
             OpenOrHold(queue, next, _jobs.Load(next.Value));
         if (wasOpen)
             OpenSuccessors(queue, job);
@@ -179,7 +179,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         for (long from = 0; queue.Record.ReadyLimited > 0 && queue.Limited.TryFirstFrom(from, out TreeEntry first); )
         {
             oldest = Math.Min(oldest ?? long.MaxValue, _jobs.Load(first.Value).RunAt);
-            from = ((first.Sequence >> TurnBits) + 1) << TurnBits;
+            from = ((first.Minor >> TurnBits) + 1) << TurnBits;
         }
 
         return oldest;

@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs;
 
 /// <summary>A job's log, as it is stored and read: <c>[ dropped, [ line, … ] ; calls ]</c>.</summary>
-public ref struct LogView
+public ref struct JobLogView
 {
     internal const int RequiredFields = 2;
 
@@ -17,7 +17,7 @@ public ref struct LogView
     public ReadOnlySpan<byte> Calls;
 
     /// <summary>Reads and validates a log. An empty span is an empty log.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> encoded, out LogView log)
+    public static bool TryRead(ReadOnlySpan<byte> encoded, out JobLogView log)
     {
         log = default;
         var reader = new MessagePackReader(encoded);

@@ -104,7 +104,7 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         }
 
         bool hasNext = queue.TryNext(record.Stage, record.Position, out TreeEntry next);
-        (slot, record.AfterTime, record.AfterSequence) = (next.Value, next.Time, (ulong)next.Sequence);
+        (slot, record.AfterTime, record.AfterSequence) = (next.Value, next.Major, (ulong)next.Minor);
         return hasNext;
     }
 }

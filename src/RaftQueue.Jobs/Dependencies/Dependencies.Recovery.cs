@@ -24,7 +24,7 @@ internal sealed partial class Dependencies
             if (!link.IsRemote || exists(link.Shard, link.Dependent))
                 continue;
             _links.Remove(next);
-            Release(next.Time);
+            Release(next.Major);
         }
     }
 }

@@ -129,7 +129,7 @@ internal sealed partial class LimitUses
         if (report.Requested == 0)
             return;
         var request = new TreeEntry(limit, FirstShard + report.From.Value, report.Requested);
-        if (TryFindWaiting(limit, request.Sequence - 1, out TreeEntry earlier) && earlier.Sequence == request.Sequence)
+        if (TryFindWaiting(limit, request.Minor - 1, out TreeEntry earlier) && earlier.Minor == request.Minor)
         {
             _index.Remove(earlier);
             _index.Insert(request with { Value = Math.Min(int.MaxValue, earlier.Value + request.Value) });
@@ -156,8 +156,8 @@ internal sealed partial class LimitUses
         if (state.Limits.For(name)?.Rate is { } rate)
             AddDebt(ref use, rate, permits, now);
         _slab.Write(slot, use);
-        Send(new ShardId((ushort)(request.Sequence - FirstShard)), new LimitPermitCommand { Name = name, Lent = permits });
-        ScheduleCheck(request.Time, slot, now);
+        Send(new ShardId((ushort)(request.Minor - FirstShard)), new LimitPermitCommand { Name = name, Lent = permits });
+        ScheduleCheck(request.Major, slot, now);
     }
 
     /// <summary>

@@ -168,13 +168,13 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     {
         for (TreeEntry last = default; _index.TryNext(last, out TreeEntry next); last = next)
         {
-            if (next.Sequence != 0)
+            if (next.Minor != 0)
                 continue;
             LimitUse use = _slab.Read<LimitUse>(next.Value);
             if (use.Claim != default)
                 _slab.Write(next.Value, use with { Claim = default });
-            if (Holds(next.Time))
-                ScheduleCheck(next.Time, next.Value, now);
+            if (Holds(next.Major))
+                ScheduleCheck(next.Major, next.Value, now);
         }
     }
 
@@ -185,7 +185,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     public Offer OnTimer(in TreeEntry timer, long now)
     {
         long slot = timer.Value;
-        long limit = timer.Sequence & TreeEntry.MaxTime;
+        long limit = timer.Minor & TreeEntry.MaxMajor;
         LimitUse use = _slab.Read<LimitUse>(slot);
         byte[] name = NameOf(use);
         state.Timers.Remove(timer);
@@ -201,7 +201,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             waits
             && free <= 0
             && use.Claim.ReservesSlot
-            && (waiting.Sequence >= FirstShard || TryFindWaiting(limit, FirstShard - 1, out waiting))
+            && (waiting.Minor >= FirstShard || TryFindWaiting(limit, FirstShard - 1, out waiting))
             && LacksEarlierPermit(use.Claim, name, now)
         )
         {
@@ -214,16 +214,16 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             return offer;
         }
 
-        _slab.Write(slot, use with { LastOffered = waiting.Sequence });
+        _slab.Write(slot, use with { LastOffered = waiting.Minor });
         _index.Remove(waiting);
-        if (waiting.Sequence >= FirstShard)
+        if (waiting.Minor >= FirstShard)
         {
             Lend(slot, name, waiting, free, now);
             return offer;
         }
 
         ScheduleCheck(limit, slot, TryFindWaiting(limit, FirstShard - 1, out _) ? now + OwnTurnMs : now);
-        return offer with { Queue = new PageNumber((uint)waiting.Sequence), IsWholeQueue = waiting.Value == 1 };
+        return offer with { Queue = new PageNumber((uint)waiting.Minor), IsWholeQueue = waiting.Value == 1 };
     }
 
     /// <summary>
@@ -260,12 +260,12 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     /// <summary>Finds the next queue or shard that is waiting for a permit.</summary>
     private bool TryFindWaiting(long limit, long after, out TreeEntry waiting) =>
-        _index.TryNext(new TreeEntry(limit, after, TreeEntry.MaxValue), out waiting) && waiting.Time == limit;
+        _index.TryNext(new TreeEntry(limit, after, TreeEntry.MaxValue), out waiting) && waiting.Major == limit;
 
     private bool TryFind(long limit, out long slot)
     {
         bool isFound =
-            _index.TryNext(new TreeEntry(limit, 0, 0), out TreeEntry entry) && entry.Time == limit && entry.Sequence == 0;
+            _index.TryNext(new TreeEntry(limit, 0, 0), out TreeEntry entry) && entry.Major == limit && entry.Minor == 0;
         slot = isFound ? entry.Value : 0;
         return isFound;
     }

@@ -55,7 +55,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     /// Returns the tree key for a job: the lower 48 bits of its sequence number. Keys do not collide, because two sequence
     /// numbers that are 2^48 apart are never in use at the same time.
     /// </summary>
-    public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxTime);
+    public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxMajor);
 
     /// <summary>Whether any job, of this shard or another, depends on this job or is about to.</summary>
     public bool HasDependents(ulong sequence) => TryFirstIndexed(sequence, out _);
@@ -288,7 +288,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     /// </summary>
     public bool TryNextLink(long slot, ref DependencyLink link)
     {
-        bool isFound = _links.TryNext(link.Entry with { Time = slot }, out TreeEntry next) && next.Time == slot;
+        bool isFound = _links.TryNext(link.Entry with { Major = slot }, out TreeEntry next) && next.Major == slot;
         link = new DependencyLink(next);
         return isFound;
     }
@@ -356,7 +356,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     /// <summary>Returns a stored copy of a result. The copy cannot be shared if a different result has the same hash.</summary>
     private (BlobRef Blob, long Hash, bool IsShared) FindOrWriteResult(ReadOnlySpan<byte> result)
     {
-        long hash = (long)(StableHash.Hash64(result) & TreeEntry.MaxTime);
+        long hash = (long)(StableHash.Hash64(result) & TreeEntry.MaxMajor);
         if (!TryFindResult(hash, out long slot))
             return (blobs.Write(result), hash, true);
         return result.SequenceEqual(ReadResult(this[slot]))
@@ -366,7 +366,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
 
     private bool TryFindResult(long hash, out long slot)
     {
-        bool isFound = _results.TryNext(new TreeEntry(hash, 0, 0), out TreeEntry first) && first.Time == hash;
+        bool isFound = _results.TryNext(new TreeEntry(hash, 0, 0), out TreeEntry first) && first.Major == hash;
         slot = first.Value;
         return isFound;
     }
@@ -375,7 +375,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
 
     private bool TryFind(ulong sequence, DependencyIndexing indexing, out long slot)
     {
-        bool isFound = TryFirstIndexed(sequence, out TreeEntry first) && first.Sequence == (long)indexing;
+        bool isFound = TryFirstIndexed(sequence, out TreeEntry first) && first.Minor == (long)indexing;
         slot = first.Value;
         return isFound;
     }
@@ -383,7 +383,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     private bool TryFirstIndexed(ulong sequence, out TreeEntry first)
     {
         first = default;
-        return _index.Count > 0 && _index.TryNext(new TreeEntry(Key(sequence), 0, 0), out first) && first.Time == Key(sequence);
+        return _index.Count > 0 && _index.TryNext(new TreeEntry(Key(sequence), 0, 0), out first) && first.Major == Key(sequence);
     }
 
     private static TreeEntry IndexEntry(long slot, in DependencyRecord record) =>

@@ -52,7 +52,7 @@ internal sealed class JobSelection(PageStore pages, PageNumber headerPage)
     private static TreeEntry KeyOf(in Entry entry) =>
         new(0, ((long)entry.Sequence << 1) | (entry.IsSelected ? 1L : 0L), entry.Slot);
 
-    private static Entry EntryOf(in TreeEntry key) => new((ulong)key.Sequence >> 1, key.Value, (key.Sequence & 1) != 0);
+    private static Entry EntryOf(in TreeEntry key) => new((ulong)key.Minor >> 1, key.Value, (key.Minor & 1) != 0);
 
     /// <summary>
     /// A job that a bulk operation's scan has recorded. <c>IsSelected</c> indicates whether the operation must process the job.

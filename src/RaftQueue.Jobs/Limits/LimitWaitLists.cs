@@ -91,13 +91,13 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     public void Add(in TreeEntry job)
     {
         Invariant.That(_waitLists.Insert(job), "a job is added to its wait list only once");
-        _ordered.Insert(job with { Time = AllJobs });
+        _ordered.Insert(job with { Major = AllJobs });
     }
 
     public void Remove(in TreeEntry job)
     {
         Invariant.That(_waitLists.Remove(job), "a ready job with limits is in its wait list");
-        _ordered.Remove(job with { Time = AllJobs });
+        _ordered.Remove(job with { Major = AllJobs });
     }
 
     /// <summary>
@@ -105,15 +105,15 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     /// </summary>
     public void AddHead(in TreeEntry job, bool hasSeveralLimits)
     {
-        _ordered.Insert(job with { Time = AllHeads });
+        _ordered.Insert(job with { Major = AllHeads });
         if (hasSeveralLimits)
-            _ordered.Insert(job with { Time = HeadsWithSeveralLimits });
+            _ordered.Insert(job with { Major = HeadsWithSeveralLimits });
     }
 
     public void RemoveHead(in TreeEntry job)
     {
-        _ordered.Remove(job with { Time = AllHeads });
-        _ordered.Remove(job with { Time = HeadsWithSeveralLimits });
+        _ordered.Remove(job with { Major = AllHeads });
+        _ordered.Remove(job with { Major = HeadsWithSeveralLimits });
     }
 
     /// <summary>
@@ -122,7 +122,7 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     public IEnumerable<long> Heads(bool withSeveralLimits)
     {
         var last = new TreeEntry(withSeveralLimits ? HeadsWithSeveralLimits : AllHeads, 0, 0);
-        for (; _ordered.TryNext(last, out TreeEntry next) && next.Time == last.Time; last = next)
+        for (; _ordered.TryNext(last, out TreeEntry next) && next.Major == last.Major; last = next)
             yield return next.Value;
     }
 
@@ -131,23 +131,19 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     /// queue's ready jobs that have named limits.
     /// </summary>
     public bool TryFirstFrom(long order, out TreeEntry job) =>
-        _ordered.TryNext(new TreeEntry(AllJobs, order, 0), out job) && job.Time == AllJobs;
+        _ordered.TryNext(new TreeEntry(AllJobs, order, 0), out job) && job.Major == AllJobs;
 
     /// <summary>Returns the numeric ids of the exhausted limits that are holding back at least one wait list.</summary>
     public IEnumerable<long> HoldingLimits()
     {
-        for (
-            TreeEntry last = default;
-            _held.TryNext(last, out TreeEntry row);
-            last = row with { Sequence = TreeEntry.MaxSequence }
-        )
+        for (TreeEntry last = default; _held.TryNext(last, out TreeEntry row); last = row with { Minor = TreeEntry.MaxMinor })
         {
-            yield return row.Time;
+            yield return row.Major;
         }
     }
 
     public bool TryFirst(long waitList, out TreeEntry first) =>
-        _waitLists.TryNext(new TreeEntry(waitList, 0, 0), out first) && first.Time == waitList;
+        _waitLists.TryNext(new TreeEntry(waitList, 0, 0), out first) && first.Major == waitList;
 
     /// <summary>
     /// Finds the job that follows <c>after</c> among the jobs that wait for rate or concurrency limits. Jobs are ordered by the
@@ -155,28 +151,28 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     /// </summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _waitLists.TryNext(after, out next);
 
-    public void Open(in TreeEntry first) => _open.Insert(first with { Time = 0 });
+    public void Open(in TreeEntry first) => _open.Insert(first with { Major = 0 });
 
-    public void Hold(long limit, in TreeEntry first) => _held.Insert(first with { Time = limit });
+    public void Hold(long limit, in TreeEntry first) => _held.Insert(first with { Major = limit });
 
     /// <summary>
     /// Removes a wait list (ready jobs that need the same limits) from the lists that lease requests take jobs from. Returns
     /// false if it was not among them.
     /// </summary>
-    public bool Close(in TreeEntry first) => _open.Remove(first with { Time = 0 });
+    public bool Close(in TreeEntry first) => _open.Remove(first with { Major = 0 });
 
     /// <summary>
     /// Unregisters a wait list (ready jobs that need the same limits) as waiting for a permit from this limit. Returns false if
     /// the list was not waiting for it.
     /// </summary>
-    public bool RemoveHold(long limit, in TreeEntry first) => _held.Remove(first with { Time = limit });
+    public bool RemoveHold(long limit, in TreeEntry first) => _held.Remove(first with { Major = limit });
 
     /// <summary>
-    /// Finds the next job to deliver among the wait lists that are not waiting for an exhausted limit. The <c>Time</c> field of
+    /// Finds the next job to deliver among the wait lists that are not waiting for an exhausted limit. The <c>Major</c> field of
     /// the returned entry is unused.
     /// </summary>
     public bool TryFirstOpen(out TreeEntry first) => _open.TryFirst(out first);
 
     public bool TryFirstHeld(long limit, out TreeEntry first) =>
-        _held.TryNext(new TreeEntry(limit, 0, 0), out first) && first.Time == limit;
+        _held.TryNext(new TreeEntry(limit, 0, 0), out first) && first.Major == limit;
 }

@@ -16,16 +16,16 @@ internal readonly record struct DependencyLink(TreeEntry Entry)
     /// </summary>
     private const long RemoteBit = 1L << 55;
 
-    public bool IsRemote => (Entry.Sequence & RemoteBit) != 0;
+    public bool IsRemote => (Entry.Minor & RemoteBit) != 0;
 
     /// <summary>
     /// The sequence number of the dependent job. If the link instead represents another shard's subscription to the dependency's
     /// status, this is the number of the dependency record in that shard.
     /// </summary>
-    public ulong Dependent => (ulong)(Entry.Sequence & ~RemoteBit) >> 1;
+    public ulong Dependent => (ulong)(Entry.Minor & ~RemoteBit) >> 1;
 
     /// <summary>Whether the dependent job runs even if this dependency fails (<c>onDependencyFailure: run</c>).</summary>
-    public bool RunsAfterFailure => (Entry.Sequence & 1) != 0;
+    public bool RunsAfterFailure => (Entry.Minor & 1) != 0;
 
     public long DependentSlot => Entry.Value;
 
@@ -43,8 +43,8 @@ internal readonly record struct DependencyLink(TreeEntry Entry)
     /// <summary>Returns false if the entry is not a result of <see cref="MarkOf"/>.</summary>
     public static bool TryReadMark(in TreeEntry entry, out ShardId shard, out ulong number)
     {
-        (shard, number) = (new ShardId((ushort)entry.Value), (ulong)(entry.Sequence & ~RemoteBit));
-        return (entry.Sequence & RemoteBit) != 0;
+        (shard, number) = (new ShardId((ushort)entry.Value), (ulong)(entry.Minor & ~RemoteBit));
+        return (entry.Minor & RemoteBit) != 0;
     }
 
     public static DependencyLink OfShard(long record, ShardId shard, ulong number) =>

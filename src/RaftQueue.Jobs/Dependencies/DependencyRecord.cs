@@ -68,14 +68,14 @@ internal struct DependencyRecord
     /// </summary>
     public long ResultHash
     {
-        readonly get => (long)(Version & TreeEntry.MaxTime);
+        readonly get => (long)(Version & TreeEntry.MaxMajor);
         set => Version = (ulong)value;
     }
 
     public TreeEntry LastNotified
     {
         readonly get => new(0, _notifiedSequence, _notifiedValue);
-        set => (_notifiedSequence, _notifiedValue) = (value.Sequence, value.Value);
+        set => (_notifiedSequence, _notifiedValue) = (value.Minor, value.Value);
     }
 
     /// <summary>Whether the job last failed by being cancelled rather than by becoming dead.</summary>

@@ -13,7 +13,7 @@ namespace RaftQueue.Jobs;
 /// keeps a receipt for each message, so redelivery by this leader or the next has no effect. Until its dead letter is
 /// delivered, a dead job does not expire and cannot be retried or acked.
 /// </summary>
-internal sealed class Outbox(
+internal sealed class ShardMessages(
     ShardState state,
     CurrentJobs current,
     DeadLetters letters,

@@ -7,7 +7,7 @@ namespace RaftQueue.Runtime;
 /// <summary>
 /// The state of one shard: its pages, the job store in those pages, and the membership as of the applied index.
 /// </summary>
-internal sealed class ShardState(PageStore pages, JobStore store, MembershipRecord? membership)
+internal sealed class OpenShard(PageStore pages, JobStore store, MembershipRecord? membership)
 {
     public PageStore Pages { get; } = pages;
 

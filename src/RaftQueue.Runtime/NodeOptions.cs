@@ -6,6 +6,8 @@ namespace RaftQueue.Runtime;
 /// <summary>The settings of one node. The code that loads them is responsible for validating them.</summary>
 public sealed record NodeOptions
 {
+    public const long DefaultWalSegmentBytes = 64L * 1024 * 1024;
+
     public required string ClusterId { get; init; }
 
     public required NodeId NodeId { get; init; }
@@ -112,7 +114,7 @@ public sealed record NodeOptions
     /// <summary>A checkpoint is requested when the log has grown by this much since the previous one.</summary>
     public int CheckpointLogMiB { get; init; } = 64;
 
-    public long WalSegmentBytes { get; init; } = 64L * 1024 * 1024;
+    public long WalSegmentBytes { get; init; } = DefaultWalSegmentBytes;
 
     /// <summary>Returns the addresses that replace a member's stored ones, or null if the stored ones apply.</summary>
     internal MemberOptions? MovedMember(NodeId id) => MembersMoved ? Members.FirstOrDefault(member => member.Id == id) : null;

@@ -30,8 +30,9 @@ public sealed class SizeTests
                 .SelectMany(file =>
                     CodeText
                         .Parse(File.ReadAllText(file))
-                        .DescendantNodes()
+                        .DescendantNodes(node => node is not BaseMethodDeclarationSyntax)
                         .OfType<BaseMethodDeclarationSyntax>()
+                        .Where(SpansTooManyLines)
                         .Select(method => (File: Repository.Relative(file), Method: method))
                 )
                 .Select(found =>
@@ -95,4 +96,11 @@ public sealed class SizeTests
                         : ((DelegateDeclarationSyntax)member).Identifier.Text
                 ),
         ];
+
+    /// <summary>A cheap filter that also counts blank lines and comments.</summary>
+    private static bool SpansTooManyLines(SyntaxNode method)
+    {
+        FileLinePositionSpan span = method.GetLocation().GetLineSpan();
+        return span.EndLinePosition.Line - span.StartLinePosition.Line >= MaxMethodLines;
+    }
 }

@@ -80,6 +80,7 @@ internal static class NodeStartup
             Members = [.. options.Members.Select(member => new MemberOptions(new NodeId(member.Id), member.Peer, member.Http))],
             Shards = options.Shards,
             MaxClusterVersion = options.MaxClusterVersion,
+            WalSegmentBytes = options.WalSegmentBytes,
             HeartbeatMs = options.HeartbeatMs,
             ElectionTimeoutMs = options.ElectionTimeoutMs,
             Durability = options.QuorumMemory ? Durability.QuorumMemory : Durability.QuorumFsync,

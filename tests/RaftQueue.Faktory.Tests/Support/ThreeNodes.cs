@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Cli.Tests;
 using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Faktory.Tests.Support;
 
@@ -53,7 +54,7 @@ internal sealed class ThreeNodes : IAsyncDisposable
         }
 
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
-        _hosts[id - 1] = await RaftQueueHost.StartAsync(SettingsReader.Read(configuration), configuration);
+        _hosts[id - 1] = await RaftQueueHost.StartAsync(TestNode.ReadOptions(configuration), configuration);
     }
 
     public async Task StopAsync(int id)

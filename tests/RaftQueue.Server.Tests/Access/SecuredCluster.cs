@@ -89,7 +89,7 @@ public class SecuredCluster : IAsyncLifetime, IAsyncDisposable
         settings["Logging:LogLevel:RaftQueue"] = "Trace";
         settings["Logging:Console:LogLevel:Default"] = "Error";
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
-        ServerOptions options = SettingsReader.Read(configuration) with { MaxClusterVersion = MaxClusterVersion };
+        ServerOptions options = TestNode.ReadOptions(configuration) with { MaxClusterVersion = MaxClusterVersion };
         RaftQueueHost host = _hosts[id - 1] = await RaftQueueHost.StartAsync(options, configuration);
         host.Logging.AddProvider(Log);
         _clients[id - 1] = new HttpClient(new OpenApiValidationHandler(new SocketsHttpHandler { UseCookies = false }))

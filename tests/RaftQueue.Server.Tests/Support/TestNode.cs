@@ -24,6 +24,13 @@ public sealed partial class TestNode : IAsyncLifetime
 
     public HttpClient Http { get; } = new(CreateHandler()) { Timeout = TimeSpan.FromSeconds(60) };
 
+    /// <summary>Reads a test node's settings. Its log segments are just large enough for the largest entry.</summary>
+    public static ServerOptions ReadOptions(IConfiguration configuration) =>
+        SettingsReader.Read(configuration) with
+        {
+            WalSegmentBytes = 18 * 1024 * 1024,
+        };
+
     public async Task InitializeAsync()
     {
         string peer = $"127.0.0.1:{Scratch.FreePorts(1).ToString(CultureInfo.InvariantCulture)}";
@@ -47,7 +54,7 @@ public sealed partial class TestNode : IAsyncLifetime
             settings[name] = value;
         Peer = settings["RaftQueue:Peer"]!;
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
-        _host = await RaftQueueHost.StartAsync(SettingsReader.Read(configuration), configuration);
+        _host = await RaftQueueHost.StartAsync(ReadOptions(configuration), configuration);
         Http.BaseAddress = Host.Address;
         await WaitUntilReadyAsync();
     }

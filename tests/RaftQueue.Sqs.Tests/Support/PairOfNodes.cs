@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Cli.Tests;
 using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests.Support;
 
@@ -38,7 +39,7 @@ internal sealed class PairOfNodes : IAsyncDisposable
         }
 
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
-        _hosts[id - 1] = await RaftQueueHost.StartAsync(SettingsReader.Read(configuration), configuration);
+        _hosts[id - 1] = await RaftQueueHost.StartAsync(TestNode.ReadOptions(configuration), configuration);
         if (id == 1)
             Http.BaseAddress = _hosts[0]!.Address;
     }

@@ -2,6 +2,7 @@ using System.ComponentModel.DataAnnotations;
 using System.Net;
 using RaftQueue.Faktory;
 using RaftQueue.Primitives;
+using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
 using RaftQueue.Transport;
@@ -147,6 +148,9 @@ public sealed record ServerOptions
 
     /// <summary>The newest cluster version that the node supports. It is not a setting; tests lower it.</summary>
     internal byte MaxClusterVersion { get; init; } = ClusterVersions.Newest;
+
+    /// <summary>The size of a log segment. It is not a setting; tests lower it, because a node fills four with zeros.</summary>
+    internal long WalSegmentBytes { get; init; } = NodeOptions.DefaultWalSegmentBytes;
 
     /// <summary>The certificate for clients, which the host loads when it starts, or null without HTTPS.</summary>
     internal HttpsCertificate? HttpsCertificate { get; init; }

@@ -60,14 +60,20 @@ public sealed class LeaseEndTests(SecuredCluster cluster) : IClassFixture<Secure
         await LeaseAsync(queue, leaseMs: 100);
         Assert.Equal("dead", await FinalStateAsync(retried.Id));
 
-        string[] tokens = ["malformed", timedOut.Token, second.Token, retried.Token, first.Token];
+        string source = cluster.NewQueue(0);
+        await Admin.OkAsync($"PUT /v1/queues/{source}", $$"""{"deadLetterQueue":"{{cluster.NewQueue(0)}}"}""");
+        string moved = await EnqueueAsync(source, """{"maxAttempts":1}""");
+        string movedToken = await LeaseAsync(source, leaseMs: 100);
+        Assert.Equal("cancelled", await FinalStateAsync(moved));
+
+        string[] tokens = ["malformed", timedOut.Token, second.Token, retried.Token, first.Token, movedToken];
         string extends = string.Join(',', tokens.Select(token => $$"""{"token":"{{token}}","leaseMs":1000}"""));
         JsonArray results = (await Admin.OkAsync("POST /v1/leases/extend", $$"""{"extends":[{{extends}}]}"""))[
             "results"
         ]!.AsArray();
 
         Assert.All(results, result => Assert.Equal("lease_lost", (string?)result!["status"]));
-        Assert.Equal([null, null, true, null, true], results.Select(result => (bool?)result!["mayFinish"]));
+        Assert.Equal([null, null, true, null, true, null], results.Select(result => (bool?)result!["mayFinish"]));
 
         async Task<(string, string)> ExpireAsync(string name, string fields = "", int leaseMs = 100)
         {

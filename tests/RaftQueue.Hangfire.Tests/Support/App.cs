@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Client;
-using RaftQueue.Client.Tests;
 using JobFilter = Hangfire.Common.JobFilter;
 
 namespace RaftQueue.Hangfire.Tests;

@@ -4,6 +4,7 @@ using RaftQueue.Jobs.Tests.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
 using RaftQueue.Primitives;
+using RaftQueue.TestKit;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;

@@ -1,6 +1,6 @@
-using RaftQueue.Benchmarks;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 

@@ -1,6 +1,7 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Primitives;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
 

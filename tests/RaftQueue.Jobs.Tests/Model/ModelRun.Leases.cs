@@ -1,5 +1,6 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
 

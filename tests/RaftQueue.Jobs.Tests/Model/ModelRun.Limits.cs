@@ -1,4 +1,5 @@
 using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
 

@@ -1,6 +1,7 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Configuration;
-using RaftQueue.Cli.Tests;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 using RaftQueue.Server.Hosting;

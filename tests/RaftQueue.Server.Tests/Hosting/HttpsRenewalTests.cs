@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Configuration;
-using RaftQueue.Cli.Tests;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Tests.Support;
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using RaftQueue.Cli.Tests;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Observability;
 using RaftQueue.Server.Tests.Support;

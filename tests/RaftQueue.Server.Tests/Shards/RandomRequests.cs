@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using RaftQueue.Jobs.Tests.Model;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Server.Tests.Shards;
 

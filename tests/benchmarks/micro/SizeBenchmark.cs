@@ -1,6 +1,7 @@
 using RaftQueue.Jobs;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Benchmarks;
 

@@ -5,6 +5,7 @@ using RaftQueue.MessagePack;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 using RaftQueue.Storage;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Benchmarks;
 

@@ -1,5 +1,4 @@
 using Microsoft.Playwright;
-using RaftQueue.Cli.Tests;
 using static Microsoft.Playwright.Assertions;
 
 namespace RaftQueue.Dashboard.Tests;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Microsoft.Playwright;
-using RaftQueue.Cli.Tests;
 using static Microsoft.Playwright.Assertions;
 
 namespace RaftQueue.Dashboard.Tests;

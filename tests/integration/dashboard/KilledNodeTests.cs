@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Microsoft.Playwright;
-using RaftQueue.Cli.Tests;
 using static Microsoft.Playwright.Assertions;
 using static RaftQueue.Dashboard.Tests.SecuredCluster;
 

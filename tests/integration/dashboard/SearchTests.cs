@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using Microsoft.Playwright;
-using RaftQueue.Cli.Tests;
 using static Microsoft.Playwright.Assertions;
 
 namespace RaftQueue.Dashboard.Tests;

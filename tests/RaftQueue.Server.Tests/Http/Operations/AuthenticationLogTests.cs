@@ -1,5 +1,4 @@
 using System.Net;
-using RaftQueue.Cli.Tests;
 using RaftQueue.Server.Observability;
 using RaftQueue.Server.Tests.Support;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using RaftQueue.Cli.Tests;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;

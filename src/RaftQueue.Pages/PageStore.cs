@@ -263,18 +263,18 @@ public sealed unsafe partial class PageStore : IDisposable
         SetLimit();
     }
 
-    // Returns the hash with which Unpin verifies that a page pinned for reading did not change, or 0 to skip the check. It is
-    // skipped while any write handle is active, because the page may then change legitimately.
+    // Returns the checksum with which Unpin verifies that a page pinned for reading did not change, or 0 to skip the check. It
+    // is skipped while any write handle is active, because the page may then change legitimately.
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private ulong ReadCheck(byte* bytes, PageIntent intent) =>
-        intent == PageIntent.Write || _writePins > 0 ? 0 : PageHash.OfPage(new ReadOnlySpan<byte>(bytes, PageSize));
+    private ulong ReadCheck(byte* bytes, PageIntent intent) => intent == PageIntent.Write || _writePins > 0 ? 0 : Checksum(bytes);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void VerifyRead(uint page, ulong check)
     {
-        ulong now = PageHash.OfPage(
-            new ReadOnlySpan<byte>(_pool.Pointer((uint)(_entry[page] & PageEntries.FrameMask)), PageSize)
-        );
+        ulong now = Checksum(_pool.Pointer((uint)(_entry[page] & PageEntries.FrameMask)));
         Invariant.That(check == now, "a page pinned for reading was not written");
     }
+
+    // The tests of the job store compute this twice for every read, and a CRC is much faster than PageHash. It is never 0.
+    private static ulong Checksum(byte* bytes) => Crc32C.Compute(new ReadOnlySpan<byte>(bytes, PageSize)) + 1UL;
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -13,11 +14,17 @@ internal static class CodeText
 {
     private static readonly CSharpParseOptions Options = new(LanguageVersion.Preview, preprocessorSymbols: ["MUTANTS"]);
 
+    // Several tests read every file of the repository.
+    private static readonly ConcurrentDictionary<string, CompilationUnitSyntax> Parsed = new();
+    private static readonly ConcurrentDictionary<string, string> Blanked = new();
+
     public static CompilationUnitSyntax Parse(string source) =>
-        CSharpSyntaxTree.ParseText(source, Options).GetCompilationUnitRoot();
+        Parsed.GetOrAdd(source, static text => CSharpSyntaxTree.ParseText(text, Options).GetCompilationUnitRoot());
 
     /// <summary>Replaces comments and string contents with spaces, so that all other code keeps its position.</summary>
-    public static string WithoutComments(string source)
+    public static string WithoutComments(string source) => Blanked.GetOrAdd(source, BlankCommentsAndStrings);
+
+    private static string BlankCommentsAndStrings(string source)
     {
         CompilationUnitSyntax root = Parse(source);
         char[] code = source.ToCharArray();

@@ -51,13 +51,16 @@ public sealed class FuzzTests
         return true;
     }
 
-    /// <summary>Calls every read method starting at every offset, and continues after each value that can be skipped.</summary>
+    /// <summary>
+    /// Calls every read method at every offset, and again after the value that starts there. Continuing further would only repeat
+    /// the calls of later offsets.
+    /// </summary>
     private static bool ReadsAll(ReadOnlySpan<byte> bytes)
     {
         for (int start = 0; start < bytes.Length; start++)
         {
             var reader = new MessagePackReader(bytes[start..]);
-            while (!reader.IsAtEnd)
+            for (int values = 0; values < 2 && !reader.IsAtEnd; values++)
             {
                 int position = reader.Position;
                 MessagePackReader copy = reader;

@@ -199,9 +199,10 @@ public abstract class DiskTests(IDisk disk) : IDisposable
             wal.SaveHardState(new ShardId(0), new HardState(new Term(start + 1), new NodeId(1)));
             while (wal.RunOnce() <= clock.MonotonicMicroseconds) { }
 
+            // xunit compares nested arrays one boxed byte at a time.
             Assert.Equal(
-                entries.Take((start + 1) * 100).Select(entry => entry.Bytes.ToArray()),
-                TestEntries.ReadAll(wal, 0).Select(entry => entry.Bytes.ToArray())
+                entries.Take((start + 1) * 100).Select(entry => Convert.ToHexString(entry.Bytes.Span)),
+                TestEntries.ReadAll(wal, 0).Select(entry => Convert.ToHexString(entry.Bytes.Span))
             );
         }
 

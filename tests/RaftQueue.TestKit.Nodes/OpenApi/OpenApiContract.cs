@@ -41,13 +41,14 @@ public static class OpenApiContract
 
     /// <summary>
     /// A route that the document omits must be rejected with a problem. The dashboard's files and the SQS endpoint
-    /// (<c>POST /</c>) are not part of the documented API.
+    /// (<c>POST /</c> and <c>POST /ACCOUNT/QUEUE</c>) are not part of the documented API.
     /// </summary>
     private static IReadOnlyList<string> CheckUndocumentedRoute(string path, int status, string? mediaType, byte[]? json)
     {
         if (status is 401 or 403 or 404 or 405 or 501 && mediaType == "application/problem+json")
             return json is null ? [] : CheckSchema("Problem", json);
-        return path == "/" || path.StartsWith("/assets/", StringComparison.Ordinal) ? [] : ["The operation is not documented."];
+        bool isSqs = path == "/" || (path.Split('/')[1] is { Length: 12 } account && account.All(char.IsAsciiDigit));
+        return isSqs || path.StartsWith("/assets/", StringComparison.Ordinal) ? [] : ["The operation is not documented."];
     }
 
     private static JsonElement? FindOperation(HttpMethod method, string path)

@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-/// <summary>The context that enqueue filters receive when a job or a batch of jobs is enqueued.</summary>
+/// <summary>The context that middleware receives when a job or a batch of jobs is enqueued.</summary>
 public sealed class EnqueueContext
 {
     internal EnqueueContext(string queue, IReadOnlyList<NewJob> jobs)
@@ -11,7 +11,7 @@ public sealed class EnqueueContext
 
     public string Queue { get; }
 
-    /// <summary>Gets or sets the jobs to enqueue. A filter may replace jobs, but must not change their number.</summary>
+    /// <summary>Gets or sets the jobs to enqueue. Middleware may replace jobs, but must not change their number.</summary>
     public IReadOnlyList<NewJob> Jobs { get; set; }
 
     /// <summary>

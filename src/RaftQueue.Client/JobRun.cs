@@ -114,7 +114,7 @@ public sealed class JobRun
 
     /// <summary>
     /// A job that the handler requested with <see cref="Then"/> or <see cref="ThenIfDead"/>. <c>Context</c> is captured at that
-    /// call, so that enqueue filters see the handler's ambient state.
+    /// call, so that middleware sees the handler's ambient state.
     /// </summary>
     internal readonly record struct FollowUp(NewJob Job, bool IfDead, ExecutionContext? Context);
 }

@@ -43,9 +43,9 @@ public sealed partial class RaftQueueClient
         TimeSpan? wait = null,
         CancellationToken cancellationToken = default
     ) =>
-        _options.EnqueueFilter is null
+        _options.EnqueueMiddleware is null
             ? SendAsync(queue, job, idempotencyKey, wait, cancellationToken)
-            : FilterAndSendAsync(queue, job, idempotencyKey, wait, cancellationToken);
+            : SendThroughMiddlewareAsync(queue, job, idempotencyKey, wait, cancellationToken);
 
     /// <inheritdoc cref="EnqueueAsync(string, NewJob, string?, TimeSpan?, CancellationToken)"/>
     // Without this overload, the call would compile with the queue's name as the payload and the job as its options.
@@ -53,7 +53,7 @@ public sealed partial class RaftQueueClient
     public Task<EnqueuedJob> EnqueueAsync(string queue, NewJob job, CancellationToken cancellationToken) =>
         EnqueueAsync(queue, job, idempotencyKey: null, wait: null, cancellationToken);
 
-    private async Task<EnqueuedJob> FilterAndSendAsync(
+    private async Task<EnqueuedJob> SendThroughMiddlewareAsync(
         string queue,
         NewJob job,
         string? idempotencyKey,
@@ -61,7 +61,7 @@ public sealed partial class RaftQueueClient
         CancellationToken cancellationToken
     )
     {
-        IReadOnlyList<EnqueuedJob> enqueued = await FilterAsync(queue, [job], async context =>
+        IReadOnlyList<EnqueuedJob> enqueued = await RunMiddlewareAsync(queue, [job], async context =>
                 context.Enqueued = [
                     await SendAsync(queue, context.Jobs[0], idempotencyKey, wait, cancellationToken).ConfigureAwait(false),
                 ]
@@ -71,7 +71,7 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Attaches the follow-up jobs that the handler requested for this outcome, after passing them through the filters.
+    /// Attaches the follow-up jobs that the handler requested for this outcome, after passing them through the middleware.
     /// </summary>
     internal async ValueTask<JobOutcome> WithFollowUpsAsync(JobRun run, JobOutcome outcome)
     {
@@ -115,29 +115,29 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Runs a job through the enqueue filters and adds the producer's name (<c>Source</c>) and the trace context, without sending
+    /// Runs a job through the middleware and adds the producer's name (<c>Source</c>) and the trace context, without sending
     /// the job. Used for follow-up jobs and outbox jobs, which are enqueued later.
     /// </summary>
     internal async Task<NewJob> PrepareAsync(NewJob job)
     {
-        IReadOnlyList<NewJob> filtered = await FilterAsync(job.Queue!, [job], static context =>
+        IReadOnlyList<NewJob> prepared = await RunMiddlewareAsync(job.Queue!, [job], static context =>
             {
                 context.Enqueued = [];
                 return Task.FromResult(context.Jobs);
             })
             .ConfigureAwait(false);
-        return AddMetadata(filtered[0]) with { Queue = job.Queue };
+        return AddMetadata(prepared[0]) with { Queue = job.Queue };
     }
 
-    /// <summary>Runs <paramref name="send"/> inside the enqueue filters and returns its result.</summary>
-    private async Task<IReadOnlyList<T>> FilterAsync<T>(
+    /// <summary>Runs <paramref name="send"/> inside the middleware and returns its result.</summary>
+    private async Task<IReadOnlyList<T>> RunMiddlewareAsync<T>(
         string queue,
         IReadOnlyList<NewJob> jobs,
         Func<EnqueueContext, Task<IReadOnlyList<T>>> send
     )
     {
         var context = new EnqueueContext(queue, jobs);
-        if (_options.EnqueueFilter is not { } around)
+        if (_options.EnqueueMiddleware is not { } around)
             return await send(context).ConfigureAwait(false);
         IReadOnlyList<T>? sent = null;
         await around(context, async () =>
@@ -145,14 +145,14 @@ public sealed partial class RaftQueueClient
                 int count = context.Jobs.Count;
                 if (count != jobs.Count)
                     throw new InvalidOperationException(
-                        $"An enqueue filter changed the number of jobs from {jobs.Count} to {count}."
+                        $"Job middleware changed the number of jobs from {jobs.Count} to {count}."
                     );
                 sent = await send(context).ConfigureAwait(false);
             })
             .ConfigureAwait(false);
         return sent
             ?? throw new InvalidOperationException(
-                "An enqueue filter returned without enqueuing the jobs or throwing an exception."
+                "Job middleware returned without enqueuing the jobs or throwing an exception."
             );
     }
 
@@ -278,7 +278,7 @@ public sealed partial class RaftQueueClient
         TimeSpan? wait = null,
         CancellationToken cancellationToken = default
     ) =>
-        FilterAsync(queue, jobs, async context =>
+        RunMiddlewareAsync(queue, jobs, async context =>
             context.Enqueued = await SendBatchAsync(queue, context.Jobs, idempotencyKey, wait, cancellationToken)
                 .ConfigureAwait(false)
         );
@@ -306,7 +306,7 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Enqueues a batch that is already serialized, bypassing the filters. Does not wait for capacity in a full queue.
+    /// Enqueues a batch that is already serialized, bypassing the middleware. Does not wait for capacity in a full queue.
     /// </summary>
     internal async Task EnqueueBatchAsync(
         string queue,

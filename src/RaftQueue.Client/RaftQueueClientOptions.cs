@@ -76,10 +76,10 @@ public sealed record RaftQueueClientOptions
     internal TimeSpan MaxBatchWait { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Runs the enqueue filters around each enqueue. Its second argument is a function that sends the jobs currently in the
+    /// Runs the middleware around each enqueue. Its second argument is a function that sends the jobs currently in the
     /// context.
     /// </summary>
-    internal Func<EnqueueContext, Func<Task>, Task>? EnqueueFilter { get; init; }
+    internal Func<EnqueueContext, Func<Task>, Task>? EnqueueMiddleware { get; init; }
 
     /// <summary>Returns a description without the token, so that the options are safe to log.</summary>
     public override string ToString() =>

@@ -20,7 +20,7 @@ public sealed class JobContext
     }
 
     /// <summary>
-    /// Gets the scoped services from which the handler is resolved. A filter can use them to initialize the handler's
+    /// Gets the scoped services from which the handler is resolved. Middleware can use them to initialize the handler's
     /// dependencies.
     /// </summary>
     public IServiceProvider Services { get; }

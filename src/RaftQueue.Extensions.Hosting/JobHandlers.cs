@@ -90,7 +90,7 @@ internal sealed class JobHandlers
     public Registration? Find(string? type) =>
         type is null ? _untyped : _byType.GetValueOrDefault(type) ?? (_registrations is [{ Types.Count: 0 } only] ? only : null);
 
-    /// <summary>Runs a handler inside the registered filters.</summary>
+    /// <summary>Runs a handler inside the registered middleware.</summary>
     public static async Task<JobOutcome> HandleAsync(
         Registration handler,
         IServiceProvider services,
@@ -104,13 +104,13 @@ internal sealed class JobHandlers
         int? followUpsBefore = null;
         Func<Task> handle = BuildPipeline(
             services,
-            (filter, next) => filter.HandleAsync(context, next, cancellationToken),
+            (middleware, next) => middleware.HandleAsync(context, next, cancellationToken),
             CallHandlerAsync
         );
         await handle().ConfigureAwait(false);
         return context.Outcome;
 
-        // A filter may catch the handler's exception or call the handler again. Keep only the follow-up jobs of the last call
+        // Middleware may catch the handler's exception or call the handler again. Keep only the follow-up jobs of the last call
         // and, if it threw, only those requested with ThenIfDead.
         async Task CallHandlerAsync()
         {
@@ -128,15 +128,15 @@ internal sealed class JobHandlers
         }
     }
 
-    /// <summary>Returns a function that runs an enqueue inside the registered filters.</summary>
-    public static Func<EnqueueContext, Func<Task>, Task> CreateEnqueueFilter(IServiceProvider services) =>
-        (context, send) => BuildPipeline(services, (filter, next) => filter.EnqueueAsync(context, next), send)();
+    /// <summary>Returns a function that runs an enqueue inside the registered middleware.</summary>
+    public static Func<EnqueueContext, Func<Task>, Task> CreateEnqueueMiddleware(IServiceProvider services) =>
+        (context, send) => BuildPipeline(services, (middleware, next) => middleware.EnqueueAsync(context, next), send)();
 
     private static Func<Task> BuildPipeline(
         IServiceProvider services,
-        Func<IJobFilter, Func<Task>, Task> call,
+        Func<IJobMiddleware, Func<Task>, Task> call,
         Func<Task> last
-    ) => services.GetServices<IJobFilter>().Reverse().Aggregate(last, (next, filter) => () => call(filter, next));
+    ) => services.GetServices<IJobMiddleware>().Reverse().Aggregate(last, (next, middleware) => () => call(middleware, next));
 
     private void Claim(Registration handler, IEnumerable<string> types)
     {

@@ -27,7 +27,7 @@ public sealed class TestQueue : IDisposable, IAsyncDisposable
                 Servers = [new Uri(InProcessNode.Address)],
                 Handler = _handler,
                 Json = json,
-                EnqueueFilter = JobHandlers.CreateEnqueueFilter(services),
+                EnqueueMiddleware = JobHandlers.CreateEnqueueMiddleware(services),
                 // No request is ever lost, so a retry would only delay a rejection, and a timeout would only disturb debugging.
                 RetryFor = TimeSpan.Zero,
                 RequestTimeout = TimeSpan.FromHours(1),

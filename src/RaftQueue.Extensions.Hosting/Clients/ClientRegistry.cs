@@ -54,7 +54,7 @@ internal static class ClientRegistry
                     if (recent.ShouldLog(message))
                         logger.LogWarning("No node in the cluster has responded yet; still trying: {Error}", message);
                 },
-                EnqueueFilter = JobHandlers.CreateEnqueueFilter(services),
+                EnqueueMiddleware = JobHandlers.CreateEnqueueMiddleware(services),
             }
         );
     }

@@ -37,7 +37,7 @@ public sealed class FollowUpTests
     /// Calls the handler up to <paramref name="calls"/> times. Only the last exception propagates, and only if
     /// <paramref name="rethrows"/> is set.
     /// </summary>
-    private sealed class RetryFilter(int calls, bool rethrows) : IJobFilter
+    private sealed class RetryMiddleware(int calls, bool rethrows) : IJobMiddleware
     {
         public async Task HandleAsync(JobContext context, Func<Task> next, CancellationToken cancellationToken)
         {
@@ -56,7 +56,7 @@ public sealed class FollowUpTests
         }
     }
 
-    private sealed class RejectingFilter(string queue) : IJobFilter
+    private sealed class RejectingMiddleware(string queue) : IJobMiddleware
     {
         public Task EnqueueAsync(EnqueueContext context, Func<Task> next) =>
             context.Queue == queue ? throw new InvalidOperationException("no tenant") : next();
@@ -89,7 +89,7 @@ public sealed class FollowUpTests
     {
         (Job job, string followUps) = await RunAsync(new Order("done", Refused: "parcels"), maxAttempts);
         Assert.Equal((state, queues), (job.State, followUps));
-        (job, followUps) = await RunAsync(new Order("done"), maxAttempts, new RejectingFilter("parcels"));
+        (job, followUps) = await RunAsync(new Order("done"), maxAttempts, new RejectingMiddleware("parcels"));
         Assert.Equal((state, queues), (job.State, followUps));
     }
 
@@ -99,7 +99,7 @@ public sealed class FollowUpTests
         (Job job, string followUps) = await RunAsync(new Order("dead", Refused: "apologies"), maxAttempts: 2);
         Assert.Equal((JobState.Dead, ""), (job.State, followUps));
         Assert.Matches("(?s)job_not_found.*card declined", job.Error);
-        (job, followUps) = await RunAsync(new Order("dead"), maxAttempts: 2, new RejectingFilter("apologies"));
+        (job, followUps) = await RunAsync(new Order("dead"), maxAttempts: 2, new RejectingMiddleware("apologies"));
         Assert.Equal((JobState.Dead, ""), (job.State, followUps));
         Assert.Matches("(?s)no tenant.*card declined", job.Error);
     }
@@ -108,19 +108,19 @@ public sealed class FollowUpTests
     [InlineData("throw", 1, false, "")]
     [InlineData("throw once", 2, true, "parcels")]
     [InlineData("throw", 2, true, "apologies")]
-    public async Task AFilterThatCatchesAnExceptionDoesNotKeepTheFollowUpsOfThatCall(
+    public async Task MiddlewareThatCatchesAnExceptionDoesNotKeepTheFollowUpsOfThatCall(
         string ending,
         int calls,
         bool rethrows,
         string queues
-    ) => Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryFilter(calls, rethrows))).FollowUps);
+    ) => Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryMiddleware(calls, rethrows))).FollowUps);
 
     /// <summary>Runs one attempt. Returns the job, and the queues of its follow-up jobs.</summary>
-    private static async Task<(Job Job, string FollowUps)> RunAsync(Order order, int maxAttempts, IJobFilter? filter = null)
+    private static async Task<(Job Job, string FollowUps)> RunAsync(Order order, int maxAttempts, IJobMiddleware? middleware = null)
     {
         IServiceCollection collection = new ServiceCollection().AddSingleton<TimeProvider, StoppedClock>();
-        if (filter is not null)
-            collection.AddSingleton(filter);
+        if (middleware is not null)
+            collection.AddSingleton(middleware);
         await using ServiceProvider services = collection
             .AddJobHandler<Order, OrderHandler>("orders")
             .AddTestQueue()

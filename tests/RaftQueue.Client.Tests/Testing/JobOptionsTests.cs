@@ -16,7 +16,7 @@ public sealed class JobOptionsTests : QueueFixture
     private readonly Recorder _sent;
 
     public JobOptionsTests()
-        : base(new Recorder()) => _sent = (Recorder)Services.GetRequiredService<IJobFilter>();
+        : base(new Recorder()) => _sent = (Recorder)Services.GetRequiredService<IJobMiddleware>();
 
     [JobOptions(
         Queue = "mail",
@@ -71,7 +71,7 @@ public sealed class JobOptionsTests : QueueFixture
             Enumerable.Repeat(("mail", 3, "smtp"), 13),
             mails.Select(job => (job.Queue, job.MaxAttempts, job.Limits[0]))
         );
-        // The schedule's job is created by the cluster, so it does not pass through the filter.
+        // The schedule's job is created by the cluster, so it does not pass through the middleware.
         Assert.Equal(
             Enumerable.Repeat("mail 3 Fixed 100  7 smtp", 12),
             _sent.Jobs.Where(job => job.StartsWith("mail", StringComparison.Ordinal))
@@ -158,7 +158,7 @@ public sealed class JobOptionsTests : QueueFixture
     }
 
     /// <summary>Records the settings that are sent, because the API does not return a job's retry policy and timeout.</summary>
-    private sealed class Recorder : IJobFilter
+    private sealed class Recorder : IJobMiddleware
     {
         public List<string> Jobs { get; } = [];
 

@@ -10,15 +10,15 @@ public abstract class QueueFixture : IAsyncLifetime
 {
     protected static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    protected QueueFixture(IJobFilter? filter = null)
+    protected QueueFixture(IJobMiddleware? middleware = null)
     {
         IServiceCollection services = new ServiceCollection()
             .AddLogging()
             .AddSingleton<TimeProvider>(Clock)
             .AddSingleton(new Handler(this))
             .AddJobHandler<int, Handler>("work");
-        if (filter is not null)
-            services.AddSingleton(filter);
+        if (middleware is not null)
+            services.AddSingleton(middleware);
         services.AddHealthChecks().AddRaftQueue();
         Services = services.AddTestQueue().BuildServiceProvider();
     }

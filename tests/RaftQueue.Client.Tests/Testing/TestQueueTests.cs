@@ -191,7 +191,7 @@ public sealed class TestQueueTests
         }
     }
 
-    public sealed class TenantFilter : IJobFilter
+    public sealed class TenantMiddleware : IJobMiddleware
     {
         public Task EnqueueAsync(EnqueueContext context, Func<Task> next)
         {
@@ -206,7 +206,7 @@ public sealed class TestQueueTests
         }
     }
 
-    public sealed class CountingFilter : IJobFilter
+    public sealed class CountingMiddleware : IJobMiddleware
     {
         public List<string> Seen { get; } = [];
 
@@ -224,13 +224,13 @@ public sealed class TestQueueTests
     }
 
     [Fact]
-    public async Task FiltersWrapEveryEnqueueAndEveryHandler()
+    public async Task MiddlewareWrapsEveryEnqueueAndEveryHandler()
     {
-        var counting = new CountingFilter();
+        var counting = new CountingMiddleware();
         await using ServiceProvider services = new ServiceCollection()
             .AddScoped<Tenant>()
-            .AddSingleton<IJobFilter, TenantFilter>()
-            .AddSingleton<IJobFilter>(counting)
+            .AddSingleton<IJobMiddleware, TenantMiddleware>()
+            .AddSingleton<IJobMiddleware>(counting)
             .AddJobHandler<Report, ReportHandler>("reports")
             .AddTestQueue()
             .BuildServiceProvider(validateScopes: true);
@@ -274,7 +274,7 @@ public sealed class TestQueueTests
     }
 
     /// <summary>
-    /// Job filters (<c>IJobFilter</c>) apply to a follow-up job, which a handler enqueues as it finishes, as they do to any other
+    /// Middleware applies to a follow-up job, which a handler enqueues as it finishes, as it does to any other
     /// job.
     /// </summary>
     [Fact]
@@ -283,8 +283,8 @@ public sealed class TestQueueTests
         await using ServiceProvider services = new ServiceCollection()
             .AddScoped<Tenant>()
             .AddSingleton<TimeProvider>(_clock)
-            .AddSingleton<IJobFilter, TenantFilter>()
-            .AddSingleton<IJobFilter>(new CountingFilter())
+            .AddSingleton<IJobMiddleware, TenantMiddleware>()
+            .AddSingleton<IJobMiddleware>(new CountingMiddleware())
             .AddJobHandler<Order, OrderHandler>("orders")
             .AddTestQueue()
             .BuildServiceProvider();

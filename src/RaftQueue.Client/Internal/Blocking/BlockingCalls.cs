@@ -73,7 +73,7 @@ internal static class BlockingCalls
     }
 
     /// <summary>
-    /// An enqueue filter or an HTTP handler may still await something. Its continuation must not be sent to the caller's
+    /// Middleware or an HTTP handler may still await something. Its continuation must not be sent to the caller's
     /// synchronization context or task scheduler, which is blocked.
     /// </summary>
     private static T Run<T>(Func<Task<T>> call, Scope scope)

@@ -3,10 +3,10 @@ using RaftQueue.Client;
 namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>
-/// Middleware that wraps every enqueue and every job handler in the application. Register a filter with
-/// <c>services.AddSingleton&lt;IJobFilter, TenantFilter&gt;()</c>. The first filter registered is the outermost.
+/// Middleware that wraps every enqueue and every job handler in the application. Register it with
+/// <c>services.AddSingleton&lt;IJobMiddleware, TenantMiddleware&gt;()</c>. The first one registered is the outermost.
 /// </summary>
-public interface IJobFilter
+public interface IJobMiddleware
 {
     /// <summary>
     /// Wraps the enqueue of a job or a batch. It is not called for the jobs of recurring schedules, which the cluster creates.
@@ -15,7 +15,7 @@ public interface IJobFilter
     /// <param name="next">Enqueues the jobs that <paramref name="context"/> holds when it is called.</param>
     Task EnqueueAsync(EnqueueContext context, Func<Task> next) => next();
 
-    /// <summary>Wraps a job handler. An exception from the handler or the filter fails the attempt.</summary>
+    /// <summary>Wraps a job handler. An exception from the handler or the middleware fails the attempt.</summary>
     /// <param name="context">The attempt, its scoped services and its outcome.</param>
     /// <param name="next">Deserializes the payload and runs the handler.</param>
     /// <param name="cancellationToken">The cancellation token that the handler receives.</param>

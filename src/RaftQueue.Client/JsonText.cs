@@ -144,7 +144,7 @@ public readonly record struct JsonText
     /// <summary>
     /// Like <see cref="Parse"/>, but returns false instead of throwing. Whitespace around the value is removed.
     /// </summary>
-    public static bool TryParse(string text, out JsonText value, [NotNullWhen(false)] out string? error)
+    internal static bool TryParse(string text, out JsonText value, [NotNullWhen(false)] out string? error)
     {
         ArgumentNullException.ThrowIfNull(text);
         try

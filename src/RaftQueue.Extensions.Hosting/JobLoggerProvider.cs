@@ -9,7 +9,7 @@ namespace RaftQueue.Extensions.Hosting;
 /// <c>Logging:RaftQueue:LogLevel:Default</c> with the value <c>None</c> turns it off.
 /// </summary>
 [ProviderAlias("RaftQueue")]
-public sealed class JobLoggerProvider : ILoggerProvider
+internal sealed class JobLoggerProvider : ILoggerProvider
 {
     /// <summary>The category of the client, whose requests serve several jobs at once.</summary>
     private const string ClientCategory = "RaftQueue";
@@ -21,7 +21,7 @@ public sealed class JobLoggerProvider : ILoggerProvider
     public void Dispose() { }
 
     /// <summary>Captures the lines of the calling asynchronous method and the tasks that it starts, until disposal.</summary>
-    internal static IDisposable BeginCapture(JobRun run) => Current.Value = new Capture { Run = run };
+    public static IDisposable BeginCapture(JobRun run) => Current.Value = new Capture { Run = run };
 
     /// <summary>A task or timer that outlives its run keeps this object, which then no longer references the job.</summary>
     private sealed class Capture : IDisposable

@@ -113,10 +113,15 @@ public sealed class FollowUpTests
         int calls,
         bool rethrows,
         string queues
-    ) => Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryMiddleware(calls, rethrows))).FollowUps);
+    ) =>
+        Assert.Equal(queues, (await RunAsync(new Order(ending), maxAttempts: 1, new RetryMiddleware(calls, rethrows))).FollowUps);
 
     /// <summary>Runs one attempt. Returns the job, and the queues of its follow-up jobs.</summary>
-    private static async Task<(Job Job, string FollowUps)> RunAsync(Order order, int maxAttempts, IJobMiddleware? middleware = null)
+    private static async Task<(Job Job, string FollowUps)> RunAsync(
+        Order order,
+        int maxAttempts,
+        IJobMiddleware? middleware = null
+    )
     {
         IServiceCollection collection = new ServiceCollection().AddSingleton<TimeProvider, StoppedClock>();
         if (middleware is not null)

@@ -14,8 +14,14 @@ function read() {
 
 /** Builds the URL of a view. Empty filter values are omitted, and an array produces one query parameter per element. */
 export function to(view, name = '', filter = {}) {
-  const query = new URLSearchParams(Object.entries(filter)
-    .flatMap(([field, value]) => [value].flat().filter((one) => one !== '' && one != null).map((one) => [field, one])));
+  const query = new URLSearchParams(
+    Object.entries(filter).flatMap(([field, value]) =>
+      [value]
+        .flat()
+        .filter((one) => one !== '' && one != null)
+        .map((one) => [field, one]),
+    ),
+  );
   return `#/${view}${name && `/${encodeURIComponent(name)}`}${query.size ? `?${query}` : ''}`;
 }
 

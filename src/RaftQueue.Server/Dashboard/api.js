@@ -9,8 +9,11 @@ const requestTimeoutMs = 10_000;
  */
 export class ApiError extends Error {
   constructor(status, problem) {
-    super(problem.errors?.map((error) => `${error.pointer || 'Request'}: ${error.detail}`).join(' ') || problem.detail
-      || problem.title);
+    super(
+      problem.errors?.map((error) => `${error.pointer || 'Request'}: ${error.detail}`).join(' ') ||
+        problem.detail ||
+        problem.title,
+    );
     this.status = status;
     this.code = problem.code;
     this.errors = problem.errors ?? [];
@@ -87,9 +90,8 @@ export const changeOnce = (method, path, body) => send(method, path, { body });
  * string body is sent unchanged. If `version` is set, the change applies only if the job still has that version.
  */
 export async function change(method, path, body, version) {
-  const key = method === 'POST'
-    ? [...crypto.getRandomValues(new Uint32Array(4))].map((part) => part.toString(36)).join('-')
-    : undefined;
+  const key =
+    method === 'POST' ? [...crypto.getRandomValues(new Uint32Array(4))].map((part) => part.toString(36)).join('-') : undefined;
   if (method === 'POST') body ??= {};
   try {
     return await send(method, path, { body, key, version });
@@ -108,7 +110,9 @@ async function send(method, path, { body, key, version, token, parse = JSON.pars
   let response, text;
   try {
     response = await fetch(`v1/${path}`, {
-      method, headers, body: typeof body === 'object' ? JSON.stringify(body) : body,
+      method,
+      headers,
+      body: typeof body === 'object' ? JSON.stringify(body) : body,
       signal: AbortSignal.timeout(requestTimeoutMs),
     });
     text = await response.text();

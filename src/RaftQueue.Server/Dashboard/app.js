@@ -22,17 +22,26 @@ import { Audit } from './views/audit.js';
 const views = [
   { view: 'overview', title: 'Overview', Page: Overview },
   { view: 'queues', title: 'Queues', Page: Queues },
-  { view: 'jobs', title: 'Jobs', Page: ({ address }) =>
-    (address.name
-      ? html`<${address.filter.has('flow') ? Flow : Job} key=${address.name} id=${address.name} />`
-      : html`<${Jobs} filter=${address.filter} />`) },
+  {
+    view: 'jobs',
+    title: 'Jobs',
+    Page: ({ address }) =>
+      address.name
+        ? html`<${address.filter.has('flow') ? Flow : Job} key=${address.name} id=${address.name} />`
+        : html`<${Jobs} filter=${address.filter} />`,
+  },
   { view: 'schedules', title: 'Schedules', Page: Schedules },
   { view: 'limits', title: 'Limits', Page: NamedLimits },
   { view: 'workers', title: 'Workers', Page: Workers },
   { view: 'cluster', title: 'Cluster', Page: Cluster },
   { view: 'tokens', title: 'Tokens', Page: Tokens, isAllowed: () => may('admin'), requires: 'the admin role' },
-  { view: 'audit', title: 'Audit', Page: Audit, isAllowed: () => may('read') && !isRestricted(),
-    requires: 'access to all queues' },
+  {
+    view: 'audit',
+    title: 'Audit',
+    Page: Audit,
+    isAllowed: () => may('read') && !isRestricted(),
+    requires: 'access to all queues',
+  },
 ];
 
 function App() {
@@ -51,17 +60,25 @@ function App() {
     <div class="frame">
       <div class="side"><nav aria-label="Views">
         <a class="brand" href=${to('overview')}><img src="assets/icon.svg" alt="" />RaftQueue</a>
-        <ul>${allowed.map((one) => html`
-          <li key=${one.view}><a href=${to(one.view)} aria-current=${one === open ? 'page' : null}>${one.title}</a></li>`)}</ul>
+        <ul>${allowed.map(
+          (one) => html`
+          <li key=${one.view}><a href=${to(one.view)} aria-current=${one === open ? 'page' : null}>${one.title}</a></li>`,
+        )}</ul>
         <${Account} />
       </nav></div>
       <main id="main" tabindex="-1">
         <${Connection} view=${open.view} />
-        ${session && allowed.includes(open) ? html`<${open.Page} address=${address} />` : html`
+        ${
+          session && allowed.includes(open)
+            ? html`<${open.Page} address=${address} />`
+            : html`
           <${Heading} title=${open.title} />
-          ${!session && error
-            ? html`<${Failure} error=${error} />`
-            : html`<${Empty}>${session ? `This view requires a token with ${open.requires}.` : 'Loading…'}<//>`}`}
+          ${
+            !session && error
+              ? html`<${Failure} error=${error} />`
+              : html`<${Empty}>${session ? `This view requires a token with ${open.requires}.` : 'Loading…'}<//>`
+          }`
+        }
       </main>
     </div>`;
 }

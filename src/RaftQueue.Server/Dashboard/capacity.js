@@ -15,12 +15,17 @@ const usage = (row) => `${amount(row, row.used)} of ${amount(row, row.limit)}`;
 
 /** Returns [title, advice, bad] for each limit that is reached or near. A full disk has a notice of its own. */
 export function capacityProblems(cluster) {
-  return cluster.capacity.filter((row) => row.advice && !(row.bound === 'disk_bytes' && row.reached)).map((row) => {
-    const owner = row.shard === undefined ? `Node ${cluster.nodeId}`
-      : cluster.shards.length > 1 ? `Shard ${row.shard}` : 'The cluster';
-    return [`${owner} ${row.reached ? 'has reached' : 'is near'} its limit on ${nameOf(row)}.`,
-      `${usage(row)} in use. ${row.advice}`, row.reached];
-  });
+  return cluster.capacity
+    .filter((row) => row.advice && !(row.bound === 'disk_bytes' && row.reached))
+    .map((row) => {
+      const owner =
+        row.shard === undefined ? `Node ${cluster.nodeId}` : cluster.shards.length > 1 ? `Shard ${row.shard}` : 'The cluster';
+      return [
+        `${owner} ${row.reached ? 'has reached' : 'is near'} its limit on ${nameOf(row)}.`,
+        `${usage(row)} in use. ${row.advice}`,
+        row.reached,
+      ];
+    });
 }
 
 export const Capacity = ({ cluster }) => html`
@@ -28,10 +33,12 @@ export const Capacity = ({ cluster }) => html`
     <h2 id="capacity">Capacity</h2>
     <p class="quiet">The limits at which node ${cluster.nodeId} rejects work.
       ${cluster.shards.length > 1 && ' For a limit that applies to each shard, the fullest shard is shown.'}</p>
-    <ul class="capacity">${cluster.capacity.map((row) => html`
+    <ul class="capacity">${cluster.capacity.map(
+      (row) => html`
       <li key=${row.bound}>
         <span>${capital(nameOf(row))}</span>
         <span class=${row.reached ? 'alarm' : 'quiet'}>${usage(row)}</span>
         <meter aria-label=${nameOf(row)} value=${row.used / row.limit} low="0.8" high="0.99" optimum="0" />
-      </li>`)}</ul>
+      </li>`,
+    )}</ul>
   </section>`;

@@ -16,25 +16,44 @@ export function Chart({ label, time, lines }) {
     const draw = () => {
       plot.current?.destroy();
       const axis = {
-        stroke: colour('--quiet'), grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false }, font: '12px system-ui',
+        stroke: colour('--quiet'),
+        grid: { stroke: colour('--line'), width: 1 },
+        ticks: { show: false },
+        font: '12px system-ui',
       };
-      plot.current = new window.uPlot({
-        width: container.current.clientWidth, height, legend: { show: false }, cursor: { show: false },
-        scales: {
-          x: { range: (_, first, last) =>
-            [Math.min(first ?? Infinity, (last ?? Date.now() / 1000) - minSpanSeconds), last ?? Date.now() / 1000] },
-          y: { range: (_, low, high) => [0, Math.max(1, high * 1.1)] },
-        },
-        axes: [
-          {
-            ...axis, size: 28, space: 100, incrs: wholeSeconds,
-            values: (_, times, axisNumber, space, apart) => times.map((time) => clock(time, apart)),
+      plot.current = new window.uPlot(
+        {
+          width: container.current.clientWidth,
+          height,
+          legend: { show: false },
+          cursor: { show: false },
+          scales: {
+            x: {
+              range: (_, first, last) => [
+                Math.min(first ?? Infinity, (last ?? Date.now() / 1000) - minSpanSeconds),
+                last ?? Date.now() / 1000,
+              ],
+            },
+            y: { range: (_, low, high) => [0, Math.max(1, high * 1.1)] },
           },
-          { ...axis, size: 44 }],
-        series: [
-          {}, ...lines.map((line) => ({ label: line.name, stroke: colour(line.colour), width: 2, points: { show: false } })),
-        ],
-      }, [time, ...lines.map((line) => line.values)], container.current);
+          axes: [
+            {
+              ...axis,
+              size: 28,
+              space: 100,
+              incrs: wholeSeconds,
+              values: (_, times, axisNumber, space, apart) => times.map((time) => clock(time, apart)),
+            },
+            { ...axis, size: 44 },
+          ],
+          series: [
+            {},
+            ...lines.map((line) => ({ label: line.name, stroke: colour(line.colour), width: 2, points: { show: false } })),
+          ],
+        },
+        [time, ...lines.map((line) => line.values)],
+        container.current,
+      );
     };
     draw();
     const dark = matchMedia('(prefers-color-scheme: dark)');

@@ -13,9 +13,17 @@ export function Connection({ view }) {
   const cluster = useLive('cluster', 5000).data;
   return html`
     ${connection.unreachableSince && html`<${UnreachableBanner} since=${connection.unreachableSince} cluster=${cluster} />`}
-    ${!connection.unreachableSince && cluster && view !== 'cluster'
-      && troubles(cluster).filter((trouble) => trouble.bad).map((trouble) => html`
-      <p key=${trouble.title} class="notice bad" role="status">${trouble.title} <a href=${to('cluster')}>View details</a></p>`)}`;
+    ${
+      !connection.unreachableSince &&
+      cluster &&
+      view !== 'cluster' &&
+      troubles(cluster)
+        .filter((trouble) => trouble.bad)
+        .map(
+          (trouble) => html`
+      <p key=${trouble.title} class="notice bad" role="status">${trouble.title} <a href=${to('cluster')}>View details</a></p>`,
+        )
+    }`;
 }
 
 const loopback = ['localhost', '127.0.0.1', '[::1]'];
@@ -26,8 +34,8 @@ const loopback = ['localhost', '127.0.0.1', '[::1]'];
  */
 function isDirect(cluster) {
   const own = new URL(cluster.shards[0].members.find((member) => member.id === cluster.nodeId)?.http ?? 'none:');
-  const isSameHost = own.hostname === location.hostname
-    || (loopback.includes(own.hostname) && loopback.includes(location.hostname));
+  const isSameHost =
+    own.hostname === location.hostname || (loopback.includes(own.hostname) && loopback.includes(location.hostname));
   return isSameHost && own.protocol === location.protocol && own.port === location.port;
 }
 
@@ -35,7 +43,7 @@ const sameViewAt = (member) => new URL(location.hash || '#/', member.http).href;
 
 /** A link to the current view on another member, or plain text if the browser cannot reach the members directly. */
 export const ViewAt = ({ cluster, member, children }) =>
-  (isDirect(cluster) ? html`<a href=${sameViewAt(member)}>${children}</a>` : html`<span>${children}</span>`);
+  isDirect(cluster) ? html`<a href=${sameViewAt(member)}>${children}</a>` : html`<span>${children}</span>`;
 
 /** Picks the failover target: another member that this node recently reported as reachable, preferably the leader. */
 function successor(cluster) {
@@ -61,17 +69,22 @@ function UnreachableBanner({ since, cluster }) {
     return () => clearTimeout(timer);
   }, [since, other?.id]);
   return html`
-    <p class="notice bad" role="alert">${cluster ? `Node ${cluster.nodeId}` : 'This node'} is not responding. ${other
-      ? html`Redirecting to <${ViewAt} cluster=${cluster} member=${other}>node ${other.id}<//>…`
-      : 'The data shown may be out of date. If the node does not recover, open the dashboard on another node.'}</p>`;
+    <p class="notice bad" role="alert">${cluster ? `Node ${cluster.nodeId}` : 'This node'} is not responding. ${
+      other
+        ? html`Redirecting to <${ViewAt} cluster=${cluster} member=${other}>node ${other.id}<//>…`
+        : 'The data shown may be out of date. If the node does not recover, open the dashboard on another node.'
+    }</p>`;
 }
 
 /** Shows the signed-in token and its permissions. It is absent on a cluster that requires no token. */
-export const Account = () => session?.token && html`
+export const Account = () =>
+  session?.token &&
+  html`
   <div class="account" role="group" aria-label="Account">
     <p>Signed in as <strong>${session.token}</strong>
       <small>${session.roles.join(', ')} on ${isRestricted() ? session.queues.join(', ') : 'all queues'}${
-        session.payloads ? '' : '; payloads hidden'}</small></p>
+        session.payloads ? '' : '; payloads hidden'
+      }</small></p>
     ${session.signedIn && html`<${Action} press=${signOut}>Sign out<//>`}
   </div>`;
 
@@ -80,9 +93,12 @@ const cannotRead = { message: 'This token does not have the read role, which the
 export function SignIn() {
   const [dialogKey, reopenDialog] = useReducer((n) => n + 1, 0); // Escape closes any dialog, so this one must reopen
   const [value, setValue] = useState('');
-  const [error, setError] = useState(session && (hasRole(session, 'read')
-    ? { message: 'Your session has ended. You signed out, or the session or its token has expired or was revoked.' }
-    : cannotRead));
+  const [error, setError] = useState(
+    session &&
+      (hasRole(session, 'read')
+        ? { message: 'Your session has ended. You signed out, or the session or its token has expired or was revoked.' }
+        : cannotRead),
+  );
   const use = async (event) => {
     event.preventDefault();
     try {

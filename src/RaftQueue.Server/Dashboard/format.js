@@ -29,7 +29,12 @@ export const withShortId = (error) => error.replace(/(?<=^dependency )[0-9a-v]{2
 
 export const capital = (word) => word[0].toUpperCase() + word.slice(1);
 
-const units = [['d', 86_400_000], ['h', 3_600_000], ['min', 60_000], ['s', 1000]];
+const units = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1000],
+];
 
 /** Formats a duration with at most two units, such as "2 d 4 h", "3 min 20 s", "1.5 s" or "450 ms". */
 export function duration(ms) {
@@ -66,13 +71,15 @@ export function headline(error) {
 
 /** Must match DeadReasons.cs. The only group matches a status code, which has a label before it or a reason phrase after it. */
 const idsAndNumbers = new RegExp(
-  '(\\b(?:HTTP(?:/[0-9.]+| ?Error)?|(?:status|response|error)[ _]?code|status|indicate success)[ :="\']{1,4}'
-  + '[1-5][0-9]{2}\\b(?![.,/-][0-9])'
-  + '|\\b[45][0-9]{2}(?=:? \\(?(?:Bad Request|Unauthorized|Payment Required|Forbidden|Method Not Allowed|Conflict'
-  + '|Unprocessable|Too Many Requests|Internal Server|Bad Gateway|Service Unavailable|Gateway Time'
-  + '|(?:Client|Server) Error))|\\b404(?=:? \\(?Not Found)|\\b410(?=:? \\(?Gone))'
-  + '|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\b(?=\\w{12})(?:[a-z_]*[0-9]){3}\\w*'
-  + '|#?[0-9]+(?:[.,][0-9]+)*', 'gi');
+  '(\\b(?:HTTP(?:/[0-9.]+| ?Error)?|(?:status|response|error)[ _]?code|status|indicate success)[ :="\']{1,4}' +
+    '[1-5][0-9]{2}\\b(?![.,/-][0-9])' +
+    '|\\b[45][0-9]{2}(?=:? \\(?(?:Bad Request|Unauthorized|Payment Required|Forbidden|Method Not Allowed|Conflict' +
+    '|Unprocessable|Too Many Requests|Internal Server|Bad Gateway|Service Unavailable|Gateway Time' +
+    '|(?:Client|Server) Error))|\\b404(?=:? \\(?Not Found)|\\b410(?=:? \\(?Gone))' +
+    '|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\b(?=\\w{12})(?:[a-z_]*[0-9]){3}\\w*' +
+    '|#?[0-9]+(?:[.,][0-9]+)*',
+  'gi',
+);
 
 /** Replaces the IDs and numbers in an error, except status codes, with #, as the cluster does for failure reasons. */
 export const withoutIds = (error) => error.replace(idsAndNumbers, (_, statusCode) => statusCode ?? '#');

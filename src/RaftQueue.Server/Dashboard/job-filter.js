@@ -7,9 +7,16 @@ import { session } from './session.js';
 
 /** The filter fields other than queue and state, which have their own drop-down lists. */
 const fields = {
-  type: 'Type', payloadContains: 'Payload text', errorContains: 'Error text', tag: 'Tag', uniqueKey: 'Unique key',
-  group: 'Group', worker: 'Worker', error: 'Failure reason',
-  createdAfter: 'Enqueued after', createdBefore: 'Enqueued before',
+  type: 'Type',
+  payloadContains: 'Payload text',
+  errorContains: 'Error text',
+  tag: 'Tag',
+  uniqueKey: 'Unique key',
+  group: 'Group',
+  worker: 'Worker',
+  error: 'Failure reason',
+  createdAfter: 'Enqueued after',
+  createdBefore: 'Enqueued before',
 };
 
 const isId = /^([0-9a-v]{26}|[0-9a-f-]{36})$/; // the second form is an SQS message ID
@@ -28,7 +35,8 @@ export function read(address) {
 /** Describes the filter as a phrase that follows "jobs", such as " in billing with tag eu". */
 export function words(filter) {
   const others = Object.entries(fields).flatMap(([name, title]) =>
-    (filter[name] ?? []).map((value) => `${title.toLowerCase()} ${shown(name, value)}`));
+    (filter[name] ?? []).map((value) => `${title.toLowerCase()} ${shown(name, value)}`),
+  );
   return `${filter.queue ? ` in ${filter.queue}` : ''}${others.length > 0 ? ` with ${list(others)}` : ''}`;
 }
 
@@ -40,7 +48,9 @@ export function countJobs(sample, filter, wanted) {
 }
 
 export function JobFilter({ filter, sample }) {
-  const go = (change) => { location.hash = to('jobs', '', { ...filter, ...change }); };
+  const go = (change) => {
+    location.hash = to('jobs', '', { ...filter, ...change });
+  };
   const queue = filter.queue?.[0] ?? '';
   const state = filter.state?.join(' or ') ?? '';
   const queues = new Set([...(sample?.queues ?? []).map((one) => one.name), queue].filter(Boolean));
@@ -63,15 +73,19 @@ export function JobFilter({ filter, sample }) {
         <option value="">Newest first</option>
         <option value="oldest">Oldest first</option>
       </select></label>
-      <${AddField} add=${(name, value) => (name === 'id'
-        ? location.assign(to('jobs', value))
-        : go({ [name]: name === 'tag' ? [...(filter.tag ?? []), value] : value }))} />
+      <${AddField} add=${(name, value) =>
+        name === 'id'
+          ? location.assign(to('jobs', value))
+          : go({ [name]: name === 'tag' ? [...(filter.tag ?? []), value] : value })} />
     </div>
-    <ul class="chips" aria-label="Filters">${Object.entries(fields).flatMap(
-      ([name, title]) => (filter[name] ?? []).map((value) => html`
+    <ul class="chips" aria-label="Filters">${Object.entries(fields).flatMap(([name, title]) =>
+      (filter[name] ?? []).map(
+        (value) => html`
       <li key=${`${name} ${value}`}>${title}: <strong>${shown(name, value)}</strong>
         <button type="button" aria-label="Remove ${title} ${shown(name, value)}"
-          onClick=${() => go({ [name]: filter[name].filter((one) => one !== value) })}>×</button></li>`))}
+          onClick=${() => go({ [name]: filter[name].filter((one) => one !== value) })}>×</button></li>`,
+      ),
+    )}
     </ul>`;
 }
 
@@ -87,7 +101,8 @@ function AddField({ add }) {
   return html`
     <form onSubmit=${submit}>
       <label>Filter by<select value=${name} onChange=${(event) => setName(event.target.value)}>
-        ${Object.entries(fields).filter(([one]) => isOffered(one))
+        ${Object.entries(fields)
+          .filter(([one]) => isOffered(one))
           .map(([one, title]) => html`<option key=${one} value=${one}>${title}</option>`)}
       </select></label>
       <input name="value" type=${isTime(name) ? 'datetime-local' : 'text'} aria-label="Value"

@@ -10,13 +10,15 @@ const terminalCodes = /\u001b\[[0-9;?]*[A-Za-z]/g;
 
 /** Splits the lines by attempt. A retry or a reschedule reuses the numbers, so such attempts are separated by their starts. */
 function byAttempt(lines, job) {
-  const restarts = job.attempts.filter((attempt, index) =>
-    job.runs > 0 || job.attempts.slice(0, index).some((earlier) => earlier.attempt === attempt.attempt));
+  const restarts = job.attempts.filter(
+    (attempt, index) => job.runs > 0 || job.attempts.slice(0, index).some((earlier) => earlier.attempt === attempt.attempt),
+  );
   const groups = [];
   for (const line of lines) {
     const previous = groups.at(-1)?.at(-1);
-    const isNew = previous?.attempt !== line.attempt
-      || restarts.some(({ attempt, startedAt }) => attempt === line.attempt && previous.at < startedAt && startedAt <= line.at);
+    const isNew =
+      previous?.attempt !== line.attempt ||
+      restarts.some(({ attempt, startedAt }) => attempt === line.attempt && previous.at < startedAt && startedAt <= line.at);
     if (isNew) groups.push([line]);
     else groups.at(-1).push(line);
   }
@@ -54,15 +56,23 @@ function Lines({ lines, job }) {
   const onScroll = ({ target }) => {
     isFollowing.current = target.scrollHeight - target.scrollTop - target.clientHeight < 24;
   };
-  const groups = useMemo(() => byAttempt(lines, job).map((group) => html`
+  const groups = useMemo(
+    () =>
+      byAttempt(lines, job).map(
+        (group) => html`
     <section>
       <h3>Attempt ${group[0].attempt} <small>${dateTime(group[0].at)}</small></h3>
-      ${group.map(({ at, level, message }) => html`
+      ${group.map(
+        ({ at, level, message }) => html`
         <div class="log-line" data-severity=${severities[level.toLowerCase()]}>
           <time datetime=${at} title=${at}>${clock.format(new Date(at))}</time>
           <span>${level !== 'info' && html`<b>${level} </b>`}${message.replace(terminalCodes, '')}</span>
-        </div>`)}
-    </section>`), [lines]);
+        </div>`,
+      )}
+    </section>`,
+      ),
+    [lines],
+  );
   return html`<div class="job-log" role="region" aria-label="Log" tabindex="0" ref=${box} onScroll=${onScroll}>${groups}</div>`;
 }
 

@@ -9,8 +9,9 @@ import { may } from './session.js';
 import { WhyWaiting } from './waiting.js';
 
 /** The job fields that the table requests from the cluster. */
-export const shownFields = 'type,source,queue,state,limit,attempt,maxAttempts,version,'
-  + 'createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
+export const shownFields =
+  'type,source,queue,state,limit,attempt,maxAttempts,version,' +
+  'createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
 
 /**
  * Rows are not added, removed or reordered while the pointer is over them, because a second click could otherwise hit a different
@@ -23,7 +24,9 @@ export function JobTable({ jobs, refresh, children }) {
   const selection = useSelection();
   if (!body.current?.matches(':hover') && selection.ids.size === 0) shown.current = jobs;
   const newest = new Map(jobs.map((job) => [job.id, job]));
-  const bar = may('operate') && html`<${SelectionBar} jobs=${shown.current.map((job) => newest.get(job.id) ?? job)}
+  const bar =
+    may('operate') &&
+    html`<${SelectionBar} jobs=${shown.current.map((job) => newest.get(job.id) ?? job)}
     selection=${selection} refresh=${refresh} />`;
   if (shown.current.length === 0) return html`${bar}<${Empty}>${children}<//>`;
   const isHeld = shown.current.length !== jobs.length || shown.current.some((job) => !newest.has(job.id));
@@ -31,24 +34,34 @@ export function JobTable({ jobs, refresh, children }) {
     ${bar}
     <div class="scroll"><table class="cards jobs">
       <thead><tr><th>Job</th><th>Queue</th><th>State</th><th>When</th><th class="number">Attempts</th><td></td></tr></thead>
-      <tbody ref=${body} onMouseLeave=${redraw}>${shown.current.map((job) =>
-        html`<${Row} key=${job.id} job=${newest.get(job.id) ?? job} refresh=${refresh} selection=${selection} />`)}</tbody>
+      <tbody ref=${body} onMouseLeave=${redraw}>${shown.current.map(
+        (job) => html`<${Row} key=${job.id} job=${newest.get(job.id) ?? job} refresh=${refresh} selection=${selection} />`,
+      )}</tbody>
     </table></div>
-    ${isHeld && html`<p class="held">The list has changed. ${selection.ids.size > 0
-      ? 'Clear the selection' : 'Move the pointer off the list'} to refresh it.</p>`}`;
+    ${
+      isHeld &&
+      html`<p class="held">The list has changed. ${
+        selection.ids.size > 0 ? 'Clear the selection' : 'Move the pointer off the list'
+      } to refresh it.</p>`
+    }`;
 }
 
 /** The label and field of the most relevant timestamp for each state. */
 const timestamps = {
-  ready: ['due', 'runAt'], scheduled: ['runs', 'runAt'], blocked: ['enqueued', 'createdAt'], leased: ['started', 'startedAt'],
-  succeeded: ['finished', 'finishedAt'], dead: ['finished', 'finishedAt'], cancelled: ['finished', 'finishedAt'],
+  ready: ['due', 'runAt'],
+  scheduled: ['runs', 'runAt'],
+  blocked: ['enqueued', 'createdAt'],
+  leased: ['started', 'startedAt'],
+  succeeded: ['finished', 'finishedAt'],
+  dead: ['finished', 'finishedAt'],
+  cancelled: ['finished', 'finishedAt'],
 };
 
 function Row({ job, refresh, selection }) {
   const [label, field] = timestamps[job.state];
   const [retried, setRetried] = useState({}); // the job version that was retried, and the outcome
   const press = async () => {
-    setRetried({ version: job.version, text: await retry(job.id) ? 'Retried' : 'Already retried' });
+    setRetried({ version: job.version, text: (await retry(job.id)) ? 'Retried' : 'Already retried' });
     await refresh();
   };
   const canRetry = may('operate') && (job.state === 'dead' || job.state === 'cancelled');
@@ -61,12 +74,15 @@ function Row({ job, refresh, selection }) {
         ${job.error && html`<span class="clip error" title=${job.error}>${withShortId(headline(job.error))}</span>`}
       </td>
       <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
-      <td data-label="State"><${State} of=${job.state} /> ${job.state === 'ready'
-        && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`}</td>
+      <td data-label="State"><${State} of=${job.state} /> ${
+        job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`
+      }</td>
       <td data-label="When"><span>${label} <${Time} at=${job[field]} /></span></td>
       <td data-label="Attempts" class="number">${job.attempt} of ${job.maxAttempts}</td>
-      <td class="actions">${retried.version === job.version
-        ? html`<span role="status">${retried.text}</span>`
-        : canRetry && html`<${Action} press=${press} label="Retry ${job.type ?? job.id}">Retry<//>`}</td>
+      <td class="actions">${
+        retried.version === job.version
+          ? html`<span role="status">${retried.text}</span>`
+          : canRetry && html`<${Action} press=${press} label="Retry ${job.type ?? job.id}">Retry<//>`
+      }</td>
     </tr>`;
 }

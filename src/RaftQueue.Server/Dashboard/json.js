@@ -16,7 +16,8 @@ export function inside(text) {
   for (const { 0: mark, index } of text.matchAll(marks)) {
     if (mark === '{' || mark === '[') depth++;
     if (mark === '}' || mark === ']') depth--;
-    if (start === 0) start = index + 1; // skip the opening bracket
+    if (start === 0)
+      start = index + 1; // skip the opening bracket
     else if (depth === 1 && mark === ':') name = JSON.parse(take(index));
     else if (depth === 0 || (depth === 1 && mark === ',')) values.push([name, take(index)]);
   }

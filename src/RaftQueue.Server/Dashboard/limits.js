@@ -9,11 +9,13 @@ export function describeLimits({ concurrency, groupConcurrency, rate, maxJobs, o
     concurrency && `Concurrency limit: ${plural(concurrency, 'job')}.`,
     groupConcurrency && `Concurrency limit per group: ${plural(groupConcurrency, 'job')}.`,
     defaults?.group && `Default group: ${defaults.group}.`,
-    rate && `Rate limit: ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}`
-      + `${rate.burst ? `, in bursts of up to ${count(rate.burst)}` : ''}.`,
+    rate &&
+      `Rate limit: ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}` +
+        `${rate.burst ? `, in bursts of up to ${count(rate.burst)}` : ''}.`,
     defaults?.limits && `Named limits for every job: ${defaults.limits.join(', ')}.`,
-    maxJobs && `Size limit: ${plural(maxJobs, 'unfinished job')}. `
-      + `Further jobs ${onFull === 'wait' ? 'wait for capacity' : 'are rejected'}.`,
+    maxJobs &&
+      `Size limit: ${plural(maxJobs, 'unfinished job')}. ` +
+        `Further jobs ${onFull === 'wait' ? 'wait for capacity' : 'are rejected'}.`,
     deadLetterQueue && `Dead letter queue: ${deadLetterQueue}.`,
     defaults?.timeoutMs && `Default timeout per attempt: ${duration(defaults.timeoutMs)}.`,
   ].filter(Boolean);
@@ -27,8 +29,11 @@ export function Limits({ name, settings, saved }) {
   };
   return html`
     <button type="button" onClick=${() => setOpen(true)}>Limits</button>
-    ${isOpen && html`<${Dialog} title="Limits for ${name}" close=${() => setOpen(false)}><${Form} name=${name}
-      settings=${settings} done=${done} cancel=${() => setOpen(false)} /><//>`}`;
+    ${
+      isOpen &&
+      html`<${Dialog} title="Limits for ${name}" close=${() => setOpen(false)}><${Form} name=${name}
+      settings=${settings} done=${done} cancel=${() => setOpen(false)} /><//>`
+    }`;
 }
 
 function Form({ name, settings: { concurrency, rate, maxJobs, onFull, deadLetterQueue, defaults }, done, cancel }) {

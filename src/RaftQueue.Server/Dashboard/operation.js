@@ -20,10 +20,12 @@ export function Operation({ id, done, close, finished }) {
   if (error) return html`<${Failure} error=${error} />`;
   return html`
     <div class="notice ${end && 'good'} operation" role="status">
-      ${end
-        ? html`<span>${matched === 0 ? 'No matching jobs were found.' : `${plural(changed, 'job')} ${done}.`}
+      ${
+        end
+          ? html`<span>${matched === 0 ? 'No matching jobs were found.' : `${plural(changed, 'job')} ${done}.`}
             ${skipped > 0 && ` ${count(skipped)} skipped: unique key in use, or cancellation already requested.`}</span>
           <button type="button" onClick=${close}>Close</button>`
-        : html`<span>${plural(changed, 'job')} ${done} so far…</span><progress aria-label="In progress"></progress>`}
+          : html`<span>${plural(changed, 'job')} ${done} so far…</span><progress aria-label="In progress"></progress>`
+      }
     </div>`;
 }

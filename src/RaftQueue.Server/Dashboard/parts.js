@@ -21,7 +21,9 @@ export const State = ({ of }) => html`<span class="state ${of}">${stateName(of)}
 
 /** Descriptions of the reasons for which a job can be dead. */
 export const deadReasons = {
-  attempts: 'attempts exhausted', expired: 'expired before it was leased', nacked: 'discarded by the worker',
+  attempts: 'attempts exhausted',
+  expired: 'expired before it was leased',
+  nacked: 'discarded by the worker',
   dependency: 'a dependency failed',
 };
 
@@ -32,9 +34,11 @@ export const JobLink = ({ job }) => html`<a href=${to('jobs', job.id)} title=${j
 /** A link to a job, followed by a payload preview that helps to identify the job. */
 export const JobName = ({ job }) => html`
   <${JobLink} job=${job} />
-  ${job.payloadHidden
-    ? html`<span class="clip quiet">Payload hidden</span>`
-    : html`<code class="clip quiet">${job.payloadPreview ?? job.contentType ?? 'bytes'}</code>`}`;
+  ${
+    job.payloadHidden
+      ? html`<span class="clip quiet">Payload hidden</span>`
+      : html`<code class="clip quiet">${job.payloadPreview ?? job.contentType ?? 'bytes'}</code>`
+  }`;
 
 /** Text with a button that copies it to the clipboard. */
 export function Copyable({ text, label }) {
@@ -55,8 +59,10 @@ export function useUnavailable(subject) {
     return html`<p class="notice">${subject} require the <code>AdminToken</code> setting. Without it, every client has full
       ${' '}access. Set it on all nodes and restart them.</p>`;
   }
-  return version < 2 ? html`<p class="notice">${subject} require cluster version 2, and this cluster has version ${version}.
-    ${' '}Update all nodes, then run <code>raftqueue cluster upgrade</code>.</p>` : null;
+  return version < 2
+    ? html`<p class="notice">${subject} require cluster version 2, and this cluster has version ${version}.
+    ${' '}Update all nodes, then run <code>raftqueue cluster upgrade</code>.</p>`
+    : null;
 }
 
 /** A self-updating relative time, such as "5 min ago", with the full timestamp on hover and for screen readers. */
@@ -73,12 +79,16 @@ export function Time({ at }) {
 export const Empty = ({ children }) => html`<p class="empty">${children}</p>`;
 
 /** Shows the node's error message. Set `isForm` to reassure the user that a connection failure did not discard their input. */
-export const Failure = ({ error, isForm }) => error && html`<p class="notice bad"
+export const Failure = ({ error, isForm }) =>
+  error &&
+  html`<p class="notice bad"
   role="alert">${error.message}${isForm && error.status === 0 && ' Your input has been preserved.'}</p>`;
 
 /** A view's heading and its buttons. Also sets the title of the browser tab. */
 export function Heading({ title, children }) {
-  useEffect(() => { document.title = `${title} · RaftQueue`; }, [title]);
+  useEffect(() => {
+    document.title = `${title} · RaftQueue`;
+  }, [title]);
   return html`<header class="heading"><h1>${title}</h1><div class="buttons">${children}</div></header>`;
 }
 
@@ -105,19 +115,25 @@ export function Action({ press, question, kind = 'plain', label, title, disabled
   return html`
     <button type="button" class=${kind} aria-label=${label} title=${title} disabled=${disabled || busy} aria-busy=${busy}
       onClick=${question ? () => setAsking(true) : run}>${children}</button>
-    ${asking && html`
+    ${
+      asking &&
+      html`
       <${Dialog} title=${question.title} close=${() => setAsking(false)}>
         <p>${question.text}</p>${question.details}
         <div class="buttons">
           <button type="button" onClick=${() => setAsking(false)}>Go back</button>
           <button type="button" class=${kind === 'danger' ? 'danger' : 'main'} onClick=${run}>${question.yes}</button>
         </div>
-      <//>`}
-    ${error && html`
+      <//>`
+    }
+    ${
+      error &&
+      html`
       <${Dialog} title="Request failed" close=${() => setError(null)}>
         <${Failure} error=${error} />
         <div class="buttons"><button type="button" class="main" onClick=${() => setError(null)}>Close</button></div>
-      <//>`}`;
+      <//>`
+    }`;
 }
 
 /**

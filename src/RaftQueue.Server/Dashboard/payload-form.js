@@ -5,7 +5,10 @@ import { compact, pretty } from './json.js';
 
 /** The label of the button that saves and runs the job, by state. A ready job needs no such button. */
 const runs = {
-  dead: 'Save and retry', cancelled: 'Save and retry', succeeded: 'Save and run again', scheduled: 'Save and run now',
+  dead: 'Save and retry',
+  cancelled: 'Save and retry',
+  succeeded: 'Save and run again',
+  scheduled: 'Save and run now',
 };
 
 /** `refresh` reloads the job, and `close` reloads it and closes the form. Both are asynchronous. */
@@ -30,7 +33,10 @@ export function PayloadForm({ job, path, refresh, close }) {
     setBusy(true);
     try {
       saved = await change(
-        'PATCH', path, `{"payload":${compact(text)}${isRun && isWaiting ? ',"delayMs":0' : ''}}`, version ?? job.version
+        'PATCH',
+        path,
+        `{"payload":${compact(text)}${isRun && isWaiting ? ',"delayMs":0' : ''}}`,
+        version ?? job.version,
       );
       if (isRun && !isWaiting) await change('POST', `${path}/retry`, undefined, saved.version);
       await close();
@@ -38,10 +44,12 @@ export function PayloadForm({ job, path, refresh, close }) {
       if (problem.status === undefined) throw problem;
       const isChanged = problem.status === 412;
       if (isChanged) await refresh();
-      setVersion(isChanged ? null : saved?.version ?? version);
-      setError(isChanged
-        ? 'The job changed while you were editing. Check its state, then save again to overwrite the payload.'
-        : `${saved ? 'The payload was saved. ' : ''}${problem.message}`);
+      setVersion(isChanged ? null : (saved?.version ?? version));
+      setError(
+        isChanged
+          ? 'The job changed while you were editing. Check its state, then save again to overwrite the payload.'
+          : `${saved ? 'The payload was saved. ' : ''}${problem.message}`,
+      );
       setBusy(false);
     }
   };
@@ -53,7 +61,10 @@ export function PayloadForm({ job, path, refresh, close }) {
         <textarea id="payload" ref=${input} rows=${Math.min(24, Math.max(4, text.split('\n').length + 1))} spellcheck=${false}
           value=${text}
           aria-invalid=${error ? 'true' : null} aria-describedby="payload-error"
-            onInput=${(event) => { setText(event.target.value); setError(null); }}></textarea>
+            onInput=${(event) => {
+              setText(event.target.value);
+              setError(null);
+            }}></textarea>
         <small id="payload-error">${error && html`<span class="alarm" role="alert">${error}</span>`}</small>
       </div>
       <div class="buttons">

@@ -19,8 +19,11 @@ const reasonOf = (job) => (job.error ? withoutIds(headline(job.error)) : deadRea
 export function Reasons({ path, filter, retried }) {
   const { queue, state: _, order: __, ...criteria } = filter;
   const query = to('', '', criteria).split('?')[1];
-  const { data, error, refresh } =
-    useLive(`${queue ? `queues/${queue}/` : ''}dead/reasons${query ? `?${query}` : ''}`, 30_000, read);
+  const { data, error, refresh } = useLive(
+    `${queue ? `queues/${queue}/` : ''}dead/reasons${query ? `?${query}` : ''}`,
+    30_000,
+    read,
+  );
   const known = useRef(new Set()); // a reason stays listed after its jobs are gone, so that the layout does not shift
   // Errors are not shown here because the job list below already shows them.
   if (!data) return !error && html`<p class="card quiet late" role="status">Loading failure reasons…</p>`;
@@ -33,11 +36,16 @@ export function Reasons({ path, filter, retried }) {
     <section class="card reasons" aria-label="Failure reasons">
       <h2 title="Errors that differ only in IDs and numbers, other than status codes, are grouped.">Failure reasons</h2>
       <ul>
-        ${text && data.counts.size > 1
-          && html`<${Group} key="" reason=${`All matching "${text}"`} jobs=${all} path=${path} finished=${finished} />`}
-        ${[...known.current].map((reason) => html`
+        ${
+          text &&
+          data.counts.size > 1 &&
+          html`<${Group} key="" reason=${`All matching "${text}"`} jobs=${all} path=${path} finished=${finished} />`
+        }
+        ${[...known.current].map(
+          (reason) => html`
           <${Group} key=${reason} reason=${reason} jobs=${data.counts.get(reason) ?? 0} path=${path}
-            link=${to('jobs', '', { ...filter, error: reason })} finished=${finished} />`)}
+            link=${to('jobs', '', { ...filter, error: reason })} finished=${finished} />`,
+        )}
       </ul>
       ${data.others && html`<p class="quiet">${plural(data.others, 'job')} failed for other reasons.</p>`}
     </section>`;
@@ -76,7 +84,10 @@ function Group({ reason, jobs, path, link, finished }) {
       ${link ? html`<a class="clip" href=${link} title=${reason}>${reason}</a>` : html`<strong class="clip">${reason}</strong>`}
       <span role="status">${progress}</span>
       <span>${plural(jobs, 'job')}</span>
-      ${may('operate') && html`<${Action} press=${retryAll} question=${question} disabled=${jobs === 0}
-        label="Retry matching: ${reason}">Retry matching<//>`}
+      ${
+        may('operate') &&
+        html`<${Action} press=${retryAll} question=${question} disabled=${jobs === 0}
+        label="Retry matching: ${reason}">Retry matching<//>`
+      }
     </li>`;
 }

@@ -76,7 +76,9 @@ export async function keepSampling() {
       failure = error.status === 0 ? null : error; // the banner above every view already reports connection errors
     }
     for (const listener of listeners) listener();
-    await new Promise((resolve) => { setTimeout(resolve, everyMs); });
+    await new Promise((resolve) => {
+      setTimeout(resolve, everyMs);
+    });
   }
 }
 

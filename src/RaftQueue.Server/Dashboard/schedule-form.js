@@ -13,19 +13,23 @@ const zones = ['UTC', ...Intl.supportedValuesOf('timeZone')];
  * are sent back exactly as they were written.
  */
 export const exact = (_, value, context) =>
-  (typeof value === 'number' && context && JSON.rawJSON && String(value) !== context.source
-    ? JSON.rawJSON(context.source)
-    : value);
+  typeof value === 'number' && context && JSON.rawJSON && String(value) !== context.source ? JSON.rawJSON(context.source) : value;
 
 /** The initial values of the form's fields. */
 function start(schedule) {
   const payload = schedule?.job.payload;
   return {
-    name: schedule?.name ?? '', kind: schedule?.everyMs ? 'every' : 'cron', cron: schedule?.cron ?? '',
-    timeZone: schedule?.timeZone ?? ownZone, dayMatch: schedule?.dayMatch ?? 'either',
-    seconds: (schedule?.everyMs ?? 300_000) / 1000, queue: schedule?.queue ?? '', type: schedule?.job.type ?? '',
+    name: schedule?.name ?? '',
+    kind: schedule?.everyMs ? 'every' : 'cron',
+    cron: schedule?.cron ?? '',
+    timeZone: schedule?.timeZone ?? ownZone,
+    dayMatch: schedule?.dayMatch ?? 'either',
+    seconds: (schedule?.everyMs ?? 300_000) / 1000,
+    queue: schedule?.queue ?? '',
+    type: schedule?.job.type ?? '',
     payload: payload === undefined ? '' : JSON.stringify(payload, null, 2),
-    missed: schedule?.missed ?? 'one', overlap: schedule?.overlap ?? 'allow',
+    missed: schedule?.missed ?? 'one',
+    overlap: schedule?.overlap ?? 'allow',
   };
 }
 
@@ -42,9 +46,10 @@ function body(values, schedule) {
   if (values.payload.trim()) job.payload = JSON.parse(values.payload, exact);
   // The default is omitted, because the previous release does not know the field.
   const dayMatch = values.dayMatch === 'both' ? 'both' : undefined;
-  const when = values.kind === 'every'
-    ? { everyMs: Math.round(values.seconds * 1000) }
-    : { cron: values.cron, timeZone: values.timeZone, dayMatch };
+  const when =
+    values.kind === 'every'
+      ? { everyMs: Math.round(values.seconds * 1000) }
+      : { cron: values.cron, timeZone: values.timeZone, dayMatch };
   return { ...when, queue: values.queue, job, missed: values.missed, overlap: values.overlap };
 }
 
@@ -75,7 +80,10 @@ export function ScheduleForm({ schedule, taken, saved, close }) {
   };
   const shown = [];
   const field = (name, label, { hint, pointer = `/${name}`, as = 'input', children, ...attributes } = {}) => {
-    const detail = error?.errors.filter((one) => one.pointer === pointer).map((one) => one.detail).join(' ');
+    const detail = error?.errors
+      .filter((one) => one.pointer === pointer)
+      .map((one) => one.detail)
+      .join(' ');
     shown.push(pointer);
     return html`
       <div class="field">
@@ -88,37 +96,68 @@ export function ScheduleForm({ schedule, taken, saved, close }) {
   const choice = (pairs) => pairs.map(([value, text]) => html`<option key=${value} value=${value}>${text}</option>`);
   const fields = html`
     ${field('name', 'Name', {
-      required: true, readOnly: schedule !== null,
+      required: true,
+      readOnly: schedule !== null,
       hint: schedule ? 'The name cannot be changed.' : 'For example, nightly-report.',
     })}
     ${field('queue', 'Queue', { list: 'queues', hint: 'Created automatically if it does not exist.' })}
     ${field('type', 'Job type', { pointer: '/job/type', hint: 'Optional. For example, Report.' })}
     ${field('kind', 'Runs', {
-      as: 'select', children: choice([['cron', 'On a cron schedule'], ['every', 'At a fixed interval']]),
+      as: 'select',
+      children: choice([
+        ['cron', 'On a cron schedule'],
+        ['every', 'At a fixed interval'],
+      ]),
     })}
-    ${values.kind === 'cron'
-      ? html`
+    ${
+      values.kind === 'cron'
+        ? html`
         ${field('cron', 'Cron expression', {
           placeholder: '0 3 * * *',
           hint: 'Minute, hour, day of month, month, day of week. For example, 0 3 * * * runs daily at 03:00.',
         })}
         ${field('timeZone', 'Time zone', {
-          list: 'zones', hint: ownZone === values.timeZone ? 'Your local time zone.' : `Your local time zone is ${ownZone}.`,
+          list: 'zones',
+          hint: ownZone === values.timeZone ? 'Your local time zone.' : `Your local time zone is ${ownZone}.`,
         })}
-        ${restrictsBothDays(values.cron) && field('dayMatch', 'Day of month and day of week', {
-          as: 'select', children: choice([['either', 'Either must match'], ['both', 'Both must match']]),
-        })}`
-      : html`${field('seconds', 'Interval (seconds)', {
-        type: 'number', step: 'any', pointer: '/everyMs', hint: `Runs every ${duration(values.seconds * 1000)}.`,
-      })}`}
+        ${
+          restrictsBothDays(values.cron) &&
+          field('dayMatch', 'Day of month and day of week', {
+            as: 'select',
+            children: choice([
+              ['either', 'Either must match'],
+              ['both', 'Both must match'],
+            ]),
+          })
+        }`
+        : html`${field('seconds', 'Interval (seconds)', {
+            type: 'number',
+            step: 'any',
+            pointer: '/everyMs',
+            hint: `Runs every ${duration(values.seconds * 1000)}.`,
+          })}`
+    }
     ${field('missed', 'Runs missed during an outage', {
-      as: 'select', children: choice([['one', 'Run once'], ['all', 'Run all'], ['skip', 'Skip']]),
+      as: 'select',
+      children: choice([
+        ['one', 'Run once'],
+        ['all', 'Run all'],
+        ['skip', 'Skip'],
+      ]),
     })}
     ${field('overlap', 'If the previous job is unfinished', {
-      as: 'select', children: choice([['allow', 'Enqueue anyway'], ['skip', 'Skip this run']]),
+      as: 'select',
+      children: choice([
+        ['allow', 'Enqueue anyway'],
+        ['skip', 'Skip this run'],
+      ]),
     })}
     ${field('payload', 'Payload (JSON)', {
-      as: 'textarea', rows: 4, spellcheck: false, pointer: '/job/payload', hint: 'Optional. Passed to the worker.',
+      as: 'textarea',
+      rows: 4,
+      spellcheck: false,
+      pointer: '/job/payload',
+      hint: 'Optional. Passed to the worker.',
     })}`;
   const isElsewhere = error && !(error.errors.length > 0 && error.errors.every((one) => shown.includes(one.pointer)));
   return html`
@@ -126,8 +165,10 @@ export function ScheduleForm({ schedule, taken, saved, close }) {
       <form class="fields" onSubmit=${save}>
         ${fields}
         <datalist id="zones">${zones.map((zone) => html`<option key=${zone} value=${zone} />`)}</datalist>
-        <datalist id="queues">${(now?.queues ?? []).map((queue) => html`<option key=${queue.name}
-          value=${queue.name} />`)}</datalist>
+        <datalist id="queues">${(now?.queues ?? []).map(
+          (queue) => html`<option key=${queue.name}
+          value=${queue.name} />`,
+        )}</datalist>
         ${isElsewhere && html`<${Failure} error=${error} isForm />`}
         <div class="buttons"><button type="button" onClick=${close}>Cancel</button><button class="main"
           disabled=${busy}>Save</button></div>

@@ -16,7 +16,9 @@ const localTime = (ms) => new Date(ms - new Date(ms).getTimezoneOffset() * 60_00
 
 /** The initial values of the form's fields. A rotated secret has the permissions and the lifetime of its predecessor. */
 const start = (token) => ({
-  name: token?.name ?? '', roles: token?.roles ?? ['read'], queues: token?.queues.join(', ') ?? '',
+  name: token?.name ?? '',
+  roles: token?.roles ?? ['read'],
+  queues: token?.queues.join(', ') ?? '',
   payloads: token?.payloads ?? false,
   expires: token?.expiresAt ? localTime(Date.now() + Date.parse(token.expiresAt) - Date.parse(token.createdAt)) : '',
 });
@@ -47,9 +49,11 @@ export function TokenForm({ token, taken, created, close }) {
     try {
       created(await changeOnce('POST', 'tokens', request));
     } catch (problem) {
-      setError(problem.isOutcomeUnknown
-        ? { message: 'The cluster did not confirm the request. If a new secret appears in the list, revoke it and try again.' }
-        : problem);
+      setError(
+        problem.isOutcomeUnknown
+          ? { message: 'The cluster did not confirm the request. If a new secret appears in the list, revoke it and try again.' }
+          : problem,
+      );
       setBusy(false);
     }
   };
@@ -58,13 +62,17 @@ export function TokenForm({ token, taken, created, close }) {
   return html`
     <${Dialog} title=${token ? `Rotate ${token.name}` : 'New token'} close=${close}>
       <form class="sheet token" onSubmit=${save}>
-        ${token
-          ? html`<p>This adds a second secret. The current one stays valid, with its own permissions, until you revoke it.</p>`
-          : html`<label>Name<input required value=${values.name} placeholder="billing-worker"
-            onInput=${(event) => set({ name: event.target.value })} /></label>`}
-        <fieldset><legend>Roles</legend>${Object.entries(roles).map(([role, description]) => html`
+        ${
+          token
+            ? html`<p>This adds a second secret. The current one stays valid, with its own permissions, until you revoke it.</p>`
+            : html`<label>Name<input required value=${values.name} placeholder="billing-worker"
+            onInput=${(event) => set({ name: event.target.value })} /></label>`
+        }
+        <fieldset><legend>Roles</legend>${Object.entries(roles).map(
+          ([role, description]) => html`
           <${Checkbox} key=${role} label=${role} hint=${description} checked=${isAdmin || values.roles.includes(role)}
-            disabled=${isAdmin && role !== 'admin'} change=${(isOn) => toggle(role, isOn)} />`)}
+            disabled=${isAdmin && role !== 'admin'} change=${(isOn) => toggle(role, isOn)} />`,
+        )}
         </fieldset>
         <label>Queues<input required disabled=${isAdmin} value=${isAdmin ? '*' : values.queues} placeholder="billing-*, email"
           onInput=${(event) => set({ queues: event.target.value })} />

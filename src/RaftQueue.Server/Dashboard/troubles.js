@@ -21,24 +21,31 @@ export function troubles(cluster) {
   const add = (title, advice, bad = true) => found.set(title, { title, advice, bad });
   const here = `Node ${cluster.nodeId}`;
   if (cluster.diskFull) {
-    add(`The disk of node ${cluster.nodeId} is full.`,
-      'Free up disk space and the node will resume automatically. If a majority of the disks are full, '
-      + 'new jobs are rejected, but running jobs can still finish.');
+    add(
+      `The disk of node ${cluster.nodeId} is full.`,
+      'Free up disk space and the node will resume automatically. If a majority of the disks are full, ' +
+        'new jobs are rejected, but running jobs can still finish.',
+    );
   }
   const days = Math.floor((new Date(cluster.peerCertificateExpiresAt) - Date.now()) / dayMs); // NaN if there is no certificate
   if (days < 30) {
-    add(days < 0
-      ? `The certificate of node ${cluster.nodeId} has expired.`
-      : `The certificate of node ${cluster.nodeId} expires in ${days === 1 ? 'a day' : `${days} days`}.`,
-      'Other nodes reject connections with an expired certificate. '
-      + 'Replace the files in the PeerTls setting. They are reloaded automatically.', days < 7);
+    add(
+      days < 0
+        ? `The certificate of node ${cluster.nodeId} has expired.`
+        : `The certificate of node ${cluster.nodeId} expires in ${days === 1 ? 'a day' : `${days} days`}.`,
+      'Other nodes reject connections with an expired certificate. ' +
+        'Replace the files in the PeerTls setting. They are reloaded automatically.',
+      days < 7,
+    );
   }
   for (const shard of cluster.shards) {
     const scope = cluster.shards.length > 1 ? `shard ${shard.id}` : 'the cluster';
     if (shard.inDoubt) {
-      add(`${here} has diverged: its state for ${scope} differs from another node's, and no majority agrees on either.`,
-        'No requests are served until this is resolved. Start the node that is down, because its copy breaks the tie. '
-        + 'If all nodes are running, they resolve this within a minute. Do not delete any data directory.');
+      add(
+        `${here} has diverged: its state for ${scope} differs from another node's, and no majority agrees on either.`,
+        'No requests are served until this is resolved. Start the node that is down, because its copy breaks the tie. ' +
+          'If all nodes are running, they resolve this within a minute. Do not delete any data directory.',
+      );
     }
     for (const trouble of [...availabilityProblems(shard, scope, here), ...recoveryProblems(shard, here)]) add(...trouble);
   }
@@ -53,21 +60,34 @@ function availabilityProblems(shard, scope, here) {
   const spare = voters.length - unresponsive.length - needed;
   const start = `Restart ${nodes(unresponsive)}, or restore the network between the nodes.`;
   if (spare < 0) {
-    return [[`Quorum lost: ${nodes(unresponsive)} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
-      `${start} Until ${needed} of ${voters.length} nodes can reach each other, no job can be enqueued, leased or finished. `
-        + 'Acknowledged writes are safe.']];
+    return [
+      [
+        `Quorum lost: ${nodes(unresponsive)} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
+        `${start} Until ${needed} of ${voters.length} nodes can reach each other, no job can be enqueued, leased or finished. ` +
+          'Acknowledged writes are safe.',
+      ],
+    ];
   }
   const found = [];
-  if (shard.leader === null) found.push([`There is no leader for ${scope}.`,
-    'An election normally takes about a second. If this persists, check the node logs.']);
+  if (shard.leader === null)
+    found.push([
+      `There is no leader for ${scope}.`,
+      'An election normally takes about a second. If this persists, check the node logs.',
+    ]);
   if (unresponsive.length > 0) {
-    found.push([`${nodes(unresponsive).replace('n', 'N')} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
-      `${start} Catch-up is automatic. The other nodes continue to serve requests`
-        + `${spare === 0 ? ', but one more failure will make the cluster unavailable' : ''}.`]);
+    found.push([
+      `${nodes(unresponsive).replace('n', 'N')} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
+      `${start} Catch-up is automatic. The other nodes continue to serve requests` +
+        `${spare === 0 ? ', but one more failure will make the cluster unavailable' : ''}.`,
+    ]);
   }
   const learners = shard.members.filter((member) => member.role === 'learner');
-  if (learners.length > 0) found.push([`${nodes(learners).replace('n', 'N')} ${learners.length > 1 ? 'are' : 'is'} catching up.`,
-    'A learner does not count toward the quorum until it has caught up. No action is needed.', false]);
+  if (learners.length > 0)
+    found.push([
+      `${nodes(learners).replace('n', 'N')} ${learners.length > 1 ? 'are' : 'is'} catching up.`,
+      'A learner does not count toward the quorum until it has caught up. No action is needed.',
+      false,
+    ]);
   return found;
 }
 
@@ -77,14 +97,23 @@ function recoveryProblems(shard, here) {
   const pages = ({ from, pagesDone, pagesNeeded }) =>
     `${from ? ` from node ${from}` : ''}: ${count(pagesDone)} of ${count(pagesNeeded)} pages`;
   if (shard.transfer) {
-    found.push([`${here} is fetching a checkpoint.`, shard.transfer.phase === 'noSpace'
-      ? 'There is not enough disk space. Free up space and the transfer will restart automatically.'
-      : `Received${pages(shard.transfer)}. If the transfer stalls, check that the other nodes are reachable.`,
-    shard.transfer.phase === 'noSpace']);
+    found.push([
+      `${here} is fetching a checkpoint.`,
+      shard.transfer.phase === 'noSpace'
+        ? 'There is not enough disk space. Free up space and the transfer will restart automatically.'
+        : `Received${pages(shard.transfer)}. If the transfer stalls, check that the other nodes are reachable.`,
+      shard.transfer.phase === 'noSpace',
+    ]);
   }
-  if (shard.repair) found.push([`${here} is repairing corrupted pages.`,
-    `Received${pages(shard.repair)}. If this happens again, replace the node's disk.`]);
-  if (shard.logIncomplete) found.push([`${here} lost part of its log to corruption.`,
-    'It cannot lead until it recovers the entries from its peers. If there is no leader, start the node that is down.']);
+  if (shard.repair)
+    found.push([
+      `${here} is repairing corrupted pages.`,
+      `Received${pages(shard.repair)}. If this happens again, replace the node's disk.`,
+    ]);
+  if (shard.logIncomplete)
+    found.push([
+      `${here} lost part of its log to corruption.`,
+      'It cannot lead until it recovers the entries from its peers. If there is no leader, start the node that is down.',
+    ]);
   return found;
 }

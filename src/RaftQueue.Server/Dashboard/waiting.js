@@ -10,27 +10,38 @@ const longWaitMs = 10_000;
  * sample, which includes the completion rates.
  */
 export function whyWaiting({
-  name, paused, counts, settings: { concurrency, rate }, oldestReadyAgeMs, heldBy, succeeded, failed,
+  name,
+  paused,
+  counts,
+  settings: { concurrency, rate },
+  oldestReadyAgeMs,
+  heldBy,
+  succeeded,
+  failed,
 }) {
   if (counts.ready === 0) return null;
   if (paused) return { short: 'queue paused', text: 'The queue is paused.' };
   if (concurrency && counts.leased >= concurrency) {
     return { short: 'limit reached', text: `The queue has reached its concurrency limit of ${plural(concurrency, 'job')}.` };
   }
-  if (heldBy?.length) return {
-    short: `limit ${heldBy[0].limit}`,
-    text: heldBy.map(({ limit, jobs }) => `The limit ${limit} is holding back ${plural(jobs, 'job')}.`).join(' '),
-  };
+  if (heldBy?.length)
+    return {
+      short: `limit ${heldBy[0].limit}`,
+      text: heldBy.map(({ limit, jobs }) => `The limit ${limit} is holding back ${plural(jobs, 'job')}.`).join(' '),
+    };
   if (oldestReadyAgeMs < longWaitMs) return null;
   if (counts.leased === 0 && succeeded + failed === 0 && !(rate?.perMs > longWaitMs)) {
     return {
-      short: 'no worker', text: 'No worker appears to be processing this queue. Start one with:',
+      short: 'no worker',
+      text: 'No worker appears to be processing this queue. Start one with:',
       command: `raftqueue work ${name} -- …`,
     };
   }
-  if (rate) return {
-    short: 'rate limit', text: `The queue is rate limited to ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}.`,
-  };
+  if (rate)
+    return {
+      short: 'rate limit',
+      text: `The queue is rate limited to ${plural(rate.permits, 'job')} per ${duration(rate.perMs)}.`,
+    };
   return counts.leased > 0 ? { short: 'workers busy', text: 'All workers for this queue are busy.' } : null;
 }
 

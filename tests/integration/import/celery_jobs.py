@@ -2,6 +2,7 @@
 
 "options" writes the cases of properties.sh. The Celery worker also loads this module.
 """
+
 import os
 import sys
 

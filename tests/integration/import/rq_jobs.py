@@ -2,6 +2,7 @@
 
 "killed" writes the cases of properties.sh. The RQ worker also loads this module.
 """
+
 import datetime
 import os
 import signal

@@ -20,7 +20,9 @@ function arrange(jobs, currentId) {
     width: Math.ceil(graph.graph().width),
     height: Math.ceil(graph.graph().height),
     nodes: nodes.map((node) => ({
-      ...node, ...graph.node(node.key), after: edges.filter((edge) => edge.to === node).map((edge) => nameOf(edge.from)),
+      ...node,
+      ...graph.node(node.key),
+      after: edges.filter((edge) => edge.to === node).map((edge) => nameOf(edge.from)),
     })),
     edges: edges.map((edge) => ({ ...edge, points: graph.edge(edge.from.key, edge.to.key).points })),
   };
@@ -35,7 +37,7 @@ function isConnected(nodes, edges) {
 }
 
 /** The type that all of the jobs share. */
-const typeOf = (jobs) => (jobs.every((job) => job.type === jobs[0].type) ? jobs[0].type ?? 'Job' : 'Various types');
+const typeOf = (jobs) => (jobs.every((job) => job.type === jobs[0].type) ? (jobs[0].type ?? 'Job') : 'Various types');
 
 const nameOf = ({ jobs }) => `${typeOf(jobs)} ${jobs.length === 1 ? shortId(jobs[0].id) : `(${plural(jobs.length, 'job')})`}`;
 
@@ -56,20 +58,27 @@ export function FlowGraph({ jobs, currentId }) {
         <svg width=${width} height=${height} aria-hidden="true">
           <marker id="arrow" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
             <path d="M0 0L8 4L0 8z" /></marker>
-          ${edges.map((edge) => html`<polyline key=${edge.key} class=${edge.isDependency ? null : 'follow-up'}
-            points=${edge.points.map(({ x, y }) => `${x},${y}`).join(' ')} marker-end="url(#arrow)" />`)}
+          ${edges.map(
+            (edge) => html`<polyline key=${edge.key} class=${edge.isDependency ? null : 'follow-up'}
+            points=${edge.points.map(({ x, y }) => `${x},${y}`).join(' ')} marker-end="url(#arrow)" />`,
+          )}
         </svg>
-        <ol>${nodes.map((node) => html`
-          <${Node} key=${node.key} node=${node} isCurrent=${node.key === currentId} open=${() => setOpenKey(node.key)} />`)}</ol>
+        <ol>${nodes.map(
+          (node) => html`
+          <${Node} key=${node.key} node=${node} isCurrent=${node.key === currentId} open=${() => setOpenKey(node.key)} />`,
+        )}</ol>
       </div></div>
       <p class="legend quiet"><span class="key">Dependency</span> <span class="key dashed">Follow-up</span>
         ${hasGaps && html`<span>Unconnected jobs are related through a job that no longer exists.</span>`}</p>
     </section>
-    ${open && html`
+    ${
+      open &&
+      html`
       <${Dialog} title=${nameOf(open)} close=${() => setOpenKey(null)}>
         <form method="dialog" class="fold-summary"><span>${stateCounts(open.jobs)}</span><button>Close</button></form>
         <${JobList} jobs=${failedFirst(open)} />
-      <//>`}`;
+      <//>`
+    }`;
 }
 
 /** A link to a job, or a button that lists the jobs of a fold. Its description names the edges for screen readers. */
@@ -82,11 +91,13 @@ function Node({ node, isCurrent, open }) {
   const summary = isFold ? stateCounts(jobs) : `${stateName(job.state)} in queue ${job.queue}`;
   const title = `${nameOf(node)}: ${summary}.${after.length > 0 ? ` After ${list(after)}.` : ''}`;
   const kind = `step${isFold ? ' fold' : ''}${mark ? ' failed' : ''}`;
-  return html`<li style=${style}>${isFold
-    ? html`<button type="button" class=${kind} title=${title} aria-haspopup="dialog" onClick=${open}>
+  return html`<li style=${style}>${
+    isFold
+      ? html`<button type="button" class=${kind} title=${title} aria-haspopup="dialog" onClick=${open}>
         <strong class="clip">${typeOf(jobs)}</strong> <span>${plural(jobs.length, 'job')} ${mark}</span>
         ${' '}<small class="clip">${summary}</small></button>`
-    : html`<a class=${kind} href=${to('jobs', job.id)} title=${title} aria-current=${isCurrent ? 'true' : null}>
+      : html`<a class=${kind} href=${to('jobs', job.id)} title=${title} aria-current=${isCurrent ? 'true' : null}>
         <strong class="clip">${typeOf(jobs)}</strong> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
-        ${' '}<span><${State} of=${hasMoved(job) ? 'moved' : job.state} /> ${mark}</span></a>`}</li>`;
+        ${' '}<span><${State} of=${hasMoved(job) ? 'moved' : job.state} /> ${mark}</span></a>`
+  }</li>`;
 }

@@ -27,8 +27,10 @@ export function useFlowOfJob(id, state) {
 /** Counts jobs by state, such as "1 running, 197 succeeded". */
 export function stateCounts(jobs) {
   const byState = Object.groupBy(jobs, (job) => job.state);
-  return states.filter((state) => byState[state])
-    .map((state) => `${count(byState[state].length)} ${stateName(state)}`).join(', ');
+  return states
+    .filter((state) => byState[state])
+    .map((state) => `${count(byState[state].length)} ${stateName(state)}`)
+    .join(', ');
 }
 
 /** Lists a job's parent, follow-ups and dependents. The job itself names only the dependents that wait in its own shard. */
@@ -38,26 +40,32 @@ export function relativesOf(job, flow) {
   return {
     parent: job.parent ? [{ id: job.parent }] : [],
     followUps: others.filter((other) => other.parent === job.id),
-    dependents: [...new Set([...job.dependents ?? [], ...dependents])].map((id) => ({ id })),
+    dependents: [...new Set([...(job.dependents ?? []), ...dependents])].map((id) => ({ id })),
   };
 }
 
 export const JobList = ({ jobs }) => html`
-  <ul class="job-links">${jobs.map((job) => html`
+  <ul class="job-links">${jobs.map(
+    (job) => html`
     <li key=${job.id}><${JobLink} job=${job} /> ${job.state && html`<${State} of=${job.state} />`}
-      ${hasMoved(job) && html` <small>moved to another queue</small>`}</li>`)}</ul>`;
+      ${hasMoved(job) && html` <small>moved to another queue</small>`}</li>`,
+  )}</ul>`;
 
 /** Links to jobs, with the dead ones first. `flow` supplies the types and states of the jobs that it contains. */
 export function JobLinks({ jobs, flow }) {
   const known = new Map(flow?.jobs.map((job) => [job.id, job]));
-  const all = jobs.map((job) => ({ ...known.get(job.id), ...job }))
+  const all = jobs
+    .map((job) => ({ ...known.get(job.id), ...job }))
     .sort((one, other) => (other.state === 'dead') - (one.state === 'dead'));
   return html`
     <${JobList} jobs=${all.slice(0, maxShownLinks)} />
-    ${all.length > maxShownLinks && html`
+    ${
+      all.length > maxShownLinks &&
+      html`
       <details class="more"><summary>${count(all.length - maxShownLinks)} more</summary>
         <${JobList} jobs=${all.slice(maxShownLinks, maxLinks)} />
-        ${all.length > maxLinks && `and ${count(all.length - maxLinks)} more`}</details>`}`;
+        ${all.length > maxLinks && `and ${count(all.length - maxLinks)} more`}</details>`
+    }`;
 }
 
 /**
@@ -82,8 +90,10 @@ export function FlowStatus({ flow, currentId, refresh, children }) {
   const followUps = Map.groupBy(flow.jobs, (job) => job.parent);
   const question = retriable.some((job) => job.id !== currentId || followUps.has(job.id)) && {
     title: `Retry ${plural(retriable.length, 'failed step')}?`,
-    text: retriable.length === 1 ? 'This step will run again, followed by the jobs that depend on it.'
-      : 'These steps will run again, followed by the jobs that depend on them. Keep this page open until the retry finishes.',
+    text:
+      retriable.length === 1
+        ? 'This step will run again, followed by the jobs that depend on it.'
+        : 'These steps will run again, followed by the jobs that depend on them. Keep this page open until the retry finishes.',
     details: html`<${StepsToRetry} steps=${retriable} followUps=${followUps} />`,
     yes: retriable.length === 1 ? 'Retry step' : 'Retry steps',
   };
@@ -92,16 +102,25 @@ export function FlowStatus({ flow, currentId, refresh, children }) {
       <div class="heading">
         <h2>Flow of ${plural(flow.jobs.length, 'job')}${flow.truncated && ' or more'} <small
           >${stateCounts(flow.jobs)}</small></h2>
-        <div class="buttons">${children}${may('operate') && retriable.length > 0
-          && html`<${Action} kind="main" press=${press} question=${question}>Retry flow<//>`}</div>
+        <div class="buttons">${children}${
+          may('operate') &&
+          retriable.length > 0 &&
+          html`<${Action} kind="main" press=${press} question=${question}>Retry flow<//>`
+        }</div>
       </div>
-      ${flow.truncated && html`<p class="notice">This flow is too large to show completely. Only the jobs nearest to this one are
-        ${' '}counted, shown and retried, so other steps may have failed too.</p>`}
+      ${
+        flow.truncated &&
+        html`<p class="notice">This flow is too large to show completely. Only the jobs nearest to this one are
+        ${' '}counted, shown and retried, so other steps may have failed too.</p>`
+      }
       <div role="status">${outcome && html`<${Outcome} ...${outcome} />`}</div>
-      ${failed.length > 0 && html`
+      ${
+        failed.length > 0 &&
+        html`
         <div class="failed-steps">
           <strong class="error">${failed.length === 1 ? 'Failed step' : plural(failed.length, 'failed step')}</strong>
-          <div><${JobLinks} jobs=${failed} /></div></div>`}
+          <div><${JobLinks} jobs=${failed} /></div></div>`
+      }
     </section>`;
 }
 
@@ -111,17 +130,23 @@ function StepsToRetry({ steps, followUps }) {
   const describe = ([first, ...others]) =>
     `${first.type ?? 'Job'} ${shortId(first.id)}${others.length > 0 ? ` and ${plural(others.length, 'other job')}` : ''}`;
   return html`
-    ${risky.length > 0 && html`<p class="notice">A retry does not cancel or undo the follow-ups that a step has enqueued. If they
-      ${' '}compensate for the failure, as a refund does, it may not be safe to run the step again.</p>`}
-    <ul class="job-links steps-to-retry">${[...risky, ...plain].map((job) => html`
-      <li key=${job.id}><${JobLink} job=${job} /> in ${job.queue}${followUps.has(job.id)
-        && html` <strong>has already enqueued ${describe(followUps.get(job.id))}</strong>`}</li>`)}</ul>`;
+    ${
+      risky.length > 0 &&
+      html`<p class="notice">A retry does not cancel or undo the follow-ups that a step has enqueued. If they
+      ${' '}compensate for the failure, as a refund does, it may not be safe to run the step again.</p>`
+    }
+    <ul class="job-links steps-to-retry">${[...risky, ...plain].map(
+      (job) => html`
+      <li key=${job.id}><${JobLink} job=${job} /> in ${job.queue}${
+        followUps.has(job.id) && html` <strong>has already enqueued ${describe(followUps.get(job.id))}</strong>`
+      }</li>`,
+    )}</ul>`;
 }
 
 /** Retries a step. Returns null, or the reason why the step was not retried. */
 async function tryRetry(job) {
   try {
-    return await retry(job.id) ? null : 'It had already been retried.';
+    return (await retry(job.id)) ? null : 'It had already been retried.';
   } catch (error) {
     if (error.status === undefined) throw error;
     return error.isOutcomeUnknown ? `The retry was not confirmed. ${error.message}` : error.message;
@@ -131,8 +156,13 @@ async function tryRetry(job) {
 const Outcome = ({ total, retried, problems }) => html`
   <div class="notice ${problems.length > 0 ? 'bad' : 'good'}">
     Retried ${problems.length > 0 && `${count(retried)} of `}${plural(total, 'failed step')}.
-    ${problems.length > 0 && html`<ul class="job-links">${problems.map(({ job, problem }) => html`
-      <li key=${job.id}><${JobLink} job=${job} />: ${problem}</li>`)}</ul>`}
+    ${
+      problems.length > 0 &&
+      html`<ul class="job-links">${problems.map(
+        ({ job, problem }) => html`
+      <li key=${job.id}><${JobLink} job=${job} />: ${problem}</li>`,
+      )}</ul>`
+    }
   </div>`;
 
 /** The flow's status on the page of one of its jobs. A job that is not connected to another has none. */
@@ -140,8 +170,11 @@ export function FlowSummary({ job, flow: { data, error, refresh: refreshFlow }, 
   // An error matters only if the job is known to have a flow. At cluster version 1, no job has one.
   const isExpected = (job.parent || job.dependencies || job.dependents) && error?.code !== 'upgrade_required';
   if (!data) return isExpected && html`<${Failure} error=${error} />`;
-  return data.jobs.length > 1 && html`
+  return (
+    data.jobs.length > 1 &&
+    html`
     <${FlowStatus} flow=${data} currentId=${job.id} refresh=${() => Promise.all([refresh(), refreshFlow()])}>
       <a class="button" href=${to('jobs', job.id, { flow: 'graph' })}>View flow</a>
-    <//>`;
+    <//>`
+  );
 }

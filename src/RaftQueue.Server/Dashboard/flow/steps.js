@@ -47,8 +47,9 @@ function levelsOf(jobs) {
 /** Returns the nodes of one level, each a list of jobs. */
 function foldLevel(jobs, pinned) {
   const others = jobs.filter((job) => !pinned.has(job.id));
-  const nodes = [...Map.groupBy(others, (job) => `${job.queue} ${job.type}`).values()]
-    .flatMap((similar) => (similar.length > maxSimilar ? [similar] : similar.map((job) => [job])));
+  const nodes = [...Map.groupBy(others, (job) => `${job.queue} ${job.type}`).values()].flatMap((similar) =>
+    similar.length > maxSimilar ? [similar] : similar.map((job) => [job]),
+  );
   return [...jobs.filter((job) => pinned.has(job.id)).map((job) => [job]), ...(nodes.length > maxPerLevel ? [others] : nodes)];
 }
 

@@ -23,20 +23,40 @@ async function remove(jobs) {
       throw new ApiError(0, { title: error.message }); // the operation continues, so its outcome is unknown
     });
     if (progress === 'done') return jobs.map((_, index) => (index < changed ? 'deleted' : 'skipped (state changed, or gone)'));
-    await new Promise((resolve) => { setTimeout(resolve, pollMs); });
+    await new Promise((resolve) => {
+      setTimeout(resolve, pollMs);
+    });
   }
 }
 
 /** `run` handles the jobs that have the same `batchBy` field, and returns an outcome for each. */
 const actions = [
-  { name: 'Retry', batchBy: 'id', appliesTo: ({ state }) => state === 'dead' || state === 'cancelled',
-    run: async ([{ id }]) => [await retry(id) ? 'retried' : skipped],
-    effect: 'The jobs will run again with their attempt counts reset.', others: 'not dead or cancelled' },
-  { name: 'Cancel', kind: 'danger', batchBy: 'id', appliesTo: (job) => !job.finishedAt,
+  {
+    name: 'Retry',
+    batchBy: 'id',
+    appliesTo: ({ state }) => state === 'dead' || state === 'cancelled',
+    run: async ([{ id }]) => [(await retry(id)) ? 'retried' : skipped],
+    effect: 'The jobs will run again with their attempt counts reset.',
+    others: 'not dead or cancelled',
+  },
+  {
+    name: 'Cancel',
+    kind: 'danger',
+    batchBy: 'id',
+    appliesTo: (job) => !job.finishedAt,
     run: async ([{ id }]) => [await cancel(id)],
-    effect: 'Waiting jobs will not run. Running jobs are signaled to stop, but may still finish.', others: 'already finished' },
-  { name: 'Delete', kind: 'danger', batchBy: 'queue', appliesTo: (job) => Boolean(job.finishedAt), run: remove,
-    effect: 'This cannot be undone.', others: 'not finished' },
+    effect: 'Waiting jobs will not run. Running jobs are signaled to stop, but may still finish.',
+    others: 'already finished',
+  },
+  {
+    name: 'Delete',
+    kind: 'danger',
+    batchBy: 'queue',
+    appliesTo: (job) => Boolean(job.finishedAt),
+    run: remove,
+    effect: 'This cannot be undone.',
+    others: 'not finished',
+  },
 ];
 
 /** Applies an action until a request fails. Returns the outcome of each job, and that failure. */
@@ -86,18 +106,27 @@ export function SelectionBar({ jobs, selection: { ids, setIds, result, setResult
       text: `${action.effect}${others > 0 ? ` ${plural(others, 'other selected job')} will be skipped (${action.others}).` : ''}`,
       yes: `${action.name} jobs`,
     };
-    return affected.length > 0 && html`<${Action} key=${action.name} kind=${action.kind} press=${press(action, affected)}
-      question=${question} label="${action.name} selected">${action.name}<//>`;
+    return (
+      affected.length > 0 &&
+      html`<${Action} key=${action.name} kind=${action.kind} press=${press(action, affected)}
+      question=${question} label="${action.name} selected">${action.name}<//>`
+    );
   };
   return html`
-    ${result && html`<div class="notice operation ${result.kind}" role="status"><span>${result.text}</span>
-      <button type="button" onClick=${() => setResult(null)}>Close</button></div>`}
-    ${jobs.length > 0 && html`
+    ${
+      result &&
+      html`<div class="notice operation ${result.kind}" role="status"><span>${result.text}</span>
+      <button type="button" onClick=${() => setResult(null)}>Close</button></div>`
+    }
+    ${
+      jobs.length > 0 &&
+      html`
       <div class="selection ${ids.size > 0 ? 'active' : ''}">
         <label class="check"><input type="checkbox" checked=${selected.length === jobs.length}
           indeterminate=${selected.length > 0 && selected.length < jobs.length}
           onChange=${() => setIds(new Set(ids.size > 0 ? [] : jobs.map((job) => job.id)))} />
           ${ids.size > 0 ? `${count(selected.length)} selected` : 'Select this page'}</label>
         <div class="buttons">${actions.map(button)}</div>
-      </div>`}`;
+      </div>`
+    }`;
 }

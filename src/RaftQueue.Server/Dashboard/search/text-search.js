@@ -41,7 +41,14 @@ export function useTextSearch(path, fields, wanted) {
       setState({});
     };
   }, [path]);
-  return { status: 'running', ...(state.path === path && state), cancel, refresh: () => { start(); } };
+  return {
+    status: 'running',
+    ...(state.path === path && state),
+    cancel,
+    refresh: () => {
+      start();
+    },
+  };
 }
 
 export function SearchStatus({ search: { status, percent, found, cancel, refresh } }) {
@@ -56,8 +63,11 @@ export function SearchStatus({ search: { status, percent, found, cancel, refresh
   return html`
     <div class="operation search">
       <span role="status" class=${status === 'done' ? 'quiet' : ''}>${text}</span>
-      ${isRunning && html`<progress key=${percent === undefined} aria-label="Search progress" max="100"
-        ...${percent === undefined ? {} : { value: percent }}></progress>`}
+      ${
+        isRunning &&
+        html`<progress key=${percent === undefined} aria-label="Search progress" max="100"
+        ...${percent === undefined ? {} : { value: percent }}></progress>`
+      }
       <button type="button" onClick=${isRunning ? cancel : refresh}>${isRunning ? 'Cancel search' : 'Search again'}</button>
     </div>`;
 }

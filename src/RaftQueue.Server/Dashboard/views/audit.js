@@ -10,18 +10,23 @@ const pageSize = 50;
 export function Audit({ address }) {
   const cursor = address.filter.get('cursor');
   const unavailable = useUnavailable('Audit records');
-  const { data, error } =
-    useLive(unavailable ? null : `audit?limit=${pageSize}${cursor ? `&cursor=${encodeURIComponent(cursor)}` : ''}`, 5000);
+  const { data, error } = useLive(
+    unavailable ? null : `audit?limit=${pageSize}${cursor ? `&cursor=${encodeURIComponent(cursor)}` : ''}`,
+    5000,
+  );
   return html`
     <${Heading} title="Audit"><span class="quiet">The last 10,000 operate and admin actions, newest first</span><//>
     ${unavailable || html`<${Failure} error=${error} />`}
     ${!unavailable && !data && !error && html`<${Empty}>Loading…<//>`}
     ${data?.entries.length === 0 && html`<${Empty}>${cursor ? 'No older actions.' : 'No actions have been recorded yet.'}<//>`}
-    ${data?.entries.length > 0 && html`
+    ${
+      data?.entries.length > 0 &&
+      html`
       <div class="scroll" tabindex="0" role="region" aria-label="Actions"><table class="cards audit">
         <thead><tr><th>Time</th><th>Token</th><th>Action</th><th>From</th><th>Outcome</th></tr></thead>
         <tbody>${data.entries.map((entry) => html`<${Row} key=${entry.id} ...${entry} />`)}</tbody>
-      </table></div>`}
+      </table></div>`
+    }
     <nav class="buttons" aria-label="Pages">
       ${cursor && html`<a class="button" href=${to('audit')}>First page</a>`}
       ${data?.next && html`<a class="button" href=${to('audit', '', { cursor: data.next })}>Next page</a>`}

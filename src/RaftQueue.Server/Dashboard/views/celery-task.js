@@ -28,12 +28,13 @@ function decode(payload) {
 export function CeleryTask({ payload }) {
   const task = useMemo(() => (payload ? decode(payload) : null), [payload]);
   if (!task) return null;
-  const part = (title, text) => typeof text === 'string'
-    && html`<span class="quiet">${title}</span><pre tabindex="0" aria-label=${title}>${text}</pre>`;
+  const part = (title, text) =>
+    typeof text === 'string' && html`<span class="quiet">${title}</span><pre tabindex="0" aria-label=${title}>${text}</pre>`;
   return html`
     <section class="card">
-      <h2>Celery arguments ${task.isSummary
-        && html`<small>as summarized by the sender, because the body is not plain JSON</small>`}</h2>
+      <h2>Celery arguments ${
+        task.isSummary && html`<small>as summarized by the sender, because the body is not plain JSON</small>`
+      }</h2>
       ${part('Positional arguments', task.args)}
       ${part('Keyword arguments', task.kwargs)}
     </section>`;

@@ -19,10 +19,16 @@ export function Cluster() {
       class="quiet">${cluster.clusterId}, cluster version ${cluster.clusterVersion ?? 'unknown'},
       ${' '}as seen by node ${cluster.nodeId}</span><//>
     <div role="status">
-      ${found.map(({ title, advice, bad }) =>
-        html`<p key=${title} class=${bad ? 'notice bad' : 'notice'}><strong>${title}</strong> ${advice}</p>`)}
-      ${found.length === capacityProblems(cluster).length && !isLost && html`<p class="notice good">
-        <strong>All nodes are responding.</strong>${found.length === 0 && ' No action is needed.'}</p>`}
+      ${found.map(
+        ({ title, advice, bad }) =>
+          html`<p key=${title} class=${bad ? 'notice bad' : 'notice'}><strong>${title}</strong> ${advice}</p>`,
+      )}
+      ${
+        found.length === capacityProblems(cluster).length &&
+        !isLost &&
+        html`<p class="notice good">
+        <strong>All nodes are responding.</strong>${found.length === 0 && ' No action is needed.'}</p>`
+      }
     </div>
     ${cluster.shards.map((shard) => html`<${Shard} key=${shard.id} cluster=${cluster} shard=${shard} isLost=${isLost} />`)}
     <${Capacity} cluster=${cluster} />`;
@@ -31,26 +37,34 @@ export function Cluster() {
 /** `isLost` is true if the node that serves the dashboard has stopped responding. */
 function Shard({ cluster, shard, isLost }) {
   const leader = shard.members.find((member) => member.id === shard.leader);
-  const title =
-    `${cluster.shards.length > 1 ? `Shard ${shard.id}: ` : ''}${leader ? `node ${leader.id} is the leader` : 'no leader'}`;
+  const title = `${cluster.shards.length > 1 ? `Shard ${shard.id}: ` : ''}${leader ? `node ${leader.id} is the leader` : 'no leader'}`;
   return html`
     <section class="card" aria-label=${title}>
       <h2>${title.replace(/^n/, 'N')}</h2>
       <p class="quiet">Term ${count(shard.term)}, commit index ${count(shard.commitIndex)}.
-        ${' '}${leader && leader.id !== cluster.nodeId && html`Only the leader reports replication lag: <${ViewAt}
-          cluster=${cluster} member=${leader}>view on node ${leader.id}<//>.`}</p>
-      <ul class="nodes">${shard.members.map((member) =>
-        html`<${Node} key=${member.id} cluster=${cluster} shard=${shard} member=${member} isLost=${isLost} />`)}</ul>
+        ${' '}${
+          leader &&
+          leader.id !== cluster.nodeId &&
+          html`Only the leader reports replication lag: <${ViewAt}
+          cluster=${cluster} member=${leader}>view on node ${leader.id}<//>.`
+        }</p>
+      <ul class="nodes">${shard.members.map(
+        (member) => html`<${Node} key=${member.id} cluster=${cluster} shard=${shard} member=${member} isLost=${isLost} />`,
+      )}</ul>
     </section>`;
 }
 
 function Node({ cluster, shard, member, isLost }) {
   const isOwn = member.id === cluster.nodeId;
   const isUnresponsive = isOwn ? isLost : !isResponsive(shard, member);
-  const role = member.id === shard.leader ? 'leader'
-    : member.role === 'learner' ? 'learner'
-    : isOwn && shard.role === 'candidate' ? 'candidate'
-    : 'follower';
+  const role =
+    member.id === shard.leader
+      ? 'leader'
+      : member.role === 'learner'
+        ? 'learner'
+        : isOwn && shard.role === 'candidate'
+          ? 'candidate'
+          : 'follower';
   const look = isUnresponsive ? 'silent' : isOwn && shard.inDoubt ? 'differs' : role;
   return html`
     <li class="node ${look}">
@@ -58,12 +72,16 @@ function Node({ cluster, shard, member, isLost }) {
       <div>
         <strong>Node ${member.id}</strong> <span
           class="state ${look}">${{ silent: 'not responding', differs: 'diverged' }[look] ?? role}</span>
-        <div>${isUnresponsive
-          ? html`<span class="alarm">${member.lagMs > 0 ? `No response for ${duration(member.lagMs)}` : 'Unreachable'}</span>`
-          : progress(shard, member, isOwn)}</div>
-        <small>${isOwn
-          ? 'Serving this dashboard'
-          : html`<${ViewAt} cluster=${cluster} member=${member}>${member.http.replace(/\/$/, '')}<//>`}</small>
+        <div>${
+          isUnresponsive
+            ? html`<span class="alarm">${member.lagMs > 0 ? `No response for ${duration(member.lagMs)}` : 'Unreachable'}</span>`
+            : progress(shard, member, isOwn)
+        }</div>
+        <small>${
+          isOwn
+            ? 'Serving this dashboard'
+            : html`<${ViewAt} cluster=${cluster} member=${member}>${member.http.replace(/\/$/, '')}<//>`
+        }</small>
         ${member.version && html`<div><small>Version ${member.version}</small></div>`}
       </div>
     </li>`;

@@ -10,13 +10,16 @@ export function Flow({ id }) {
   const [{ FlowGraph, loadError }, setModule] = useState({});
   useEffect(() => {
     import('../flow/graph.js').then(setModule, () =>
-      setModule({ loadError: new Error('The graph could not be loaded. Reload the page.') }));
+      setModule({ loadError: new Error('The graph could not be loaded. Reload the page.') }),
+    );
   }, []);
   return html`
     <${Heading} title="Flow"><a class="button" href=${to('jobs', id)}>Back to job</a><//>
     <${Failure} error=${error ?? loadError} />
     ${data && html`<${FlowStatus} flow=${data} currentId=${id} refresh=${refresh} />`}
-    ${data && FlowGraph
-      ? html`<${FlowGraph} jobs=${data.jobs} currentId=${id} />`
-      : !error && !loadError && html`<${Empty}>Loading…<//>`}`;
+    ${
+      data && FlowGraph
+        ? html`<${FlowGraph} jobs=${data.jobs} currentId=${id} />`
+        : !error && !loadError && html`<${Empty}>Loading…<//>`
+    }`;
 }

@@ -24,16 +24,25 @@ export function Job({ id }) {
     await refresh();
     setEditing(false);
   };
-  const edit = may('operate') && job.state !== 'leased' && !job.movedTo
-    && html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
+  const edit =
+    may('operate') &&
+    job.state !== 'leased' &&
+    !job.movedTo &&
+    html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
   return html`
-    <${Heading} title=${job.type ?? 'Job'}>${may('operate') && !error && !isEditing
-      && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}<//>
+    <${Heading} title=${job.type ?? 'Job'}>${
+      may('operate') && !error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`
+    }<//>
     <${Failure} error=${error} />
-    ${job.state === 'dead' && job.error && html`
+    ${
+      job.state === 'dead' &&
+      job.error &&
+      html`
       <section class="card"><h2>Failure reason</h2><strong class="error">${withShortId(headline(job.error))}</strong>
-        ${job.error.trim().includes('\n')
-          && html`<pre tabindex="0" aria-label="Failure reason">${job.error.trim()}</pre>`}</section>`}
+        ${
+          job.error.trim().includes('\n') && html`<pre tabindex="0" aria-label="Failure reason">${job.error.trim()}</pre>`
+        }</section>`
+    }
     <${FlowSummary} job=${job} flow=${flow} refresh=${refresh} />
     <${ReleaseNotice} job=${job} />
     <${JobLog} key=${job.id} job=${job} path=${path} />
@@ -41,10 +50,15 @@ export function Job({ id }) {
       <${Facts} job=${job} flow=${flow.data} />
       <div>
         <${CeleryTask} payload=${job.payload} />
-        ${job.payloadHidden ? html`<${HiddenPayload} />`
-          : job.payloadBase64 !== undefined ? html`<${Bytes} job=${job} />`
-          : isEditing ? html`<${PayloadForm} job=${job} path=${path} refresh=${refresh} close=${close} />`
-          : html`<${Content} title="Payload" json=${job.payload}>${edit}<//>`}
+        ${
+          job.payloadHidden
+            ? html`<${HiddenPayload} />`
+            : job.payloadBase64 !== undefined
+              ? html`<${Bytes} job=${job} />`
+              : isEditing
+                ? html`<${PayloadForm} job=${job} path=${path} refresh=${refresh} close=${close} />`
+                : html`<${Content} title="Payload" json=${job.payload}>${edit}<//>`
+        }
         ${job.progress && html`<${Content} title="Progress" json=${job.progress} />`}
         ${job.result && job.result !== '""' && html`<${Content} title="Result" json=${job.result} />`}
         <${Attempts} job=${job} />
@@ -60,9 +74,10 @@ function Buttons({ job, path, refresh }) {
   const retry = act('POST', `${path}/retry`);
   const cancel = {
     title: 'Cancel this job?',
-    text: job.state === 'leased'
-      ? 'The worker will be signaled to stop, but may still finish the job.'
-      : 'The job will not run unless you retry it.',
+    text:
+      job.state === 'leased'
+        ? 'The worker will be signaled to stop, but may still finish the job.'
+        : 'The job will not run unless you retry it.',
     yes: 'Cancel job',
   };
   const force = {
@@ -71,16 +86,24 @@ function Buttons({ job, path, refresh }) {
     yes: 'End lease',
   };
   const again = {
-    title: 'Run this job again?', text: 'The job has already succeeded. Its side effects will be repeated.', yes: 'Run again',
+    title: 'Run this job again?',
+    text: 'The job has already succeeded. Its side effects will be repeated.',
+    yes: 'Run again',
   };
   return html`
     ${job.state === 'scheduled' && html`<${Action} key="now" kind="main" press=${act('PATCH', path, { delayMs: 0 })}>Run now<//>`}
     ${(job.state === 'dead' || job.state === 'cancelled') && html`<${Action} key="retry" kind="main" press=${retry}>Retry<//>`}
     ${job.state === 'succeeded' && html`<${Action} key="again" press=${retry} question=${again}>Run again<//>`}
-    ${!job.finishedAt && !job.cancelRequested
-      && html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`}
-    ${job.state === 'leased' && job.cancelRequested
-      && html`<${Action} key="force" kind="danger" press=${act('DELETE', `${path}?force=true`)} question=${force}>End lease<//>`}`;
+    ${
+      !job.finishedAt &&
+      !job.cancelRequested &&
+      html`<${Action} key="cancel" kind="danger" press=${act('DELETE', path)} question=${cancel}>Cancel<//>`
+    }
+    ${
+      job.state === 'leased' &&
+      job.cancelRequested &&
+      html`<${Action} key="force" kind="danger" press=${act('DELETE', `${path}?force=true`)} question=${force}>End lease<//>`
+    }`;
 }
 
 /** The job's metadata. Fields without a value are omitted. */
@@ -89,16 +112,20 @@ function Facts({ job, flow }) {
   const at = (time) => time && html`<${Time} at=${time} /> <small>${dateTime(time)}</small>`;
   const jobs = (name, value) => html`<a href=${to('jobs', '', { queue: job.queue, [name]: value })}>${value}</a>`;
   const { open = [], done = [] } = Object.groupBy(job.dependencies ?? [], (other) =>
-    (other.open && job.state === 'blocked' ? 'open' : 'done'));
+    other.open && job.state === 'blocked' ? 'open' : 'done',
+  );
   const { parent, followUps, dependents } = relativesOf(job, flow);
   const links = (others) => others.length > 0 && html`<${JobLinks} jobs=${others} flow=${flow} />`;
   const facts = {
     State: html`<${State}
       of=${job.state} /> ${job.finishedAt && (deadReasons[job.reason] ?? job.reason)}${job.cancelRequested && ' cancel requested'}
       ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} />`}
-      ${job.state === 'blocked' && (job.reason === 'dependency'
-        ? `Waiting for ${plural(open.length, 'other job')}.`
-        : 'Waiting for earlier jobs in its group.')}`,
+      ${
+        job.state === 'blocked' &&
+        (job.reason === 'dependency'
+          ? `Waiting for ${plural(open.length, 'other job')}.`
+          : 'Waiting for earlier jobs in its group.')
+      }`,
     ID: html`<${Copyable} text=${job.id} label="Copy job ID" /> <small>${shortId(job.id)}</small>`,
     Queue: html`<a href=${to('queues', job.queue)}>${job.queue}</a>`,
     Worker: lease && jobs('worker', lease.worker),
@@ -125,12 +152,17 @@ function Facts({ job, flow }) {
     'Moved from': job.origin && html`<${QueueOfJob} ...${job.origin} />`,
     Tags: job.tags.length > 0 && job.tags.map((tag) => html`${jobs('tag', tag)} `),
     ...Object.fromEntries(Object.entries(job.headers ?? {}).map(([name, value]) => [`Header ${name}`, value])),
-    ...Object.fromEntries(Object.entries(job.attributes ?? {}).map(([name, { value, base64 }]) =>
-      [`Attribute ${name}`, value ?? base64])),
+    ...Object.fromEntries(
+      Object.entries(job.attributes ?? {}).map(([name, { value, base64 }]) => [`Attribute ${name}`, value ?? base64]),
+    ),
   };
   return html`
-    <dl class="card facts">${Object.entries(facts).filter(([, value]) => value).map(([name, value]) => html`
-      <div key=${name}><dt>${name}</dt><dd>${value}</dd></div>`)}
+    <dl class="card facts">${Object.entries(facts)
+      .filter(([, value]) => value)
+      .map(
+        ([name, value]) => html`
+      <div key=${name}><dt>${name}</dt><dd>${value}</dd></div>`,
+      )}
     </dl>`;
 }
 
@@ -170,20 +202,30 @@ function Attempts({ job }) {
   return html`
     <section class="card">
       <h2>Attempts <small>newest first</small></h2>
-      <ol class="attempts">${job.attempts.map((attempt, index) => html`
+      <ol class="attempts">${job.attempts
+        .map(
+          (attempt, index) => html`
         <${Attempt} key=${attempt.startedAt} attempt=${attempt}
           isOpen=${index === job.attempts.length - 1 && job.state !== 'dead'} />
-        ${isManualRetry(attempt, job.attempts[index - 1]) && html`<li class="quiet">Retried manually</li>`}`).reverse()}</ol>
+        ${isManualRetry(attempt, job.attempts[index - 1]) && html`<li class="quiet">Retried manually</li>`}`,
+        )
+        .reverse()}</ol>
     </section>`;
 }
 
 const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, error, reason, count: releases }, isOpen }) => html`
   <li>
     <strong>Attempt ${attempt}</strong> <${State} of=${outcome} /> <span>started <${Time} at=${startedAt} /></span>
-    ${releases > 1 ? html`, <span>${count(releases)} times, most recently <${Time} at=${endedAt} /></span>`
-      : endedAt && html`, <span>took ${duration(new Date(endedAt) - new Date(startedAt))}</span>`}
+    ${
+      releases > 1
+        ? html`, <span>${count(releases)} times, most recently <${Time} at=${endedAt} /></span>`
+        : endedAt && html`, <span>took ${duration(new Date(endedAt) - new Date(startedAt))}</span>`
+    }
     ${worker && html`, by <a href=${to('jobs', '', { worker })}>${worker}</a>`}
     ${reason && html`<div class="quiet">${reason}</div>`}
-    ${error && html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><pre tabindex="0"
-      aria-label="Error">${error.trim()}</pre></details>`}
+    ${
+      error &&
+      html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><pre tabindex="0"
+      aria-label="Error">${error.trim()}</pre></details>`
+    }
   </li>`;

@@ -18,13 +18,29 @@ const searchBudgetMs = 1000;
 
 /** The bulk actions, and the job states that each applies to. */
 const changes = [
-  { action: 'retry', name: 'Retry', done: 'retried', states: ['dead', 'cancelled'],
-    effect: 'The jobs will run again with their attempt counts reset.' },
-  { action: 'cancel', name: 'Cancel', done: 'cancelled', kind: 'danger',
+  {
+    action: 'retry',
+    name: 'Retry',
+    done: 'retried',
+    states: ['dead', 'cancelled'],
+    effect: 'The jobs will run again with their attempt counts reset.',
+  },
+  {
+    action: 'cancel',
+    name: 'Cancel',
+    done: 'cancelled',
+    kind: 'danger',
     states: ['ready', 'leased', 'scheduled', 'retrying', 'blocked'],
-    effect: 'Waiting jobs will not run. Running jobs are signaled to stop, but may still finish.' },
-  { action: 'delete', name: 'Delete', done: 'deleted', kind: 'danger', states: ['succeeded', 'dead', 'cancelled'],
-    effect: 'This cannot be undone.' },
+    effect: 'Waiting jobs will not run. Running jobs are signaled to stop, but may still finish.',
+  },
+  {
+    action: 'delete',
+    name: 'Delete',
+    done: 'deleted',
+    kind: 'danger',
+    states: ['succeeded', 'dead', 'cancelled'],
+    effect: 'This cannot be undone.',
+  },
 ];
 
 const search = (path) => {
@@ -50,10 +66,12 @@ export function Jobs({ filter: address }) {
   };
   const begin = async ({ action, done }, states) => {
     const { order: _, ...criteria } = filter;
-    const fields =
-      Object.fromEntries(Object.entries(criteria).map(([name, values]) => [name, name === 'tag' ? values : values[0]]));
+    const fields = Object.fromEntries(
+      Object.entries(criteria).map(([name, values]) => [name, name === 'tag' ? values : values[0]]),
+    );
     const { operation: id } = await change('POST', 'jobs/bulk', {
-      action, filter: { ...fields, ...(states[0] === 'retrying' ? { state: undefined, retrying: true } : { state: states }) },
+      action,
+      filter: { ...fields, ...(states[0] === 'retrying' ? { state: undefined, retrying: true } : { state: states }) },
     });
     setOperation({ id, done });
   };
@@ -62,19 +80,34 @@ export function Jobs({ filter: address }) {
   const isFirst = !address.has('cursor');
   return html`
     <${Heading} title="Jobs">
-      ${mayChangeAll && found && !filter.error && changes.map((one) =>
-        html`<${BulkAction} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`)}
+      ${
+        mayChangeAll &&
+        found &&
+        !filter.error &&
+        changes.map(
+          (one) => html`<${BulkAction} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`,
+        )
+      }
     <//>
     <${JobFilter} filter=${filter} sample=${sample} />
-    ${operation
-      && html`<${Operation} key=${operation.id} ...${operation} finished=${finished} close=${() => setOperation(null)} />`}
+    ${
+      operation &&
+      html`<${Operation} key=${operation.id} ...${operation} finished=${finished} close=${() => setOperation(null)} />`
+    }
     <${Failure} error=${error} />
     ${isSearch && html`<${SearchStatus} search=${textSearch} />`}
-    ${String(filter.state) === 'dead' && isFirst && !isSearch
-      && html`<${Reasons} key=${`reasons ${path}`} path=${path} filter=${filter} retried=${finished} />`}
+    ${
+      String(filter.state) === 'dead' &&
+      isFirst &&
+      !isSearch &&
+      html`<${Reasons} key=${`reasons ${path}`} path=${path} filter=${filter} retried=${finished} />`
+    }
     ${!data && !error && !isSearch && html`<p class="empty late" role="status">Searching…</p>`}
-    ${data && html`<${JobTable} key=${`${path} ${changed}`} jobs=${data.jobs}
-      refresh=${refresh}>${isFirst ? none(filter) : 'No more jobs.'}<//>`}
+    ${
+      data &&
+      html`<${JobTable} key=${`${path} ${changed}`} jobs=${data.jobs}
+      refresh=${refresh}>${isFirst ? none(filter) : 'No more jobs.'}<//>`
+    }
     <nav class="buttons" aria-label="Pages">
       ${!isFirst && html`<a class="button" href=${to('jobs', '', filter)}>First page</a>`}
       ${data?.next && html`<a class="button" href=${to('jobs', '', { ...filter, cursor: data.next })}>Next page</a>`}
@@ -84,19 +117,21 @@ export function Jobs({ filter: address }) {
 /** The message shown if no jobs match the filter. */
 function none(filter) {
   const isKept = filter.state?.every((state) => state !== 'succeeded' && state !== 'cancelled');
-  return `No ${filter.state ? `${filter.state.map(stateName).join(' or ')} ` : ''}jobs${words(filter)}.`
-    + `${isKept ? '' : ' Finished jobs are retained for a limited time.'}`;
+  return (
+    `No ${filter.state ? `${filter.state.map(stateName).join(' or ')} ` : ''}jobs${words(filter)}.` +
+    `${isKept ? '' : ' Finished jobs are retained for a limited time.'}`
+  );
 }
 
 /** A bulk action button for all matching jobs on all pages. It is shown only if the action applies to the selected states. */
 function BulkAction({ one, filter, sample, begin }) {
-  const states = one.states.filter((state) =>
-    (filter.state ? filter.state.includes(state) : state !== 'retrying')); // retrying jobs are included in scheduled
+  const states = one.states.filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying')); // retrying jobs are included in scheduled
   const number = countJobs(sample, filter, states);
   if (states.length === 0 || number === 0) return null;
   const question = {
-    title: `${one.name} ${number === null ? 'all' : count(number)} ${list(states.map(stateName))} `
-      + `${number === 1 ? 'job' : 'jobs'}${words(filter)}?`,
+    title:
+      `${one.name} ${number === null ? 'all' : count(number)} ${list(states.map(stateName))} ` +
+      `${number === 1 ? 'job' : 'jobs'}${words(filter)}?`,
     text: `${one.effect} This applies to all pages of the list.`,
     yes: `${one.name} jobs`,
   };

@@ -24,8 +24,10 @@ export function NamedLimits() {
   const sample = useSample();
   const [edited, setEdited] = useState(null); // an empty object for a new limit
   const defined = new Set(limits?.map((limit) => limit.name));
-  const held = Map.groupBy(sample?.queues.flatMap(({ name, heldBy }) => heldBy.map((one) => ({ queue: name, ...one }))) ?? [],
-    ({ limit }) => definitionOf(limit, defined));
+  const held = Map.groupBy(
+    sample?.queues.flatMap(({ name, heldBy }) => heldBy.map((one) => ({ queue: name, ...one }))) ?? [],
+    ({ limit }) => definitionOf(limit, defined),
+  );
   const saved = async () => {
     await refresh();
     setEdited(null);
@@ -36,17 +38,28 @@ export function NamedLimits() {
     <//>
     <${Failure} error=${error} />
     ${!limits && !error && html`<${Empty}>Loading…<//>`}
-    ${limits?.length === 0 && html`<${Empty}>No named limits. A named limit restricts the concurrency or rate of the jobs that
-      ${' '}name it, across queues.<//>`}
-    ${limits?.length > 0 && html`
+    ${
+      limits?.length === 0 &&
+      html`<${Empty}>No named limits. A named limit restricts the concurrency or rate of the jobs that
+      ${' '}name it, across queues.<//>`
+    }
+    ${
+      limits?.length > 0 &&
+      html`
       <div class="scroll"><table class="cards named-limits">
         <thead><tr><th>Limit</th><th>Permits in use</th><th>Rate</th><th>Scope</th><th>Held back</th><td></td></tr></thead>
-        <tbody>${limits.map((limit) => html`<${Row} key=${limit.name} limit=${limit}
-          held=${sample && (held.get(limit.name) ?? [])} edit=${() => setEdited(limit)} refresh=${refresh} />`)}</tbody>
-      </table></div>`}
-    ${edited && html`<${Dialog} title=${edited.name ? `Edit the limit ${edited.name}` : 'New limit'}
+        <tbody>${limits.map(
+          (limit) => html`<${Row} key=${limit.name} limit=${limit}
+          held=${sample && (held.get(limit.name) ?? [])} edit=${() => setEdited(limit)} refresh=${refresh} />`,
+        )}</tbody>
+      </table></div>`
+    }
+    ${
+      edited &&
+      html`<${Dialog} title=${edited.name ? `Edit the limit ${edited.name}` : 'New limit'}
       close=${() => setEdited(null)}>
-      <${Form} limit=${edited} defined=${defined} saved=${saved} cancel=${() => setEdited(null)} /><//>`}`;
+      <${Form} limit=${edited} defined=${defined} saved=${saved} cancel=${() => setEdited(null)} /><//>`
+    }`;
 }
 
 function permitsInUse({ concurrency, running }) {
@@ -72,9 +85,13 @@ function Row({ limit, held, edit, refresh }) {
       <td data-label="Rate">${rate ? `${count(rate.permits)} per ${duration(rate.perMs)}, burst ${count(rate.burst)}` : '–'}</td>
       <td data-label="Scope">${scope === 'cluster' ? 'whole cluster' : 'each shard'}</td>
       <td data-label="Held back"><div>${!held ? '…' : held.length === 0 ? 'none' : html`<${Held} held=${held} />`}</div></td>
-      <td class="actions">${may('operate') && isAccessible(name) && html`<div class="buttons">
+      <td class="actions">${
+        may('operate') &&
+        isAccessible(name) &&
+        html`<div class="buttons">
         <button type="button" aria-label="Edit ${name}" onClick=${edit}>Edit</button>
-        <${Action} kind="danger" label="Delete ${name}" press=${remove} question=${question}>Delete<//></div>`}</td>
+        <${Action} kind="danger" label="Delete ${name}" press=${remove} question=${question}>Delete<//></div>`
+      }</td>
     </tr>`;
 }
 
@@ -84,9 +101,16 @@ function Held({ held }) {
     .sort((one, other) => other.jobs - one.jobs);
   const others = queues.slice(maxShownQueues);
   return html`
-    ${queues.slice(0, maxShownQueues).map(({ queue, jobs }) =>
-      html`<p key=${queue}>${plural(jobs, 'job')} in <a href=${to('queues', queue)}>${queue}</a></p>`)}
-    ${others.length > 0 && html`<p>${plural(others.reduce((sum, { jobs }) => sum + jobs, 0), 'job')} in other queues</p>`}`;
+    ${queues
+      .slice(0, maxShownQueues)
+      .map(({ queue, jobs }) => html`<p key=${queue}>${plural(jobs, 'job')} in <a href=${to('queues', queue)}>${queue}</a></p>`)}
+    ${
+      others.length > 0 &&
+      html`<p>${plural(
+        others.reduce((sum, { jobs }) => sum + jobs, 0),
+        'job',
+      )} in other queues</p>`
+    }`;
 }
 
 function Form({ limit: { name, concurrency, rate, scope }, defined, saved, cancel }) {
@@ -118,8 +142,11 @@ function Form({ limit: { name, concurrency, rate, scope }, defined, saved, cance
   return html`
     <form class="sheet limits" onSubmit=${save}>
       <${Failure} error=${error} isForm />
-      ${!name && html`<label>Name <input name="limitName" required />
-        <small>A name that ends in * defines a separate limit for every name with that prefix.</small></label>`}
+      ${
+        !name &&
+        html`<label>Name <input name="limitName" required />
+        <small>A name that ends in * defines a separate limit for every name with that prefix.</small></label>`
+      }
       <label>Max concurrent jobs ${input('concurrency', concurrency, 0, 'no limit')}<small>0 holds back all jobs.</small></label>
       <div class="pair">
         <label>Rate limit (jobs) ${input('permits', rate?.permits, 1, 'no limit')}</label>

@@ -16,8 +16,13 @@ export function Overview() {
     return html`<${Heading} title="Overview" />${failure ? html`<${Failure} error=${failure} />` : html`<${Empty}>Loading…<//>`}`;
   }
   if (now.queues.length === 0) {
-    return html`<${Heading} title="Overview" />${isRestricted() ? html`<${Empty}>${noAccessibleQueues()}<//>`
-      : may('enqueue') ? html`<${FirstJob} />` : html`<${Empty}>No jobs yet.<//>`}`;
+    return html`<${Heading} title="Overview" />${
+      isRestricted()
+        ? html`<${Empty}>${noAccessibleQueues()}<//>`
+        : may('enqueue')
+          ? html`<${FirstJob} />`
+          : html`<${Empty}>No jobs yet.<//>`
+    }`;
   }
   return html`
     <${Heading} title="Overview" />
@@ -46,7 +51,9 @@ async function readThroughput(path) {
   return {
     spanMs: stepMs * jobs.enqueued.length,
     time: jobs.enqueued.map((_, step) => (Date.parse(from) + stepMs * (step + 1)) / 1000),
-    enqueued: perSecond(jobs.enqueued), succeeded: perSecond(jobs.succeeded), failed: perSecond(jobs.failed),
+    enqueued: perSecond(jobs.enqueued),
+    succeeded: perSecond(jobs.succeeded),
+    failed: perSecond(jobs.failed),
   };
 }
 
@@ -63,7 +70,8 @@ function Throughput() {
       <${Chart} label=${`${title}, ${span}`} time=${time} lines=${[
         { name: 'Enqueued', values: lines.enqueued, colour: '--blue' },
         { name: 'Succeeded', values: lines.succeeded, colour: '--green' },
-        { name: 'Failed', values: lines.failed, colour: '--red' }]} />
+        { name: 'Failed', values: lines.failed, colour: '--red' },
+      ]} />
       <p class="legend" aria-live="off">
         <span class="key blue">Enqueued ${last('enqueued')}</span>
         <span class="key green">Succeeded ${last('succeeded')}</span>
@@ -86,14 +94,22 @@ function Busy() {
   const all = now.queues;
   const unfinished = ({ counts }) => counts.ready + counts.leased;
   const names = useMemo(
-    () => new Set([...all].sort((one, other) => unfinished(other) - unfinished(one) || other.enqueuedTotal - one.enqueuedTotal)
-    .slice(0, shown).map((queue) => queue.name)), [all.length]);
+    () =>
+      new Set(
+        [...all]
+          .sort((one, other) => unfinished(other) - unfinished(one) || other.enqueuedTotal - one.enqueuedTotal)
+          .slice(0, shown)
+          .map((queue) => queue.name),
+      ),
+    [all.length],
+  );
   const queues = all.filter((queue) => names.has(queue.name));
   const max = Math.max(minScale, ...queues.map(unfinished));
   return html`
     <section class="card">
       <h2>Ready and running</h2>
-      <ul class="bars">${queues.map(({ name, counts }) => html`
+      <ul class="bars">${queues.map(
+        ({ name, counts }) => html`
         <li key=${name}>
           <a href=${to('queues', name)}>${name}</a>
           <svg viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">
@@ -103,7 +119,8 @@ function Busy() {
           <span><span class="key blue">${count(counts.ready)} ready</span> <span
             class="key violet">${count(counts.leased)} running</span></span>
           <${WhyWaiting} queue=${name} isShort />
-        </li>`)}
+        </li>`,
+      )}
       </ul>
       ${all.length > shown && html`<a href=${to('queues')}>All ${count(all.length)} queues</a>`}
     </section>`;

@@ -25,30 +25,46 @@ export function Queue({ name }) {
     <//>
     <${Failure} error=${error} />
     ${paused && html`<p class="notice">This queue is paused. Jobs can be enqueued, but none are leased until it is resumed.</p>`}
-    ${unfinished > 0.8 * settings.maxJobs && html`<p class="notice">
+    ${
+      unfinished > 0.8 * settings.maxJobs &&
+      html`<p class="notice">
       This queue is ${unfinished < settings.maxJobs ? 'nearly full' : 'full'}: it has ${plural(unfinished, 'unfinished job')},
-      ${' '}and its limit is ${count(settings.maxJobs)}.</p>`}
+      ${' '}and its limit is ${count(settings.maxJobs)}.</p>`
+    }
     ${!paused && isHeld && html`<p class="notice"><${WhyWaiting} queue=${name} /></p>`}
-    ${operation
-      && html`<${Operation} key=${operation.id} ...${operation} finished=${refresh} close=${() => setOperation(null)} />`}
-    <ul class="figures states">${states.map((state) => html`
+    ${
+      operation &&
+      html`<${Operation} key=${operation.id} ...${operation} finished=${refresh} close=${() => setOperation(null)} />`
+    }
+    <ul class="figures states">${states.map(
+      (state) => html`
       <li key=${state} class="card figure ${state === 'dead' && counts.dead > 0 ? 'bad' : ''}">
         <a href=${to('jobs', '', { queue: name, state })}><span
           class="name">${capital(stateName(state))}</span> <strong>${count(countOf(queue, state))}</strong>
-        ${state === 'ready'
-          && html`<small>${counts.ready > 0 ? `longest wait ${duration(oldestReadyAgeMs)}` : 'none waiting'}</small>`}
+        ${
+          state === 'ready' &&
+          html`<small>${counts.ready > 0 ? `longest wait ${duration(oldestReadyAgeMs)}` : 'none waiting'}</small>`
+        }
         ${state === 'retrying' && html`<small>included in scheduled</small>`}</a>
-      </li>`)}
+      </li>`,
+    )}
     </ul>
     <section class="card">
       <h2>Limits</h2>
-      ${heldBy.map(({ limit, jobs }) => html`
-        <p key=${limit}>The named limit <a href=${to('limits')}>${limit}</a> holds back ${plural(jobs, 'job')}.</p>`)}
-      ${limits.length > 0
-        ? html`<ul>${limits.map((limit) => html`<li key=${limit}>${limit}</li>`)}</ul>`
-        : html`<p class="quiet">This queue has no limits of its own.</p>`}
-      ${Object.keys(settings).length > 0 && html`<details><summary>All settings</summary><pre tabindex="0"
-        aria-label="All settings">${JSON.stringify(settings, null, 2)}</pre></details>`}
+      ${heldBy.map(
+        ({ limit, jobs }) => html`
+        <p key=${limit}>The named limit <a href=${to('limits')}>${limit}</a> holds back ${plural(jobs, 'job')}.</p>`,
+      )}
+      ${
+        limits.length > 0
+          ? html`<ul>${limits.map((limit) => html`<li key=${limit}>${limit}</li>`)}</ul>`
+          : html`<p class="quiet">This queue has no limits of its own.</p>`
+      }
+      ${
+        Object.keys(settings).length > 0 &&
+        html`<details><summary>All settings</summary><pre tabindex="0"
+        aria-label="All settings">${JSON.stringify(settings, null, 2)}</pre></details>`
+      }
     </section>
     <${QueueCharts} key=${name} name=${name} />`;
 }
@@ -76,22 +92,28 @@ function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) 
   };
   const purgeQuestion = {
     title: `Delete ${plural(all - counts.leased, 'job')} in ${name}?`,
-    text: `All jobs in this queue that are not running will be deleted, `
-      + `including ${plural(unfinished - counts.leased, 'unfinished job')}. This cannot be undone.`,
+    text:
+      `All jobs in this queue that are not running will be deleted, ` +
+      `including ${plural(unfinished - counts.leased, 'unfinished job')}. This cannot be undone.`,
     yes: 'Delete jobs',
   };
   const deleteQuestion = {
     title: `Delete the queue ${name}?`,
-    text: `The queue's settings and ${plural(all, 'job')} (${count(unfinished)} unfinished) will be deleted. `
-      + 'This cannot be undone. Enqueuing a job will create the queue again.',
+    text:
+      `The queue's settings and ${plural(all, 'job')} (${count(unfinished)} unfinished) will be deleted. ` +
+      'This cannot be undone. Enqueuing a job will create the queue again.',
     yes: 'Delete queue',
   };
   return html`
     <${Action} press=${pause}>${paused ? 'Resume' : 'Pause'}<//>
     <${Limits} name=${name} settings=${settings} saved=${refresh} />
-    ${counts.dead > 0
-      && html`<${Action} key="redrive" press=${start('redrive', 'retried')} question=${redriveQuestion}>Retry dead jobs<//>`}
-    ${all > counts.leased
-      && html`<${Action} key="purge" kind="danger" press=${start('purge', 'deleted')} question=${purgeQuestion}>Delete jobs<//>`}
+    ${
+      counts.dead > 0 &&
+      html`<${Action} key="redrive" press=${start('redrive', 'retried')} question=${redriveQuestion}>Retry dead jobs<//>`
+    }
+    ${
+      all > counts.leased &&
+      html`<${Action} key="purge" kind="danger" press=${start('purge', 'deleted')} question=${purgeQuestion}>Delete jobs<//>`
+    }
     <${Action} key="delete" kind="danger" press=${remove} question=${deleteQuestion}>Delete queue<//>`;
 }

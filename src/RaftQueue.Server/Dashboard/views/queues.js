@@ -32,31 +32,44 @@ export function Queues({ address }) {
       <input type="search" aria-label="Search by name" placeholder="Search by name" value=${search}
         onInput=${(event) => location.replace(to('queues', '', { search: event.target.value, sort }))} />
     <//>
-    ${sample && found.length === 0
-      && html`<${Empty}>${search ? `No queues match "${search}".`
-        : isRestricted() ? noAccessibleQueues() : 'No queues yet. Enqueue a job to create one.'}<//>`}
-    ${found.length > 0 && html`
+    ${
+      sample &&
+      found.length === 0 &&
+      html`<${Empty}>${
+        search
+          ? `No queues match "${search}".`
+          : isRestricted()
+            ? noAccessibleQueues()
+            : 'No queues yet. Enqueue a job to create one.'
+      }<//>`
+    }
+    ${
+      found.length > 0 &&
+      html`
       <div class="scroll"><table class="cards queues">
         <thead><tr>
           <th aria-sort=${columns[sort] ? null : 'ascending'}><a href=${to('queues', '', { search })}>Queue</a></th>
-          ${Object.keys(columns).map((name) => html`
+          ${Object.keys(columns).map(
+            (name) => html`
             <th key=${name} class="number" aria-sort=${sort === name ? 'descending' : null}><a
-              href=${to('queues', '', { search, sort: name })}>${name}</a></th>`)}
+              href=${to('queues', '', { search, sort: name })}>${name}</a></th>`,
+          )}
           <td></td>
         </tr></thead>
         <tbody>${found.slice(0, maxRows).map((queue) => html`<${Row} key=${queue.name} queue=${queue} />`)}</tbody>
-      </table></div>`}
-    ${found.length > maxRows
-      && html`<p class="quiet">Showing ${maxRows} of ${count(found.length)} queues. Search by name to see others.</p>`}`;
+      </table></div>`
+    }
+    ${
+      found.length > maxRows &&
+      html`<p class="quiet">Showing ${maxRows} of ${count(found.length)} queues. Search by name to see others.</p>`
+    }`;
 }
 
 function Row({ queue }) {
   const [, redraw] = useReducer((n) => n + 1, 0);
   const { name, paused, counts, oldestReadyAgeMs, succeeded = 0, failed = 0 } = queue;
   const pause = async () => {
-    Object.assign(
-      queue, await change('POST', `queues/${name}/${paused ? 'resume' : 'pause'}`)
-    ); // the next sample can take two seconds
+    Object.assign(queue, await change('POST', `queues/${name}/${paused ? 'resume' : 'pause'}`)); // the next sample can take two seconds
     redraw();
   };
   const cell = (column, value, shown, link) => html`
@@ -67,11 +80,15 @@ function Row({ queue }) {
       <td
         data-label="Queue"><span><a href=${to('queues', name)}>${name}</a> ${paused && html`<${State} of="paused" />`}</span></td>
       ${states.map((state) =>
-        cell(title(state), countOf(queue, state), count(countOf(queue, state)), to('jobs', '', { queue: name, state })))}
+        cell(title(state), countOf(queue, state), count(countOf(queue, state)), to('jobs', '', { queue: name, state })),
+      )}
       ${cell('Longest wait', counts.ready, counts.ready ? duration(oldestReadyAgeMs) : '–')}
       ${cell('Done/s', succeeded, rate(succeeded))}
       ${cell('Failed/s', failed, rate(failed))}
-      <td class="actions">${may('operate') && html`<${Action} press=${pause}
-        label="${paused ? 'Resume' : 'Pause'} ${name}">${paused ? 'Resume' : 'Pause'}<//>`}</td>
+      <td class="actions">${
+        may('operate') &&
+        html`<${Action} press=${pause}
+        label="${paused ? 'Resume' : 'Pause'} ${name}">${paused ? 'Resume' : 'Pause'}<//>`
+      }</td>
     </tr>`;
 }

@@ -28,21 +28,30 @@ export function Tokens() {
     await refresh();
   };
   return html`
-    <${Heading} title="Tokens">${tokens
-      && html`<button type="button" class="main" onClick=${() => setEdited(null)}>New token</button>`}<//>
+    <${Heading} title="Tokens">${
+      tokens && html`<button type="button" class="main" onClick=${() => setEdited(null)}>New token</button>`
+    }<//>
     ${unavailable || html`<${Failure} error=${error} />`}
     ${!unavailable && !tokens && !error && html`<${Empty}>Loading…<//>`}
-    ${tokens?.length === 0
-      && html`<${Empty}>No tokens yet. A token gives an application or a person access to specific queues.<//>`}
-    ${tokens?.length > 0 && html`
+    ${
+      tokens?.length === 0 &&
+      html`<${Empty}>No tokens yet. A token gives an application or a person access to specific queues.<//>`
+    }
+    ${
+      tokens?.length > 0 &&
+      html`
       <div class="scroll" tabindex="0" role="region" aria-label="All tokens"><table class="cards tokens">
         <thead><tr>
           <th>Token</th><th>Roles</th><th>Queues</th><th>Created</th><th>Expires</th><th>Last used</th><td></td>
         </tr></thead>
         ${tokens.map((token) => html`<${Token} key=${token.name} token=${token} rotate=${setEdited} revoke=${revoke} />`)}
-      </table></div>`}
-    ${edited !== undefined && html`<${TokenForm} token=${edited} taken=${(tokens ?? []).map((token) => token.name)}
-      created=${created} close=${() => setEdited(undefined)} />`}
+      </table></div>`
+    }
+    ${
+      edited !== undefined &&
+      html`<${TokenForm} token=${edited} taken=${(tokens ?? []).map((token) => token.name)}
+      created=${created} close=${() => setEdited(undefined)} />`
+    }
     ${issued && html`<${SecretDialog} name=${issued.name} secret=${issued.token} close=${() => setIssued(null)} />`}
     ${unconfirmed && html`<${Unconfirmed} path=${unconfirmed} close=${() => setUnconfirmed(null)} />`}`;
 }
@@ -54,21 +63,36 @@ function Token({ token, rotate, revoke }) {
   const button = (text, query, title, remaining = '') => html`
     <${Action} key=${text} kind="danger" label="${text}: ${name}"
       press=${() => revoke(`tokens/${encodeURIComponent(name)}${query}`)} question=${{
-        title, text: `Clients that use it lose access immediately. This cannot be undone.${remaining}${own}`, yes: 'Revoke',
+        title,
+        text: `Clients that use it lose access immediately. This cannot be undone.${remaining}${own}`,
+        yes: 'Revoke',
       }}>${text}<//>`;
-  const revokeOne = (which, other, secret) => button(`Revoke ${which}`, `?${which}=true`,
-    `Revoke the ${which} secret of ${name}?`, ` The ${other} secret ${isExpired(secret) ? 'has expired' : 'stays valid'}.`);
+  const revokeOne = (which, other, secret) =>
+    button(
+      `Revoke ${which}`,
+      `?${which}=true`,
+      `Revoke the ${which} secret of ${name}?`,
+      ` The ${other} secret ${isExpired(secret) ? 'has expired' : 'stays valid'}.`,
+    );
   return html`
     <tbody>
       <${Secret} secret=${token} title=${html`<strong>${name}</strong> ${older && html`<small>newer secret</small>`}`}>
-        ${(!older || isExpired(older) || isExpired(token))
-          && html`<button type="button" aria-label="Rotate ${name}" onClick=${() => rotate(token)}>Rotate</button>`}
+        ${
+          (!older || isExpired(older) || isExpired(token)) &&
+          html`<button type="button" aria-label="Rotate ${name}" onClick=${() => rotate(token)}>Rotate</button>`
+        }
         ${older && revokeOne('newer', 'older', older)}
-        ${older ? button('Revoke all', '', `Revoke the token ${name} with both secrets?`)
-          : button('Revoke', '', `Revoke the token ${name}?`)}
+        ${
+          older
+            ? button('Revoke all', '', `Revoke the token ${name} with both secrets?`)
+            : button('Revoke', '', `Revoke the token ${name}?`)
+        }
       <//>
-      ${older && html`<${Secret} secret=${older}
-        title=${html`${name} <small>older secret</small>`}>${revokeOne('older', 'newer', token)}<//>`}
+      ${
+        older &&
+        html`<${Secret} secret=${older}
+        title=${html`${name} <small>older secret</small>`}>${revokeOne('older', 'newer', token)}<//>`
+      }
     </tbody>`;
 }
 
@@ -77,13 +101,18 @@ function Secret({ secret, title, children }) {
   return html`
     <tr>
       <td data-label="Token"><span>${title}</span></td>
-      <td data-label="Roles"><span>${roles.join(', ')} ${payloads && !roles.includes('admin')
-        && html`<small>with payloads</small>`}</span></td>
+      <td data-label="Roles"><span>${roles.join(', ')} ${
+        payloads && !roles.includes('admin') && html`<small>with payloads</small>`
+      }</span></td>
       <td data-label="Queues">${queues.includes('*') ? 'All' : queues.join(', ')}</td>
       <td data-label="Created"><${Time} at=${createdAt} /></td>
-      <td data-label="Expires">${!expiresAt ? 'Never'
-        : isExpired(secret) ? html`<span class="alarm">Expired <${Time} at=${expiresAt} /></span>`
-        : html`<${Time} at=${expiresAt} />`}</td>
+      <td data-label="Expires">${
+        !expiresAt
+          ? 'Never'
+          : isExpired(secret)
+            ? html`<span class="alarm">Expired <${Time} at=${expiresAt} /></span>`
+            : html`<${Time} at=${expiresAt} />`
+      }</td>
       <td data-label="Last used">${lastUsedAt ? html`<${Time} at=${lastUsedAt} />` : 'Never'}</td>
       <td class="actions"><div class="buttons">${children}</div></td>
     </tr>`;

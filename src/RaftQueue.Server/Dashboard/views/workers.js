@@ -40,23 +40,34 @@ export function Workers() {
   }
   const names = [...seen.keys()].sort((one, other) => one.localeCompare(other, undefined, { numeric: true }));
   return html`
-    <${Heading} title="Workers">${names.length > 0 && html`
-      <span class="quiet">${plural([...seen.values()].filter(isActive)
-        .length, 'worker')}, ${plural(data.jobs.length, 'job')}</span>`}<//>
+    <${Heading} title="Workers">${
+      names.length > 0 &&
+      html`
+      <span class="quiet">${plural(
+        [...seen.values()].filter(isActive).length,
+        'worker',
+      )}, ${plural(data.jobs.length, 'job')}</span>`
+    }<//>
     <${Failure} error=${error} />
     ${data.hasMore && html`<p class="notice">Showing only the first ${count(data.jobs.length)} running jobs.</p>`}
-    ${names.length === 0 ? html`<${NoWorker} />` : html`
+    ${
+      names.length === 0
+        ? html`<${NoWorker} />`
+        : html`
       <div class="scroll" tabindex="0" role="region" aria-label="Jobs by worker">
         <table class="cards workers">
           <thead><tr><th>Job</th><th>Queue</th><th class="number">Attempt</th><th>Started</th><th>Lease expires</th></tr></thead>
           ${names.map((name) => html`<${Worker} key=${name} name=${name} jobs=${data.busy.get(name) ?? []} />`)}
         </table>
-      </div>`}`;
+      </div>`
+    }`;
 }
 
 const NoWorker = () => html`
-  <${Empty}>No workers are connected${isRestricted() && ' to the queues of this token'}${now?.counts.ready > 0
-    && html`, with <a href=${to('jobs', '', { state: 'ready' })}>${plural(now.counts.ready, 'job')}</a> ready to run`}.
+  <${Empty}>No workers are connected${isRestricted() && ' to the queues of this token'}${
+    now?.counts.ready > 0 &&
+    html`, with <a href=${to('jobs', '', { state: 'ready' })}>${plural(now.counts.ready, 'job')}</a> ready to run`
+  }.
     Start one with <code>raftqueue work QUEUE -- COMMAND</code>.<//>`;
 
 function Worker({ name, jobs }) {
@@ -67,19 +78,28 @@ function Worker({ name, jobs }) {
         ${jobs.length > 0 && `${plural(jobs.length, 'job')}${last.waits ? ', waiting for more' : ''}`}
         ${!isActive(last) && html`last seen <${Time} at=${new Date(last.at).toISOString()} />`}
       </span></th></tr>
-      ${jobs.length === 0 && isActive(last) && html`
+      ${
+        jobs.length === 0 &&
+        isActive(last) &&
+        html`
         <tr class="quiet">
           <td data-label="Job">${last.queues ? 'Waiting for a job' : 'Idle'}</td>
           <td data-label="Queue" colspan="4">${last.queues?.join(', ') ?? '–'}</td>
-        </tr>`}
-      ${jobs.sort((one, other) => new Date(one.startedAt) - new Date(other.startedAt)).map((job) => html`
+        </tr>`
+      }
+      ${jobs
+        .sort((one, other) => new Date(one.startedAt) - new Date(other.startedAt))
+        .map(
+          (job) => html`
         <tr key=${job.id}>
-          <td data-label="Job"><span><${JobName} job=${job} />${job.cancelRequested
-            && html` <span class="state paused">cancel requested</span>`}</span></td>
+          <td data-label="Job"><span><${JobName} job=${job} />${
+            job.cancelRequested && html` <span class="state paused">cancel requested</span>`
+          }</span></td>
           <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
           <td data-label="Attempt" class="number">${job.attempt} of ${job.maxAttempts}</td>
           <td data-label="Started"><${Time} at=${job.startedAt} /></td>
           <td data-label="Lease expires"><${Time} at=${job.lease.expiresAt} /></td>
-        </tr>`)}
+        </tr>`,
+        )}
     </tbody>`;
 }

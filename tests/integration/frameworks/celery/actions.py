@@ -1,11 +1,16 @@
 """Calls every supported SQS action through boto3 and prints one line for each: "ok NAME" or "wrong NAME"."""
+
 import os
 import time
 
 import boto3
 
-sqs = boto3.client("sqs", endpoint_url=f"http://{os.environ['NODE']}", region_name="none", aws_access_key_id="any", aws_secret_access_key="any")
-queue = {"QueueUrl": sqs.create_queue(QueueName="boto3", Attributes={"VisibilityTimeout": "60"}, tags={"team": "mail"})["QueueUrl"]}
+sqs = boto3.client(
+    "sqs", endpoint_url=f"http://{os.environ['NODE']}", region_name="none", aws_access_key_id="any", aws_secret_access_key="any"
+)
+queue = {
+    "QueueUrl": sqs.create_queue(QueueName="boto3", Attributes={"VisibilityTimeout": "60"}, tags={"team": "mail"})["QueueUrl"]
+}
 
 
 def check(name, condition):
@@ -42,8 +47,17 @@ check("UntagQueue", lambda: sqs.list_queue_tags(**queue)["Tags"] == {"cost": "7"
 colour = {"colour": {"DataType": "String", "StringValue": "blue"}}
 sent = sqs.send_message(**queue, MessageBody="one", MessageAttributes=colour)
 message = receive(MessageAttributeNames=["All"], AttributeNames=["ApproximateReceiveCount"])[0]
-check("SendMessage", lambda: (message["MessageId"], message["MD5OfMessageAttributes"]) == (sent["MessageId"], sent["MD5OfMessageAttributes"]))
-check("ReceiveMessage", lambda: (message["Body"], message["MessageAttributes"], message["Attributes"]) == ("one", colour, {"ApproximateReceiveCount": "1"}))
+check(
+    "SendMessage",
+    lambda: (message["MessageId"], message["MD5OfMessageAttributes"]) == (sent["MessageId"], sent["MD5OfMessageAttributes"]),
+)
+check(
+    "ReceiveMessage",
+    lambda: (
+        (message["Body"], message["MessageAttributes"], message["Attributes"])
+        == ("one", colour, {"ApproximateReceiveCount": "1"})
+    ),
+)
 sqs.change_message_visibility(**queue, ReceiptHandle=message["ReceiptHandle"], VisibilityTimeout=0)
 again = receive()
 check("ChangeMessageVisibility", lambda: [one["MessageId"] for one in again] == [sent["MessageId"]])

@@ -1,4 +1,5 @@
 """Publishes tasks. "send.py all-kinds" sends one of each kind; "send.py NAME COUNT" sends COUNT tasks with that name."""
+
 import sys
 import time
 

@@ -1,4 +1,5 @@
 """The Celery tasks for run.sh. Each execution of a task appends a line to the file named by $RUNS."""
+
 import os
 
 from celery import Celery

@@ -3,7 +3,11 @@ const { isDeepStrictEqual } = require("node:util");
 const { setTimeout: pause } = require("node:timers/promises");
 const { SQS } = require("@aws-sdk/client-sqs");
 
-const sqs = new SQS({ endpoint: `http://${process.env.NODE}`, region: "none", credentials: { accessKeyId: "any", secretAccessKey: "any" } });
+const sqs = new SQS({
+  endpoint: `http://${process.env.NODE}`,
+  region: "none",
+  credentials: { accessKeyId: "any", secretAccessKey: "any" },
+});
 
 async function check(name, find, expected) {
   const end = Date.now() + 10_000;
@@ -16,10 +20,15 @@ async function check(name, find, expected) {
 }
 
 (async () => {
-  const queue = { QueueUrl: (await sqs.createQueue({ QueueName: "js", Attributes: { VisibilityTimeout: "60" }, tags: { team: "mail" } })).QueueUrl };
+  const queue = {
+    QueueUrl: (await sqs.createQueue({ QueueName: "js", Attributes: { VisibilityTimeout: "60" }, tags: { team: "mail" } }))
+      .QueueUrl,
+  };
   const attribute = (name) => async () => (await sqs.getQueueAttributes({ ...queue, AttributeNames: [name] })).Attributes[name];
-  const receive = async (more) => (await sqs.receiveMessage({ ...queue, MaxNumberOfMessages: 10, WaitTimeSeconds: 2, ...more })).Messages ?? [];
-  const entries = (messages, more) => messages.map((message, i) => ({ Id: `${i}`, ReceiptHandle: message.ReceiptHandle, ...more }));
+  const receive = async (more) =>
+    (await sqs.receiveMessage({ ...queue, MaxNumberOfMessages: 10, WaitTimeSeconds: 2, ...more })).Messages ?? [];
+  const entries = (messages, more) =>
+    messages.map((message, i) => ({ Id: `${i}`, ReceiptHandle: message.ReceiptHandle, ...more }));
   const tags = async () => (await sqs.listQueueTags(queue)).Tags;
   const bodies = (messages) => () => messages.map((message) => message.Body).sort();
 
@@ -37,8 +46,15 @@ async function check(name, find, expected) {
   const colour = { colour: { DataType: "String", StringValue: "blue" } };
   const sent = await sqs.sendMessage({ ...queue, MessageBody: "one", MessageAttributes: colour });
   const [message] = await receive({ MessageAttributeNames: ["All"], MessageSystemAttributeNames: ["ApproximateReceiveCount"] });
-  await check("SendMessage", () => [message.MessageId, message.MD5OfMessageAttributes], [sent.MessageId, sent.MD5OfMessageAttributes]);
-  await check("ReceiveMessage", () => [message.Body, message.MessageAttributes, message.Attributes], ["one", colour, { ApproximateReceiveCount: "1" }]);
+  await check("SendMessage", () => [message.MessageId, message.MD5OfMessageAttributes], [
+    sent.MessageId,
+    sent.MD5OfMessageAttributes,
+  ]);
+  await check("ReceiveMessage", () => [message.Body, message.MessageAttributes, message.Attributes], [
+    "one",
+    colour,
+    { ApproximateReceiveCount: "1" },
+  ]);
   await sqs.changeMessageVisibility({ ...queue, ReceiptHandle: message.ReceiptHandle, VisibilityTimeout: 0 });
   const again = await receive();
   await check("ChangeMessageVisibility", () => again.map((one) => one.MessageId), [sent.MessageId]);

@@ -28,7 +28,11 @@ SqsMessageHandler("nest")(Handler.prototype, "handle", Object.getOwnPropertyDesc
 
 class App {}
 Module({
-  imports: [SqsModule.register(mode === "work" ? { consumers: [{ ...queue, visibilityTimeout: 3, waitTimeSeconds: 5 }] } : { producers: [queue] })],
+  imports: [
+    SqsModule.register(
+      mode === "work" ? { consumers: [{ ...queue, visibilityTimeout: 3, waitTimeSeconds: 5 }] } : { producers: [queue] },
+    ),
+  ],
   providers: [Handler],
 })(App);
 

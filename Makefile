@@ -16,14 +16,16 @@ test: ## runs the tests that need only the SDK
 soak: ## runs the long suites and an hour of simulation; needs root and Debian
 	.ci/run soak
 
-lint: ## runs the analyzers, and fails if 'make format' would change a file
+lint: ## runs the linters and the analyzers, and fails if 'make format' would change a file
 	dotnet tool restore
 	dotnet csharpier check .
+	tests/scripts/lint.sh
 	dotnet build -c Release --no-incremental -p:RunAnalyzers=true
 
-format: ## formats the C# code with CSharpier
+format: ## formats the C#, JavaScript, TypeScript and Python code
 	dotnet tool restore
 	dotnet csharpier format .
+	tests/scripts/lint.sh --fix
 
 golden: ## regenerates the golden files of the open cluster version: make golden VERSION=N
 	$(if $(VERSION),,$(error Specify the cluster version: make golden VERSION=N))

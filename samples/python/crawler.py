@@ -13,6 +13,7 @@ from html.parser import HTMLParser
 from urllib.parse import urldefrag, urljoin, urlsplit
 
 import httpx
+
 import raftqueue
 
 REVISIT_SECONDS = float(os.environ.get("REVISIT_SECONDS", 24 * 3600))

@@ -7,11 +7,6 @@ set -euo pipefail
 package="$(realpath -m "${1:?usage: typescript-client.sh DIRECTORY}")/node_modules/raftqueue"
 cd "$(dirname "$0")/../../clients/typescript"
 
-exec 9<package-lock.json
-flock 9
-if ! cmp -s package-lock.json node_modules/.installed-lock.json; then
-  npm ci --no-audit --no-fund --ignore-scripts --prefer-offline
-  cp package-lock.json node_modules/.installed-lock.json
-fi
+../../tests/scripts/node-tools.sh
 node_modules/.bin/tsc --outDir "$package/dist"
 cp package.json "$package"

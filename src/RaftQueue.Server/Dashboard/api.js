@@ -101,6 +101,11 @@ export async function change(method, path, body, version) {
   }
 }
 
+/**
+ * @param {string} method
+ * @param {string} path
+ * @param {{ body?: object | string, key?: string, version?: string, token?: string, parse?: (text: string) => any }} options
+ */
 async function send(method, path, { body, key, version, token, parse = JSON.parse }) {
   const headers = { Accept: 'application/json' };
   if (token) headers.Authorization = `Bearer ${token}`;

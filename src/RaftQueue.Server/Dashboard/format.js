@@ -29,6 +29,7 @@ export const withShortId = (error) => error.replace(/(?<=^dependency )[0-9a-v]{2
 
 export const capital = (word) => word[0].toUpperCase() + word.slice(1);
 
+/** @type {[unit: string, ms: number][]} */
 const units = [
   ['d', 86_400_000],
   ['h', 3_600_000],
@@ -52,7 +53,7 @@ export function duration(ms) {
  * older times does not change every second.
  */
 export function relative(time, now = Date.now()) {
-  const exact = new Date(time) - now;
+  const exact = new Date(time).getTime() - now;
   const step = Math.abs(exact) < 60_000 ? 1000 : 60_000;
   const ms = Math.trunc(exact / step) * step;
   if (ms === 0) return 'now';

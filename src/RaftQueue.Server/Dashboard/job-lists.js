@@ -12,6 +12,8 @@ const has = (error, text) => [error, withoutIds(error)].some((one) => one.toLowe
  * may return a short or empty page even if there are more jobs, so this function keeps reading until it has enough jobs or
  * `isEnough(found, { jobs, searchedPercent })` is true. The `error` filter selects a failure reason, in which # replaces IDs and
  * numbers, and is applied here.
+ *
+ * @param {(found: number, progress: { jobs: any[], searchedPercent?: number }) => boolean} isEnough
  */
 export async function readJobs(path, fields, wanted = Infinity, isEnough = () => false) {
   const query = new URLSearchParams(path.split('?')[1]);
@@ -20,12 +22,12 @@ export async function readJobs(path, fields, wanted = Infinity, isEnough = () =>
   query.delete('error');
   if (query.get('state') === 'retrying') {
     query.delete('state');
-    query.set('retrying', true);
+    query.set('retrying', 'true');
   }
   const jobs = [];
   let next, searchedPercent;
   do {
-    query.set('limit', error ? Math.min(maxPageSize, 4 * wanted) : Math.min(maxPageSize, wanted - jobs.length));
+    query.set('limit', String(error ? Math.min(maxPageSize, 4 * wanted) : Math.min(maxPageSize, wanted - jobs.length)));
     if (next) query.set('cursor', next);
     const page = await get(`jobs?${query}`);
     jobs.push(...page.jobs.filter((job) => !error || has(job.error ?? '', error)));

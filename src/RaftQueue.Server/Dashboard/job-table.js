@@ -59,7 +59,8 @@ const timestamps = {
 
 function Row({ job, refresh, selection }) {
   const [label, field] = timestamps[job.state];
-  const [retried, setRetried] = useState({}); // the job version that was retried, and the outcome
+  // The job version that was retried, and the outcome.
+  const [retried, setRetried] = useState(/** @type {{ version?: number, text?: string }} */ ({}));
   const press = async () => {
     setRetried({ version: job.version, text: (await retry(job.id)) ? 'Retried' : 'Already retried' });
     await refresh();

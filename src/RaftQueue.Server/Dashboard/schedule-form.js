@@ -79,6 +79,7 @@ export function ScheduleForm({ schedule, taken, saved, close }) {
     }
   };
   const shown = [];
+  /** @type {(name: string, label: string, options?: Record<string, any>) => object} */
   const field = (name, label, { hint, pointer = `/${name}`, as = 'input', children, ...attributes } = {}) => {
     const detail = error?.errors
       .filter((one) => one.pointer === pointer)

@@ -27,7 +27,8 @@ export function troubles(cluster) {
         'new jobs are rejected, but running jobs can still finish.',
     );
   }
-  const days = Math.floor((new Date(cluster.peerCertificateExpiresAt) - Date.now()) / dayMs); // NaN if there is no certificate
+  // NaN if there is no certificate.
+  const days = Math.floor((new Date(cluster.peerCertificateExpiresAt).getTime() - Date.now()) / dayMs);
   if (days < 30) {
     add(
       days < 0

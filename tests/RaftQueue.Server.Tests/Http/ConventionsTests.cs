@@ -43,6 +43,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("POST", "/v1/queues/a/b/c")]
     [InlineData("GET", "/v2/queues")]
     [InlineData("GET", "/assets/nothing.js")]
+    [InlineData("GET", "/assets/lib/preact.d.ts")]
     public async Task AnUnknownPathIsNotFound(string method, string path)
     {
         Reply reply = await node.Http.SendAsync(new HttpMethod(method), path, null, null);

@@ -20,6 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 import boto3
 import botocore.config
 import httpx
+
 import raftqueue
 
 SERVER = os.environ["RAFTQUEUE_SERVER"]

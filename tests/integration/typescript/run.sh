@@ -44,7 +44,6 @@ has_the_version_of_the_program() {
   in_app grep -F "<Version>$(node -p "require('$package/package.json').version")</Version>" "$PWD/Directory.Build.props"
 }
 
-check "the code is formatted (npm run format)" in_app npm run --silent --prefix "$package" lint
 check "the package has the version of the program" has_the_version_of_the_program
 check "the examples compile, and wrong payloads do not" examples_compile
 await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"

@@ -56,7 +56,7 @@ export function JobLinks({ jobs, flow }) {
   const known = new Map(flow?.jobs.map((job) => [job.id, job]));
   const all = jobs
     .map((job) => ({ ...known.get(job.id), ...job }))
-    .sort((one, other) => (other.state === 'dead') - (one.state === 'dead'));
+    .sort((one, other) => Number(other.state === 'dead') - Number(one.state === 'dead'));
   return html`
     <${JobList} jobs=${all.slice(0, maxShownLinks)} />
     ${

@@ -5,6 +5,8 @@ import { ApiError } from '../api.js';
 import { plural } from '../format.js';
 import { readJobs } from '../job-lists.js';
 
+/** @typedef {{ path?: string, status?: string, percent?: number, found?: number, data?: any, error?: ApiError }} Search */
+
 export const isTextSearch = (filter) => 'payloadContains' in filter || 'errorContains' in filter;
 
 /**
@@ -12,7 +14,7 @@ export const isTextSearch = (filter) => 'payloadContains' in filter || 'errorCon
  * "cancelled" or "failed".
  */
 export function useTextSearch(path, fields, wanted) {
-  const [state, setState] = useState({});
+  const [state, setState] = useState(/** @type {Search} */ ({}));
   const newest = useRef(0); // identifies the search that may still request pages
   const update = (change) => setState((before) => ({ ...(before.path === path && before), path, ...change }));
   const start = async () => {

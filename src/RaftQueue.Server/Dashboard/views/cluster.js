@@ -37,7 +37,8 @@ export function Cluster() {
 /** `isLost` is true if the node that serves the dashboard has stopped responding. */
 function Shard({ cluster, shard, isLost }) {
   const leader = shard.members.find((member) => member.id === shard.leader);
-  const title = `${cluster.shards.length > 1 ? `Shard ${shard.id}: ` : ''}${leader ? `node ${leader.id} is the leader` : 'no leader'}`;
+  const prefix = cluster.shards.length > 1 ? `Shard ${shard.id}: ` : '';
+  const title = `${prefix}${leader ? `node ${leader.id} is the leader` : 'no leader'}`;
   return html`
     <section class="card" aria-label=${title}>
       <h2>${title.replace(/^n/, 'N')}</h2>

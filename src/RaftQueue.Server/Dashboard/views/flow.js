@@ -7,7 +7,7 @@ import { Empty, Failure, Heading } from '../parts.js';
 export function Flow({ id }) {
   const { data, error, refresh } = useFlow(id, 2000);
   // The graph is loaded on demand, because no other view needs its layout library.
-  const [{ FlowGraph, loadError }, setModule] = useState({});
+  const [{ FlowGraph, loadError }, setModule] = useState(/** @type {{ FlowGraph?: Function, loadError?: Error }} */ ({}));
   useEffect(() => {
     import('../flow/graph.js').then(setModule, () =>
       setModule({ loadError: new Error('The graph could not be loaded. Reload the page.') }),

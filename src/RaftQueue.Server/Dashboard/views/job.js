@@ -219,7 +219,7 @@ const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, erro
     ${
       releases > 1
         ? html`, <span>${count(releases)} times, most recently <${Time} at=${endedAt} /></span>`
-        : endedAt && html`, <span>took ${duration(new Date(endedAt) - new Date(startedAt))}</span>`
+        : endedAt && html`, <span>took ${duration(new Date(endedAt).getTime() - new Date(startedAt).getTime())}</span>`
     }
     ${worker && html`, by <a href=${to('jobs', '', { worker })}>${worker}</a>`}
     ${reason && html`<div class="quiet">${reason}</div>`}

@@ -125,7 +125,8 @@ function none(filter) {
 
 /** A bulk action button for all matching jobs on all pages. It is shown only if the action applies to the selected states. */
 function BulkAction({ one, filter, sample, begin }) {
-  const states = one.states.filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying')); // retrying jobs are included in scheduled
+  // Retrying jobs are included in scheduled.
+  const states = one.states.filter((state) => (filter.state ? filter.state.includes(state) : state !== 'retrying'));
   const number = countJobs(sample, filter, states);
   if (states.length === 0 || number === 0) return null;
   const question = {

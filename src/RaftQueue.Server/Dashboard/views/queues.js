@@ -69,7 +69,8 @@ function Row({ queue }) {
   const [, redraw] = useReducer((n) => n + 1, 0);
   const { name, paused, counts, oldestReadyAgeMs, succeeded = 0, failed = 0 } = queue;
   const pause = async () => {
-    Object.assign(queue, await change('POST', `queues/${name}/${paused ? 'resume' : 'pause'}`)); // the next sample can take two seconds
+    // The next sample can take two seconds.
+    Object.assign(queue, await change('POST', `queues/${name}/${paused ? 'resume' : 'pause'}`));
     redraw();
   };
   const cell = (column, value, shown, link) => html`

@@ -55,14 +55,14 @@ function Upcoming({ schedules }) {
   const end = Date.now() + dayMs;
   const runs = active
     .flatMap((schedule) => {
-      const soon = schedule.nextRuns.filter((run) => new Date(run) < end);
+      const soon = schedule.nextRuns.filter((run) => new Date(run).getTime() < end);
       const isFrequent = soon.length > 1 && soon.length === schedule.nextRuns.length;
       return (isFrequent ? soon.slice(0, 1) : soon).map((at) => ({ schedule, at, isFrequent }));
     })
-    .sort((one, other) => new Date(one.at) - new Date(other.at));
+    .sort((one, other) => new Date(one.at).getTime() - new Date(other.at).getTime());
   const next = active
     .flatMap((schedule) => schedule.nextRuns.slice(0, 1))
-    .sort((one, other) => new Date(one) - new Date(other))[0];
+    .sort((one, other) => new Date(one).getTime() - new Date(other).getTime())[0];
   return html`
     <section class="card">
       <h2>Next 24 hours</h2>

@@ -88,7 +88,7 @@ function Worker({ name, jobs }) {
         </tr>`
       }
       ${jobs
-        .sort((one, other) => new Date(one.startedAt) - new Date(other.startedAt))
+        .sort((one, other) => new Date(one.startedAt).getTime() - new Date(other.startedAt).getTime())
         .map(
           (job) => html`
         <tr key=${job.id}>

@@ -67,5 +67,5 @@ def leader_killed(t, killer):
     worker.stop()
     expect("the jobs", t.names(t.queue), sorted(names))
     for queue in follow_ups:
-        until("the follow-ups arrive", lambda: t.count(queue, "ready") >= len(names))
+        until("the follow-ups arrive", lambda queue=queue: t.count(queue, "ready") >= len(names))
         expect(f"the follow-ups in {queue}", t.names(queue), sorted(names))

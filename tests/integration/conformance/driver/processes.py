@@ -33,7 +33,7 @@ class Program:
         self.log_path = log_path
         self._events = []
         environment = os.environ | {"RAFTQUEUE_SERVER": ",".join(servers), "RAFTQUEUE_TOKEN": token}
-        self._log = open(log_path, "a", buffering=1)
+        self._log = open(log_path, "a", buffering=1)  # noqa: SIM115 (the reader thread closes it)
         self._process = spawn(
             command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._log, text=True, bufsize=1
         )

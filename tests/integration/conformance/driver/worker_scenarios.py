@@ -27,7 +27,10 @@ def lease_and_ack_lost(t):
         setattr(proxy, stage, rule)
         # The second job may be leased together with the ack of the first, and must not be lost with it.
         jobs += [t.enqueue(then=[follow_ups]), t.enqueue(then=[follow_ups])]
-        until(f"the jobs succeed although {fault}", lambda: rule.exchange and t.count(t.queue, "succeeded") == len(jobs))
+        until(
+            f"the jobs succeed although {fault}",
+            lambda rule=rule, jobs=jobs: rule.exchange and t.count(t.queue, "succeeded") == len(jobs),
+        )
     worker.stop()
     expect("the attempts that the jobs used", [job["attempt"] for job in t.cluster.jobs(t.queue)], [1] * len(jobs))
     expect("the runs", sorted(event["id"] for event in worker.events("started")), jobs)

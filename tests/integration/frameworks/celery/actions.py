@@ -1,5 +1,6 @@
 """Calls every supported SQS action through boto3 and prints one line for each: "ok NAME" or "wrong NAME"."""
 
+import json
 import os
 import time
 
@@ -74,7 +75,7 @@ check("ChangeMessageVisibilityBatch", lambda: sorted(one["Body"] for one in batc
 sqs.delete_message_batch(**queue, Entries=entries(batch))
 check("DeleteMessageBatch", lambda: attribute("ApproximateNumberOfMessagesNotVisible") == "0")
 
-redrive = '{"deadLetterTargetArn":"%s","maxReceiveCount":3}' % attribute("QueueArn")
+redrive = json.dumps({"deadLetterTargetArn": attribute("QueueArn"), "maxReceiveCount": 3}, separators=(",", ":"))
 source = sqs.create_queue(QueueName="source-of-boto3", Attributes={"RedrivePolicy": redrive})["QueueUrl"]
 check("ListDeadLetterSourceQueues", lambda: sqs.list_dead_letter_source_queues(**queue)["queueUrls"] == [source])
 

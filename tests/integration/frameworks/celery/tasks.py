@@ -1,6 +1,7 @@
 """The Celery tasks for run.sh. Each execution of a task appends a line to the file named by $RUNS."""
 
 import os
+from datetime import UTC, datetime
 
 from celery import Celery
 
@@ -33,6 +34,4 @@ def retry(self):
 
 @app.task(bind=True)
 def wait(self):
-    from datetime import datetime, timezone
-
-    note("early" if datetime.now(timezone.utc) < datetime.fromisoformat(self.request.eta) else "waits")
+    note("early" if datetime.now(UTC) < datetime.fromisoformat(self.request.eta) else "waits")

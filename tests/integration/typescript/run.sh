@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the TypeScript client, checks its format and the examples in its documentation, and runs the *.test.mjs files against a
+# Builds the TypeScript client, checks its types and the examples in its documentation, and runs the *.test.mjs files against a
 # node that has two shards and requires a token.
 #
 # Usage: run.sh. Needs node, npm, curl and openssl. Ends with "N passed, N failed".
@@ -40,12 +40,18 @@ examples_compile() {
     in_app "$package/node_modules/.bin/tsc" --strict --module nodenext --types node "$app"/*.ts
 }
 
+types_match_the_api() {
+  in_app node openapi-types.mjs "$PWD/src/RaftQueue.Server/OpenApi/v1.json" &&
+    in_app "$package/node_modules/.bin/tsc" --strict --noEmit --module nodenext --types node openapi.ts
+}
+
 has_the_version_of_the_program() {
   in_app grep -F "<Version>$(node -p "require('$package/package.json').version")</Version>" "$PWD/Directory.Build.props"
 }
 
 check "the package has the version of the program" has_the_version_of_the_program
 check "the examples compile, and wrong payloads do not" examples_compile
+check "the types have every field of the OpenAPI document" types_match_the_api
 await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
 
 # The timeout also ends a file whose tests have passed, but whose process a timer or a socket keeps alive.

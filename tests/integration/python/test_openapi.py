@@ -1,0 +1,132 @@
+"""Compares the client with the OpenAPI document. A new field of the API must be added to the client, or listed here.
+
+test_client.py checks the fields of a new job.
+"""
+
+import json
+import unittest
+from pathlib import Path
+from unittest.mock import patch
+
+from raftqueue import AsyncClient, Backoff, Unique, _models, _options, _transport
+
+DOCUMENT = Path(__file__).parents[3] / "src/RaftQueue.Server/OpenApi/v1.json"
+SCHEMAS = json.loads(DOCUMENT.read_text(encoding="utf-8"))["components"]["schemas"]
+
+# These fields of a job have no attribute. They are available in `Job.raw`.
+RAW_JOB_FIELDS = """
+    source limit limits version startedAt schedule origin movedTo attempts attributes dependents payloadHidden lease
+"""
+
+
+def resolve(schema):
+    if "$ref" in schema:
+        return resolve(SCHEMAS[schema["$ref"].split("/")[-1]])
+    if "allOf" in schema:
+        return {"properties": {name: field for part in schema["allOf"] for name, field in resolve(part)["properties"].items()}}
+    return schema
+
+
+def schema_at(path):
+    """Returns the object schema for a name such as `Job` or `JobLog.logs`. A list stands for its items."""
+    schema = {"properties": SCHEMAS}
+    for name in path.split("."):
+        schema = resolve(schema["properties"][name])
+        schema = resolve(schema.get("items", schema))
+    return schema
+
+
+def fields_of(path):
+    return set(schema_at(path)["properties"])
+
+
+class Response(dict):
+    """An object with every field of a schema, which records the fields that a parser has not read."""
+
+    def __init__(self, schema):
+        super().__init__({name: example(field) for name, field in schema["properties"].items()})
+        self.unread = set(self)
+
+    def __getitem__(self, name):
+        self.unread.discard(name)
+        return super().__getitem__(name)
+
+    def get(self, name, default=None):
+        self.unread.discard(name)
+        return super().get(name, default)
+
+
+def example(schema):
+    schema = resolve(schema)
+    if "properties" in schema:
+        return Response(schema)
+    if "items" in schema:
+        return [example(schema["items"])]
+    if schema.get("format") == "date-time":
+        return "2100-01-01T00:00:00Z"
+    return 1 if schema.get("type") == "integer" else "text"
+
+
+class OpenApiTests(unittest.IsolatedAsyncioTestCase):
+    def test_every_field_of_a_response_is_read_or_listed(self):
+        def parse_job(job):
+            _models.job_fields(job)
+            del job["payloadBase64"]  # It takes precedence over the payload.
+            _models.job_fields(job)
+
+        def parse_problem(problem):
+            problem["code"] = "overloaded"  # The only code for which the client reads retryAfterMs.
+            _transport._problem(503, problem)
+
+        for path, parse, unread in [
+            ("Job", parse_job, RAW_JOB_FIELDS),
+            ("LeasedJob", parse_job, RAW_JOB_FIELDS),
+            ("BatchResult.jobs", _models.parse_enqueued, ""),
+            # The client does not expose whether a job still waits for a dependency.
+            ("Dependency", _models.parse_dependency, "open"),
+            ("JobLog", _models.parse_log, ""),
+            ("JobLog.logs", lambda line: _models.parse_log({"logs": [line]}), ""),
+            # These fields are available in `Schedule.raw`.
+            ("Schedule", _models.parse_schedule, "job lastJob lastError payloadHidden"),
+            # The status comes from HTTP. The type and the title only repeat the code.
+            ("Problem", parse_problem, "status type title"),
+            # The client does not expose the job that a single validation error refers to.
+            ("Problem.errors", lambda error: parse_problem({"errors": [error]}), "jobId"),
+        ]:
+            with self.subTest(path):
+                response = Response(schema_at(path))
+                parse(response)
+                self.assertEqual(set(unread.split()), response.unread)
+
+    def test_every_field_of_the_nested_job_options_is_sent(self):
+        job = _options.job_json(None, {"retry": Backoff("fixed", 1, 1, 0), "unique": Unique("key", "window", 1, "reject")})
+        self.assertEqual(fields_of("Retry"), set(job["retry"]))
+        self.assertEqual(fields_of("Unique"), set(job["unique"]))
+
+    def test_a_follow_up_has_only_the_fields_of_a_new_job_and_a_queue(self):
+        self.assertEqual({"queue"}, fields_of("FollowUp") - fields_of("JobSpec"))
+
+    async def test_every_field_of_a_schedule_is_sent(self):
+        with patch.object(AsyncClient, "_request", return_value=Response(schema_at("Schedule"))) as request:
+            await AsyncClient("http://127.0.0.1").put_schedule(
+                "name", "queue", cron="@daily", every=1, time_zone="UTC", day_match="both", missed="all", overlap="skip"
+            )
+        _method, _path, body = request.call_args.args
+        self.assertEqual(fields_of("ScheduleSpec"), set(json.loads(body)))
+
+    def test_the_messages_of_the_worker_have_no_new_fields(self):
+        """The worker handles these messages as plain dictionaries, so all their fields are listed."""
+        for path, fields in {
+            "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs finish",
+            "LeaseResult": "jobs results retryAfterMs",
+            "LeasedJob.lease": "token fence expiresAt remainingMs",
+            "Ack": "token result logs then",
+            "Nack": "token error delayMs dead logs then",
+            "Extends.extends": "token leaseMs progress logs",
+            "Releases.releases": "token reason started delayMs",
+            "Reschedule": "token delayMs runAt payload payloadBase64 contentType priority logs then",
+            "NewLogLines": "at level message",
+            "TokenResult": "token status code detail expiresAt remainingMs cancelRequested mayFinish then",
+        }.items():
+            with self.subTest(path):
+                self.assertEqual(set(fields.split()), fields_of(path))

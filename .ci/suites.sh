@@ -1,0 +1,76 @@
+# The suites, in the order in which they run, and the paths that can affect them. plan.sh sources this table.
+#
+#   suite NAME NEEDS COMMAND WHEN…
+#
+# NEEDS    what .ci/run must build first: the native "program", "both" the program and the solution, or nothing ("-")
+# COMMAND  a script that ends with "N passed, N failed", or a function of .ci/run
+# WHEN     "always", "soak" (only in `make soak`), or paths, to which the script's own folder is added
+#
+# A path is a file or a folder, and * matches any text. A change to a path that appears nowhere in this file, such as
+# Directory.Build.props or tests/scripts, runs every suite except those marked "soak".
+
+# These are shared by all suites, although they are inside folders that the table names.
+shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.json)
+# These affect only the suites marked "always" or "soak", unless the table also names them.
+independent=(
+  {CHANGELOG,CONTRIBUTING,SECURITY}.md {tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
+  {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
+  tests/integration/{aspire,opentofu} jepsen-style-tests/faults/memory
+)
+
+core=(src/RaftQueue* tests/RaftQueue.TestKit jepsen-style-tests/{Checkers,Harness})
+http=(src/RaftQueue.Server/{Contracts,Endpoints,Http})
+client=(src/RaftQueue.{Client,Extensions.Hosting})
+deployment=(src/RaftQueue.{Transport,Server/Hosting} src/RaftQueue/{Commands,Init})
+integration=tests/integration
+faults=jepsen-style-tests/faults
+if [ "$mode" = soak ]; then short="" minutes="${SOAK_MINUTES:-60}"; else short=" --short" minutes=5; fi
+
+suite plan        -        .ci/test-plan.sh                  always
+suite format      -        check_format                      always
+suite lint        -        tests/scripts/lint.sh             always
+suite tests       both     run_tests                         always
+suite long-tests  both     "run_tests --filter Category=Long" always
+suite mutants     -        jepsen-style-tests/mutants/run.sh "${core[@]}" jepsen-style-tests/Simulation
+
+suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
+                                                             tests/RaftQueue.{TestKit,Cli.Tests}
+suite aot         program  $integration/aot/run.sh           "${client[@]}"
+suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
+suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService}
+suite guides      program  $integration/guides/run.sh        "${core[@]}" docs/README.md docs/guides
+suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \
+                                                             docs/guides/migrating-*
+suite outbox      program  $integration/outbox/run.sh        src/RaftQueue.{Outbox*,Testing} src/RaftQueue/{,Commands/}Relay* \
+                                                             "${client[@]}"
+suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{prometheus,grafana} docs/operations/runbooks.md \
+                                                             src/RaftQueue.Server/{Hosting,Observability}
+suite python      program  $integration/python/run.sh        {clients,samples}/python docs/README.md docs/guides/python.md \
+                                                             "${http[@]}"
+suite recovery    program  $integration/recovery/run.sh      "${core[@]}" docs/operations
+suite release     both     $integration/release/run.sh       packaging README.md LICENSE docs/operations/installing.md \
+                                                             src/RaftQueue/Dev src/RaftQueue.Server/Dashboard/lib
+suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/Work
+suite tour        program  $integration/tour/run.sh          "${core[@]}"
+suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}"
+
+suite upgrade     program  $faults/upgrade/run.sh            "${core[@]}"
+suite simulation  -        "jepsen-style-tests/Simulation/run.sh $minutes" "${core[@]}"
+suite compose     program  $faults/compose/run.sh            Dockerfile .dockerignore docker-compose.cluster.yml \
+                                                             cluster-config/*-nodes "${deployment[@]}"
+suite failover    program  $faults/failover/run.sh           "${core[@]}"
+suite fsync-error -        $faults/fsync-error/run.sh        "${core[@]}"
+suite full-disk   program  $faults/full-disk/run.sh          "${core[@]}"
+suite partition   program  $faults/partition/run.sh          "${core[@]}"
+suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{systemd,prometheus} "${deployment[@]}" \
+                                                             docs/operations/three-machines.md
+suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"
+
+suite import-current    program $integration/import/current.sh          soak
+suite opentofu          program $integration/opentofu/run.sh            soak
+suite aot-native        program "$integration/aot/run.sh --native"      soak
+suite aspire            program $integration/aspire/soak.sh             soak
+suite memory            program $faults/memory/run.sh                   soak
+suite scale             program tests/benchmarks/scale/run.sh           soak
+suite partition-mutants -       jepsen-style-tests/mutants/partition.sh soak
+suite release-full      -       $integration/release/full.sh            soak

@@ -18,7 +18,7 @@ independent=(
   tests/integration/{aspire,opentofu} jepsen-style-tests/faults/memory
 )
 
-core=(src/RaftQueue* tests/RaftQueue.TestKit jepsen-style-tests/{Checkers,Harness})
+core=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
 http=(src/RaftQueue.Server/{Contracts,Endpoints,Http})
 client=(src/RaftQueue.{Client,Extensions.Hosting})
 deployment=(src/RaftQueue.{Transport,Server/Hosting} src/RaftQueue/{Commands,Init})
@@ -34,7 +34,7 @@ suite long-tests  both     "run_tests --filter Category=Long" always
 suite mutants     -        jepsen-style-tests/mutants/run.sh "${core[@]}" jepsen-style-tests/Simulation
 
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
-                                                             tests/RaftQueue.{TestKit,Cli.Tests}
+                                                             tests/RaftQueue.TestKit*
 suite aot         program  $integration/aot/run.sh           "${client[@]}"
 suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService}

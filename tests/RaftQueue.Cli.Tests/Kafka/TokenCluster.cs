@@ -1,4 +1,3 @@
-
 namespace RaftQueue.Kafka.Tests;
 
 /// <summary>A cluster that requires a token.</summary>

@@ -12,14 +12,13 @@ import sys
 from html.parser import HTMLParser
 from urllib.parse import urldefrag, urljoin, urlsplit
 
-import httpx
+import aiohttp
 
 import raftqueue
 
 REVISIT_SECONDS = float(os.environ.get("REVISIT_SECONDS", 24 * 3600))
 
 worker = raftqueue.Worker("pages", concurrency=20)
-web = httpx.AsyncClient(timeout=30)
 
 
 class Links(HTMLParser):
@@ -51,13 +50,16 @@ def options_for(url: str) -> raftqueue.JobOptions:
 @worker.handler("page")
 async def visit(job: raftqueue.RunningJob) -> raftqueue.Reschedule:
     url = job.payload
-    response = await web.get(url)
-    if response.status_code in (404, 410):
-        raise raftqueue.PermanentError("The page does not exist.")
-    if response.is_error:
+    async with (
+        aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=30), trust_env=True) as web,
+        web.get(url, allow_redirects=False) as response,
+    ):
+        if response.status in (404, 410):
+            raise raftqueue.PermanentError("The page does not exist.")
         response.raise_for_status()
+        is_redirect = response.status >= 300 and "Location" in response.headers
+        targets = [response.headers["Location"]] if is_redirect else Links(await response.text(errors="replace")).targets
 
-    targets = [response.headers["location"]] if response.has_redirect_location else Links(response.text).targets
     on_site = links_on_site(url, targets)
     for link in on_site[:1000]:  # These jobs are enqueued in the same step as the reschedule, so a crash loses no link.
         job.then("pages", link, **options_for(link))

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Type-checks the Python client, and runs its tests and the examples in its documentation against a node with four shards.
 #
-# Usage: run.sh [MODULE…]. Needs the Debian packages python3-httpx and mypy. PYTHON names another interpreter that has httpx.
+# Usage: run.sh [MODULE…]. Needs the Debian packages python3-aiohttp and mypy. PYTHON names another interpreter that has aiohttp.
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import http.client
 import inspect
 import json
 import os
@@ -11,8 +12,7 @@ import time
 import unittest
 import uuid
 from dataclasses import dataclass
-
-import httpx
+from urllib.parse import urlsplit
 
 import raftqueue
 
@@ -20,20 +20,18 @@ SERVER = os.environ["RAFTQUEUE_SERVER"]
 DEAD_SERVER = "http://127.0.0.1:1"
 PATIENCE_SECONDS = 120
 NEVER_AGAIN = raftqueue.Backoff("fixed", base=3600)
-
-_admin = httpx.Client(
-    base_url=SERVER,
-    headers={"Authorization": f"Bearer {os.environ['RAFTQUEUE_TOKEN']}"},
-    timeout=PATIENCE_SECONDS,
-    trust_env=False,
-)
+PORT = urlsplit(SERVER).port
 
 
 def api(method, path, body=None):
     """Calls the HTTP API without the client under test."""
-    response = _admin.request(method, "/v1/" + path, json=body)
-    assert response.is_success, response.text
-    return response.json() if response.content else None
+    headers = {"Authorization": f"Bearer {os.environ['RAFTQUEUE_TOKEN']}", "Content-Type": "application/json"}
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", PORT, timeout=PATIENCE_SECONDS)) as connection:
+        connection.request(method, "/v1/" + path, None if body is None else json.dumps(body), headers)
+        response = connection.getresponse()
+        content = response.read()
+    assert response.status < 300, content
+    return json.loads(content) if content else None
 
 
 def new_name():
@@ -54,6 +52,11 @@ class Request:
     query: str
     key: str | None
     body: dict | None
+
+
+def carried(request):
+    """Returns the outcomes in the `finish` of a lease request."""
+    return [item for items in request.body.get("finish", {}).values() for item in items]
 
 
 class Proxy:
@@ -77,6 +80,9 @@ class Proxy:
         self._server.close()
         for connection in self._connections:
             connection.cancel()
+
+    def stop_faults(self):
+        self._fault = lambda request: None
 
     def sent_to(self, suffix):
         return [request for request in self.requests if request.path.endswith(suffix)]
@@ -110,7 +116,7 @@ class Proxy:
             await writer.drain()
 
     async def _forward(self, request, client):
-        reader, writer = await asyncio.open_connection("127.0.0.1", httpx.URL(SERVER).port)
+        reader, writer = await asyncio.open_connection("127.0.0.1", PORT)
         with contextlib.closing(writer):
             writer.write(request.replace(b"Connection: keep-alive\r\n", b""))
             response, hang_up = asyncio.create_task(reader.read()), asyncio.create_task(client.read())
@@ -181,6 +187,10 @@ class Case(unittest.IsolatedAsyncioTestCase):
 
     async def enqueue(self, payload=None, **options):
         return (await self.client.enqueue(self.queue, payload, **options)).id
+
+    async def enqueue_all(self, payloads, **options):
+        jobs = await self.client.enqueue_many(self.queue, [raftqueue.NewJob(payload, **options) for payload in payloads])
+        return [job.id for job in jobs]
 
     async def result(self, job_id):
         return await self.client.wait_for_result(job_id, PATIENCE_SECONDS)

@@ -30,7 +30,7 @@ class ExampleTests(Case):
     async def test_the_guide(self):
         """The examples with a handler continue the guide's worker, and the others continue its producer."""
         worker_code, *others = examples("docs/guides/python.md")
-        handlers = [code for code in others if "@worker.handler" in code]
+        handlers = [code for code in others if "@worker." in code]
         worker = await self.run_program(worker_code.replace("worker.run()", "\n".join([*handlers, "worker.run()"])))
         output = await self.exits(await self.run_program("\n".join(code for code in others if code not in handlers)))
         for expected in (b"Sent to ada@example.org", b"The job's progress is None", b"small-cat.png"):
@@ -43,5 +43,7 @@ class ExampleTests(Case):
         self.assertEqual(["delivered", None], [await self.result(job.id) for job in (parcel, export)])
         await until(lambda: "Sent to edsger@example.org" in [job.get("result") for job in api("GET", "jobs?queue=mail")["jobs"]])
         self.assertEqual(11, len((await self.client.get_job_log(export.id)).lines))
+        bounce = await self.client.enqueue("mail", {"to": "ada@example.org"}, type="bounce")
+        self.assertEqual("recorded", await self.result(bounce.id))
         worker.terminate()
         await self.exits(worker)

@@ -117,7 +117,7 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
     def test_the_messages_of_the_worker_have_no_new_fields(self):
         """The worker handles these messages as plain dictionaries, so all their fields are listed."""
         for path, fields in {
-            "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs finish",
+            "LeaseRequest": "queues maxJobs leaseMs waitMs worker pullAheadMs prefetch finish",
             "LeaseResult": "jobs results retryAfterMs",
             "LeasedJob.lease": "token fence expiresAt remainingMs",
             "Ack": "token result logs then",

@@ -9,7 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
-from support import NEVER_AGAIN, Case, api, new_name, until
+from support import NEVER_AGAIN, Case, api, carried, new_name, until
 
 import raftqueue
 
@@ -65,7 +65,7 @@ class DispatchTests(Case):
         self.assertEqual((3, 3), (len(started), api("GET", f"queues/{self.queue}")["counts"]["leased"]))
         proceed.set()
         await asyncio.gather(*(self.result(job.id) for job in jobs))
-        self.assertEqual(3, len(proxy.sent_to("/ack")[0].body["acks"]))
+        self.assertEqual(3, len(carried(proxy.sent_to("/leases")[1])))
 
     async def test_a_handler_gets_results_that_did_not_fit_into_the_lease(self):
         token = api("POST", "tokens", {"name": new_name(), "roles": ["work"], "queues": [self.queue]})["token"]

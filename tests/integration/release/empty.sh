@@ -55,7 +55,7 @@ check_archive() {
   check "the executable runs the README's first job" runs_first_job
 }
 
-# Needs the executable that check_archive has installed. The virtual environment gets pip and httpx from Debian's packages.
+# Needs the executable that check_archive has installed. The virtual environment gets pip and aiohttp from Debian's packages.
 check_wheel() {
   local commands activate=". venv/bin/activate"
   commands="$(shell_blocks docs/operations/installing.md "Install the Python package")"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs each sample against a cluster, as described in the sample's header comment.
-# Usage: run.sh. Needs python3-httpx, jq, node and npm. Ends with "N passed, N failed".
+# Usage: run.sh. Needs python3-aiohttp, jq, node and npm. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 port="${RAFTQUEUE_SAMPLES_PORT:-18701}"

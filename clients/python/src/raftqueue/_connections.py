@@ -2,70 +2,187 @@
 
 import asyncio
 import contextlib
-import functools
 import math
+import re
+import selectors
 import ssl
 import time
+import weakref
 from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from typing import Any
 
-import httpx
+import aiohttp
 
 _SLOTS = 32
 _MAX_SLOT_SECONDS = 1.0
+_CONNECT_TIMEOUT_SECONDS = 2.0
+_KEEP_ALIVE_SECONDS = 5.0
+_MAX_PLAIN_BODY_BYTES = 1 << 20
+_NO_TIMEOUT = aiohttp.ClientTimeout(total=None)
+_Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
+
+
+@dataclass
+class Request:
+    method: str
+    path: str
+    headers: dict[str, str]
+    body: bytes | None
+
+
+class NoResponseError(Exception):
+    """A request got no complete response. Unless `sent` is true, the node cannot have received it."""
+
+    def __init__(self, message: str, *, sent: bool) -> None:
+        super().__init__(message)
+        self.sent = sent
+
+
+class _Connection(aiohttp.TCPConnector):
+    """A connector that serves one request at a time, so that it can tell whether that request may have been sent."""
+
+    def __init__(self, tls: ssl.SSLContext) -> None:
+        super().__init__(ssl=tls, resolver=aiohttp.ThreadedResolver(), use_dns_cache=False, keepalive_timeout=_KEEP_ALIVE_SECONDS)
+        self.sent = False
+        self._connect_seconds = 0.0
+        self._stream: asyncio.Transport | None = None
+
+    def __del__(self, *_: Any) -> None:
+        """Closing a client is optional, so this does not log an error as the base class does. `Connections` cleans up."""
+
+    async def exchange(self, server: str, request: Request, connect_seconds: float) -> tuple[int, bytes]:
+        self.sent, self._connect_seconds = False, connect_seconds
+        headers, body = request.headers, request.body
+        data: bytes | AsyncIterator[bytes] | None = body
+        if body is not None and len(body) > _MAX_PLAIN_BODY_BYTES:  # aiohttp warns about a large body that is not a stream.
+            headers, data = {**headers, "Content-Length": str(len(body))}, _stream_of(body)
+        # A session is cheap, and one that outlived the request would log an error unless the application closed the client.
+        session = aiohttp.ClientSession(
+            connector=self,
+            connector_owner=False,
+            cookie_jar=aiohttp.DummyCookieJar(),
+            timeout=_NO_TIMEOUT,
+            skip_auto_headers=("Accept-Encoding", "Content-Type"),
+        )
+        url = server + request.path
+        async with session, session.request(request.method, url, headers=headers, data=data, allow_redirects=False) as response:
+            return response.status, await response.read()
+
+    async def connect(self, *arguments: Any, **options: Any) -> aiohttp.connector.Connection:
+        if self.sent:
+            # Newer versions of aiohttp repeat a PUT or DELETE whose connection broke, which would hide its unknown outcome.
+            raise aiohttp.ServerDisconnectedError
+        async with asyncio.timeout(self._connect_seconds):
+            connection = await super().connect(*arguments, **options)
+        self.sent, self._stream = True, connection.transport
+        return connection
+
+    @property
+    def is_reusable(self) -> bool:
+        """Whether the idle connection is open. The event loop may not have run since the node closed it."""
+        if self._stream is None or self._stream.is_closing():
+            return False
+        with _Selector() as selector:
+            selector.register(self._stream.get_extra_info("socket").fileno(), selectors.EVENT_READ)
+            return not selector.select(0)
+
+    def abort(self) -> None:
+        if self._stream is not None and not self._stream.is_closing():
+            self._stream.abort()
 
 
 class Connections:
     """A pool that stays usable when an application makes thousands of concurrent calls.
 
-    The pool of httpx examines all of its connections for every request, so each of its transports gets only one request at a
-    time. Unlike `httpx.AsyncClient`, a bare transport also has no redirects, cookies or proxies, and does not log requests.
+    It uses no redirects, cookies or proxies.
     """
 
-    def __init__(self, tls: ssl.SSLContext) -> None:
-        self._slots = asyncio.Semaphore(_SLOTS)
+    def __init__(self, server: str, tls: ssl.SSLContext) -> None:
+        self._server = re.sub("//[^/]*@", "//", server, count=1)  # aiohttp would send a user name instead of the token.
         self._tls = tls
-        self._idle: list[httpx.AsyncHTTPTransport] = []
+        self._slots = asyncio.Semaphore(_SLOTS)
+        self._idle: list[_Connection] = []
         self._max_idle = _SLOTS
         self._responded_at = -math.inf
+        self._finalizer: weakref.finalize | None = None
 
-    @contextlib.asynccontextmanager
-    async def slot(self, timeout_seconds: float) -> AsyncIterator[None]:
-        """Waits for a request's turn. Raises `TimeoutError` if the node sends no response to any request for that long."""
+    async def send(self, request: Request, timeout_seconds: float, wait_seconds: float) -> tuple[int, bytes]:
+        """Returns the status and the body of the response. The node may hold the request for a further `wait_seconds`."""
+        if wait_seconds:  # Long polls take no slot, because they would delay all other requests.
+            return await self._exchange(request, timeout_seconds + wait_seconds)
         while not await self._acquire_slot(timeout_seconds):
             if time.monotonic() - self._responded_at >= timeout_seconds:
-                raise TimeoutError
+                raise NoResponseError(f"{self._server} did not respond to earlier requests.", sent=False)
+        held = [self._slots]
+
+        def release() -> None:
+            if held:
+                held.pop().release()
+
         # A slow request, such as one that waits for room in a queue, delays the others only for a limited time.
-        release_once = functools.cache(self._slots.release)
-        timer = asyncio.get_running_loop().call_later(_MAX_SLOT_SECONDS, release_once)
+        timer = asyncio.get_running_loop().call_later(_MAX_SLOT_SECONDS, release)
         try:
-            yield
+            return await self._exchange(request, timeout_seconds)
         finally:
             timer.cancel()
-            release_once()
+            release()
+
+    async def aclose(self) -> None:
+        """Closes the idle connections now, and each of the others after its response."""
+        self._max_idle = 0
+        _abort_all(self._idle)
+        await asyncio.sleep(0)  # The event loop closes the sockets in its next iteration.
 
     async def _acquire_slot(self, timeout_seconds: float) -> bool:
+        if not self._slots.locked():
+            return await self._slots.acquire()
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(timeout_seconds):
                 return await self._slots.acquire()
         return False
 
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        connection = self._idle.pop() if self._idle else httpx.AsyncHTTPTransport(verify=self._tls)
-        # If the request fails or is cancelled, httpx closes its connection.
-        response = await connection.handle_async_request(request)
+    async def _exchange(self, request: Request, timeout_seconds: float) -> tuple[int, bytes]:
+        connection, keep = self._take(), False
         try:
-            await response.aread()
+            async with asyncio.timeout(timeout_seconds):
+                response = await connection.exchange(self._server, request, min(_CONNECT_TIMEOUT_SECONDS, timeout_seconds / 2))
+            self._responded_at = time.monotonic()
+            keep = len(self._idle) < self._max_idle
+            return response
+        except TimeoutError as cause:
+            raise NoResponseError(f"{self._server} did not respond in time.", sent=connection.sent) from cause
+        except Exception as cause:  # aiohttp also lets the exceptions of ssl and of its parser through.
+            # The representation of some of these exceptions includes the request's headers, and therefore the token.
+            message = f"No response from {self._server}: {type(cause).__name__}: {cause}."
+            raise NoResponseError(message, sent=connection.sent) from cause
         finally:
-            await response.aclose()
-        self._responded_at = time.monotonic()
-        if len(self._idle) < self._max_idle:
-            self._idle.append(connection)
-        else:
-            await connection.aclose()
-        return response
+            if keep:
+                self._idle.append(connection)
+            else:
+                connection.abort()
 
-    async def aclose(self) -> None:
-        """Closes the idle connections now, and each of the others after its response."""
-        self._max_idle = 0
+    def _take(self) -> _Connection:
         while self._idle:
-            await self._idle.pop().aclose()
+            if (connection := self._idle.pop()).is_reusable:
+                return connection
+            connection.abort()
+        if self._finalizer is None:
+            self._finalizer = weakref.finalize(self, _abort_later, asyncio.get_running_loop(), self._idle)
+            self._finalizer.atexit = False
+        return _Connection(self._tls)
+
+
+async def _stream_of(body: bytes) -> AsyncIterator[bytes]:
+    yield body
+
+
+def _abort_all(connections: list[_Connection]) -> None:
+    while connections:
+        connections.pop().abort()
+
+
+def _abort_later(loop: asyncio.AbstractEventLoop, connections: list[_Connection]) -> None:
+    """Closes the connections of a pool that was garbage-collected, which the event loop would otherwise keep open."""
+    with contextlib.suppress(RuntimeError):  # A closed loop no longer keeps them.
+        loop.call_soon_threadsafe(_abort_all, connections)

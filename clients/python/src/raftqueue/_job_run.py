@@ -2,15 +2,14 @@
 
 import asyncio
 import contextvars
-import inspect
 import logging
 import traceback
-from collections.abc import Callable
-from concurrent.futures import Executor
+from collections.abc import Callable, Coroutine
 from datetime import datetime
-from typing import Any
+from typing import Any, Protocol
 
 from ._client import read_pages
+from ._invocation import Ending, Invocation, Invoker
 from ._leases import Lease, LeaseApi
 from ._logs import logger, valid_text
 from ._models import Json, parse_dependency
@@ -22,99 +21,131 @@ Handler = Callable[[RunningJob], Any]
 CLEANUP_SECONDS = 1.0
 """How long an aborted handler has to clean up before its job is released without it."""
 
+STOPPED_REASON = "The worker stopped."
+
 _MAX_ERROR_BYTES = 4096
 
-_Ending = tuple[Any, BaseException | None]
-"""What a handler returned, and what it raised."""
+
+class RunObserver(Protocol):
+    def on_handler_ended(self, seconds: float | None) -> None:
+        """The run no longer needs its slot. `seconds` is the handler's duration, or None if it was not called."""
+
+    def on_lost(self, lease: Lease) -> None: ...
+
+    def on_finished(self, run: "JobRun", error: Exception | None) -> None:
+        """The run has nothing more to report. `error` is an unexpected failure of the worker itself."""
 
 
 class JobRun:
-    """One attempt of a job. `on_lost` is called if its lease is lost."""
+    """One attempt of a job, which begins with either `start` or `release`.
 
-    def __init__(self, api: LeaseApi, data: Json, on_lost: Callable[[Lease], None]) -> None:
+    Most handlers of a busy worker end within milliseconds, so a run creates each of its tasks only when it needs it.
+    """
+
+    def __init__(self, api: LeaseApi, invoker: Invoker, observer: RunObserver, data: Json, received_at: float) -> None:
         self.job = RunningJob(data)
         self.lost = False
         self._api = api
-        self._lease = Lease(api, self.job)
-        self._on_lost = on_lost
-        self._task: asyncio.Task[_Ending] | None = None
+        self._invoker = invoker
+        self._observer = observer
+        self._lease = Lease(api, self.job, received_at)
+        self._call: Invocation | None = None
+        self._keeper: asyncio.TimerHandle | asyncio.Task[None] | None = None
+        self._reporter: asyncio.Task[None] | None = None
         self._started = False
-        self._in_thread = False
         self._aborted = False
-        self._ended = asyncio.Event()
 
-    async def run(self, handler: Handler, threads: Executor, context: contextvars.Context) -> None:
-        self._task = asyncio.create_task(self._call(handler, threads), context=context)
-        self._task.add_done_callback(lambda _: self._ended.set())
-        keeper = asyncio.create_task(self._keep_lease())
-        try:
-            await self._ended.wait()
-        finally:
-            keeper.cancel()
+    def start(self, handler: Handler, context: contextvars.Context) -> None:
+        def call_handler(loaded: Ending = (None, None)) -> None:
+            if loaded[1] is not None or self.job.cancelled:
+                self._end((None, loaded[1] or asyncio.CancelledError()))
+            else:
+                self._started = True
+                self._call = Invocation(self._invoker, handler, self.job, context, self._end)
+
+        self._keeper = self._invoker.loop.call_later(self._lease.seconds_until_maintenance, self._start_keeper)
+        if any(dependency.result_omitted for dependency in self.job.dependencies):
+            self._call = Invocation(self._invoker, self._load_dependencies, self.job, context, call_handler)
+        else:
+            call_handler()
+
+    def release(self, fields: Json) -> None:
+        """Returns a job that has not started to its queue."""
+        self._report(self._release(fields))
+
+    def abort(self) -> None:
+        """Cancels the handler if it is still running, and releases the job even if the handler does not stop."""
+        if self._call:
+            self._aborted = True
+            self._cancel_handler()
+            self._invoker.loop.call_later(CLEANUP_SECONDS, self._end, (None, None))
+
+    def abandon(self) -> None:
+        """Stops trying to report the outcome."""
+        if self._reporter:
+            self._reporter.cancel()
+
+    def _cancel_handler(self) -> None:
+        self.job._cancelled = True
+        if self._call:
+            self._call.cancel()
+
+    async def _load_dependencies(self, job: RunningJob) -> None:
+        pages = await read_pages(self._api.transport, f"/v1/jobs/{job.id}/dependencies", "dependencies")
+        job.dependencies = [parse_dependency(item) for item in pages]
+
+    def _end(self, ending: Ending) -> None:
+        call, keeper, self._call, self._keeper = self._call, self._keeper, None, None
+        if call is None or keeper is None:  # An aborted handler ends twice: by itself, and when its time to clean up is over.
+            return
+        keeper.cancel()
+        self._report(self._conclude(*ending))
+        self._observer.on_handler_ended(call.seconds if self._started else None)
+
+    def _report(self, work: Coroutine[Any, Any, None]) -> None:
+        async def report() -> None:
+            failure = None
+            try:
+                await work
+            except Exception as error:
+                failure = error
+            finally:
+                self._observer.on_finished(self, failure)
+
+        self._reporter = self._invoker.loop.create_task(report())
+
+    async def _conclude(self, value: object, error: BaseException | None) -> None:
         if self.lost:
             return
         # A handler may return early because it saw `job.cancelled`, so what it returns after an abort is not a success.
         if self._aborted:
-            await self.release({"reason": "The worker stopped."})
+            await self._release({"reason": STOPPED_REASON})
             return
         if self._lease.has_unsent_progress:
             await self._lease.extend(final=True)
-        value, error = (None, asyncio.CancelledError()) if self._task.cancelled() else self._task.result()
         if error is None:
             error = await self._succeed(value)
         if error is not None:
             await self._fail(error)
 
-    async def release(self, fields: Json) -> None:
+    async def _release(self, fields: Json) -> None:
         """Returns the job to its queue without using an attempt."""
         if self.job._logs or self._lease.has_unsent_progress:  # A release cannot carry either.
             await self._lease.extend(final=True)
         self._check(await self._lease.finish("release", fields | ({"started": True} if self._started else {})))
 
-    def abort(self) -> None:
-        """Cancels the handler if it is still running, and releases the job even if the handler does not stop."""
-        if self._task is None or not self._task.done():
-            self._aborted = True
-            self._cancel_handler()
-            asyncio.get_running_loop().call_later(CLEANUP_SECONDS, self._ended.set)
-
-    def _cancel_handler(self) -> None:
-        self.job._cancelled = True
-        # A thread cannot be interrupted, so its task continues to wait and keeps the worker's slot occupied.
-        if self._task and not self._in_thread:
-            self._task.cancel()
-
-    async def _call(self, handler: Handler, threads: Executor) -> _Ending:
-        try:
-            if any(dependency.result_omitted for dependency in self.job.dependencies):
-                pages = await read_pages(self._api.transport, f"/v1/jobs/{self.job.id}/dependencies", "dependencies")
-                self.job.dependencies = [parse_dependency(item) for item in pages]
-            self.job.raise_if_cancelled()
-            self._started = True
-            if inspect.iscoroutinefunction(handler):
-                return await handler(self.job), None
-            self._in_thread = True
-            value, error = await asyncio.wrap_future(
-                threads.submit(_call_blocking, contextvars.copy_context(), handler, self.job)
-            )
-            self._in_thread = False
-            if not inspect.isawaitable(value):
-                return value, error
-            # A decorator hid that the handler is a coroutine function.
-            if self.job.cancelled:
-                self._cancel_handler()
-            return await value, None
-        except BaseException as error:  # SystemExit and a stray CancelledError also fail only this attempt.
-            return None, error
+    def _start_keeper(self) -> None:
+        self._keeper = self._invoker.loop.create_task(self._keep_lease())
 
     async def _keep_lease(self) -> None:
         while await self._lease.maintain():
             if self.job.cancel_requested and not self.job.cancelled:
                 self._cancel_handler()
+            await asyncio.sleep(self._lease.seconds_until_maintenance)
         logger.warning("The lease of job %s is lost, so its handler is cancelled. The job may run again elsewhere.", self.job.id)
         self.lost = True
         self._cancel_handler()
-        self._on_lost(self._lease)
+        self._observer.on_lost(self._lease)
 
     async def _succeed(self, value: object) -> Exception | None:
         """Acks or reschedules the job. Returns the error that fails the attempt if the outcome is invalid."""
@@ -123,7 +154,8 @@ class JobRun:
         else:
             verb, fields = "ack", {} if value is None else {"result": value}
         try:
-            encode(fields)
+            if fields:
+                encode(fields)
         except (TypeError, ValueError, RecursionError) as error:
             return ValueError(f"The handler's result is not valid JSON: {error}")
         if self.job._follow_ups:
@@ -173,19 +205,13 @@ def release_delay_ms(job: RunningJob) -> int:
     return round(min(max(elapsed_seconds / 2, 1), 300) * 1000)
 
 
-def _call_blocking(context: contextvars.Context, handler: Handler, job: RunningJob) -> _Ending:
-    # The exception is returned because an asyncio future cannot carry every type, such as StopIteration.
-    try:
-        return context.run(handler, job), None
-    except BaseException as error:
-        return None, error
-
-
 def _describe(error: BaseException) -> str:
     """Puts the exception before its traceback, because the cluster truncates errors and groups dead jobs by them."""
     if isinstance(error, PermanentError | RetryError) and error.__cause__ is None and str(error):
         return valid_text(str(error), _MAX_ERROR_BYTES)
     summary = "".join(traceback.format_exception_only(type(error), error)).strip()
-    frames = error.__traceback__ and error.__traceback__.tb_next  # The first frame is the worker's.
+    frames = error.__traceback__
+    while frames and frames.tb_frame.f_globals.get("__package__") == __package__:  # The first frames are the worker's.
+        frames = frames.tb_next
     details = "".join(traceback.format_exception(type(error), error, frames, limit=-10)).strip()
     return valid_text(summary if details == summary else f"{summary}\n{details}", _MAX_ERROR_BYTES)

@@ -10,66 +10,30 @@ from ._errors import OutcomeUnknownError, RaftQueueError, is_rejection
 from ._logs import logger
 from ._models import Json
 from ._options import encode, encode_list
+from ._outbox import Outbox
 from ._running_job import RunningJob
-from ._transport import Transport, backoff_seconds, new_key
+from ._transport import Transport, backoff_seconds
 
-_POLL_MS = 20_000
-_UNKEYED_POLL_MS = 1_000
 _PROGRESS_INTERVAL_SECONDS = 1.0
 _WARNING_INTERVAL_SECONDS = 30.0
 
 # Extensions and releases are small and urgent, so they leave a frozen node sooner than other requests. The timeout is still
 # long enough for the response of a node that has no leader, which shows that the node is alive.
-_URGENT_TIMEOUT_SECONDS = 5.0
+URGENT_TIMEOUT_SECONDS = 5.0
 
 
 class LeaseApi:
-    """Leases jobs, and batches the calls that extend or end their leases."""
+    """Batches the calls that extend or end leases."""
 
-    def __init__(self, transport: Transport, request: Json) -> None:
+    def __init__(self, transport: Transport, outbox: Outbox) -> None:
         self.transport = transport
-        self._request = request
+        self.outbox = outbox
         self._batcher = Batcher(self._send_batch)
-        self._keyed = True
-        self._unanswered: tuple[Json, str] | None = None
         self._warned_at = -math.inf
-
-    @property
-    def can_interrupt(self) -> bool:
-        """Whether `recover` can find out what an interrupted `lease` call was granted."""
-        return self._keyed
 
     async def aclose(self) -> None:
         await self._batcher.abort()
         await self.transport.aclose()
-
-    async def lease(self, max_jobs: int) -> list[Json]:
-        """Waits for jobs. After a failure, the next call repeats the request and its key, so that no grant is lost."""
-        request, key = self._unanswered or ({**self._request, "maxJobs": min(max_jobs, 1000)}, new_key())
-        if not self._keyed:
-            return await self._poll(request, None, _UNKEYED_POLL_MS)
-        self._unanswered = request, key
-        try:
-            jobs = await self._poll(request, key, _POLL_MS)
-        except RaftQueueError as error:
-            if "/queues" not in error.pointers:
-                raise
-            # A request for queues of several shards cannot have a key. Such polls are short, because a stopping worker has to
-            # wait for their responses.
-            self._keyed, jobs = False, []
-        self._unanswered = None
-        return jobs
-
-    async def recover(self) -> list[Json]:
-        """Returns the jobs that were granted to a request whose response did not arrive."""
-        while self._unanswered:
-            try:
-                return await self._poll(*self._unanswered, 0)
-            except RaftQueueError as error:
-                if is_rejection(error) or (error.status == 0 and not isinstance(error, OutcomeUnknownError)):
-                    raise  # Waiting helps during an election, but not if no node is reachable.
-                await asyncio.sleep(backoff_seconds(3))
-        return []
 
     async def send(self, verb: str, item: Json) -> Json:
         """Sends an ack, nack, reschedule, release or extend, and returns its result. Repeating any of them is safe."""
@@ -85,15 +49,8 @@ class LeaseApi:
             self._warned_at = time.monotonic()
             logger.warning("A request failed and will be retried: %s", str(error) or "No node responded in time.")
 
-    async def _poll(self, request: Json, key: str | None, wait_ms: int) -> list[Json]:
-        body, timeout = encode({**request, "waitMs": wait_ms}), None if wait_ms else _URGENT_TIMEOUT_SECONDS
-        reply = await self.transport.request(
-            "POST", "/v1/leases", body, key=key, wait_seconds=wait_ms / 1000, timeout_seconds=timeout
-        )
-        return list(reply["jobs"])
-
     async def _send_batch(self, verb: str, items: list[bytes], elapsed_seconds: float) -> list[Json]:
-        timeout = _URGENT_TIMEOUT_SECONDS if verb in ("extend", "release") else None
+        timeout = URGENT_TIMEOUT_SECONDS if verb in ("extend", "release") else None
         reply = await self.transport.request(
             "POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout_seconds=timeout
         )
@@ -103,18 +60,22 @@ class LeaseApi:
 class Lease:
     """The lease of one job. Calls continue after it expires, because they succeed unless the job was leased again."""
 
-    def __init__(self, api: LeaseApi, job: RunningJob) -> None:
+    def __init__(self, api: LeaseApi, job: RunningJob, received_at: float) -> None:
         lease = job.raw["lease"]
         self.denied: RaftQueueError | None = None
         self._api = api
         self._job = job
         self._token: str = lease["token"]
         self._sent_progress = job._progress
-        self._expires_at: float = time.monotonic() + lease["remainingMs"] / 1000
+        self._expires_at: float = received_at + lease["remainingMs"] / 1000
         # The remaining time is not the duration if the grant arrived late, in the response to a repeated request.
         granted = datetime.fromisoformat(lease["expiresAt"]) - datetime.fromisoformat(job.raw["attempts"][-1]["startedAt"])
         self._duration_seconds = min(max(granted.total_seconds(), 0.1), 12 * 3600)
-        self._schedule_extension()
+        self._schedule_extension(received_at)
+
+    @property
+    def seconds_until_maintenance(self) -> float:
+        return min(self._extend_at - time.monotonic(), _PROGRESS_INTERVAL_SECONDS)
 
     @property
     def has_unsent_progress(self) -> bool:
@@ -126,12 +87,11 @@ class Lease:
         return time.monotonic() >= max(self._expires_at, self._api.transport.last_response_at) + self._duration_seconds
 
     async def maintain(self) -> bool:
-        """Waits a moment, and extends the lease if that is due or there is something to report. Returns False if it is lost."""
-        await asyncio.sleep(min(self._extend_at - time.monotonic(), _PROGRESS_INTERVAL_SECONDS))
+        """Extends the lease if that is due or there is something to report. Returns False if the lease is lost."""
         if time.monotonic() < self._extend_at and not self.has_unsent_progress and not self._job._logs:
             return True
         held = await self.extend()
-        self._schedule_extension()
+        self._schedule_extension(time.monotonic())
         return held
 
     async def extend(self, *, final: bool = False) -> bool:
@@ -142,7 +102,7 @@ class Lease:
         if logs := job._logs.batch(final=final):
             report["logs"] = logs
         try:
-            async with asyncio.timeout(max(1.5 * _URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3)):
+            async with asyncio.timeout(max(1.5 * URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3)):
                 result = await self._send("extend", item | report)
                 if result["status"] == "invalid" and "progress" in report:
                     logger.warning("The progress of job %s was rejected: %s", job.id, result.get("detail"))
@@ -169,6 +129,8 @@ class Lease:
         item: Json = {"token": self._token, **fields}
         if verb != "release" and (logs := self._job._logs.batch(final=True)):
             item["logs"] = logs
+        if result := await self._api.outbox.carry(verb, self._token, encode(item)):
+            return result
         failures = 0
         while True:
             try:
@@ -200,7 +162,6 @@ class Lease:
                 raise
             return {"status": "invalid", "detail": str(error)}
 
-    def _schedule_extension(self) -> None:
-        now = time.monotonic()
+    def _schedule_extension(self, now: float) -> None:
         remaining = self._expires_at - now
         self._extend_at = now + (max(0.02, min(remaining / 2, self._duration_seconds / 3)) if remaining > 0 else 0.5)

@@ -7,7 +7,6 @@ import queue
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
-from functools import partial
 from typing import Any, TypeVar
 
 _T = TypeVar("_T")
@@ -22,16 +21,28 @@ class DaemonExecutor(ThreadPoolExecutor):
 
     def __init__(self, max_threads: int = 32) -> None:
         super().__init__()
-        self._calls: queue.SimpleQueue[tuple[Future[Any], Callable[[], Any]] | None] = queue.SimpleQueue()
+        self._calls: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
         self._idle = threading.Semaphore(0)
         self._unstarted = threading.Semaphore(max_threads)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         future: Future[Any] = Future()
+
+        def call() -> None:
+            if future.set_running_or_notify_cancel():
+                try:
+                    future.set_result(fn(*args, **kwargs))
+                except BaseException as error:
+                    future.set_exception(error)
+
+        self.post(call)
+        return future
+
+    def post(self, call: Callable[[], None]) -> None:
+        """Like `submit`, but without the cost of a future. The call must not raise an exception."""
         if not self._idle.acquire(blocking=False) and self._unstarted.acquire(blocking=False):
             threading.Thread(target=self._work, name="raftqueue-pool", daemon=True).start()
-        self._calls.put((future, partial(fn, *args, **kwargs)))
-        return future
+        self._calls.put(call)
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         """Ends each thread after its current call, without waiting for it."""
@@ -39,13 +50,8 @@ class DaemonExecutor(ThreadPoolExecutor):
 
     def _work(self) -> None:
         while call := self._calls.get():
-            future, function = call
-            if future.set_running_or_notify_cancel():
-                try:
-                    future.set_result(function())
-                except BaseException as error:
-                    future.set_exception(error)
-            del call, future, function
+            call()
+            del call
             self._idle.release()
         self._calls.put(None)
 

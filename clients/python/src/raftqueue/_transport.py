@@ -14,11 +14,9 @@ from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, urlsplit
 
-import httpx
-
-from ._connections import Connections
+from ._connections import Connections, NoResponseError, Request
 from ._errors import (
     AccessDeniedError,
     NotFoundError,
@@ -32,7 +30,6 @@ from ._models import Json
 from ._threads import in_background
 
 DEFAULT_TIMEOUT_SECONDS = 15.0
-_CONNECT_TIMEOUT_SECONDS = 2.0
 _HEADER_VALUE = re.compile(r"[!-~]([ -~]*[!-~])?")
 _ERROR_TYPES = {
     "unauthorized": AccessDeniedError,
@@ -53,7 +50,7 @@ class Cluster:
         if isinstance(servers, str):
             servers = servers.split(",")
         self.servers = [server.strip().rstrip("/") for server in servers if server.strip()]
-        if not self.servers or not all(re.match("https?://.", server) and httpx.URL(server).host for server in self.servers):
+        if not self.servers or not all(_is_url(server) for server in self.servers):
             raise ValueError(f"The servers must be one or more http:// or https:// URLs, but are {self.servers}.")
         if token is None:
             token = _token_from_environment()
@@ -64,6 +61,11 @@ class Cluster:
             self.tls = ssl.create_default_context(cafile=ca_file or os.environ.get("RAFTQUEUE_CA") or None)
         else:  # Loading the system's certificate authorities is slow.
             self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+
+
+def _is_url(server: str) -> bool:
+    url = urlsplit(server)
+    return server.startswith(("http://", "https://")) and bool(url.hostname) and url.port != 0
 
 
 def _token_from_environment() -> str | None:
@@ -91,7 +93,7 @@ class Transport:
         self._timeout_seconds = timeout_seconds
         self._retry_seconds = retry_seconds
         self._preferred = random.randrange(len(cluster.servers))
-        self._connections = {server: Connections(cluster.tls) for server in cluster.servers}
+        self._connections = {server: Connections(server, cluster.tls) for server in cluster.servers}
 
     async def aclose(self) -> None:
         for connections in self._connections.values():
@@ -118,12 +120,12 @@ class Transport:
             if len(key) > 128 or not _HEADER_VALUE.fullmatch(key):
                 raise ValueError("An idempotency key has 1 to 128 printable ASCII characters, and no surrounding spaces.")
             headers["Idempotency-Key"] = key
+        request = Request(method, path, headers, body)
         servers, first = self._cluster.servers, self._preferred
         deadline: float | None = None
         ambiguous: RaftQueueError | None = None
         for attempt in itertools.count():
             index = (first + attempt) % len(servers)
-            request = httpx.Request(method, servers[index] + path, content=body, headers=headers)
             reply = await self._attempt(request, servers[index], timeout_seconds or self._timeout_seconds, wait_seconds)
             if not isinstance(reply, _Failure):
                 self._preferred = index
@@ -145,42 +147,14 @@ class Transport:
         assert isinstance(reply, _Failure)
         raise reply.error if ambiguous is None else _unknown_outcome(ambiguous, reply.error)
 
-    async def _attempt(self, request: httpx.Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
-        if wait_seconds:  # Long polls take no slot, because they would delay all other requests.
-            return await self._exchange_within(request, server, timeout_seconds + wait_seconds)
+    async def _attempt(self, request: Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
         try:
-            async with self._connections[server].slot(timeout_seconds):
-                return await self._exchange_within(request, server, timeout_seconds)
-        except TimeoutError:
-            error = RequestFailedError(f"{server} did not respond to earlier requests.", code="unreachable")
-            return _Failure(error, ambiguous=False)
-
-    async def _exchange_within(self, request: httpx.Request, server: str, timeout_seconds: float) -> Json | _Failure:
-        # The exchange has its own task because httpx cancels the current task internally. That can swallow a cancellation
-        # from outside, and with older versions it confuses the caller's asyncio.timeout().
-        request.extensions = {"timeout": {"connect": min(_CONNECT_TIMEOUT_SECONDS, timeout_seconds / 2)}}
-        exchange = asyncio.create_task(self._exchange(request, server))
-        try:
-            await asyncio.wait([exchange], timeout=timeout_seconds)
-        finally:
-            timed_out = not exchange.done()
-            while not exchange.done():
-                exchange.cancel()
-                await asyncio.wait([exchange], timeout=0.25)
-        if timed_out:
-            return _Failure(RequestFailedError(f"{server} did not respond in time.", code="unreachable"), ambiguous=True)
-        return exchange.result()
-
-    async def _exchange(self, request: httpx.Request, server: str) -> Json | _Failure:
-        try:
-            response = await self._connections[server].send(request)
-        except Exception as cause:  # Depending on its version, httpx also lets the exceptions of ssl and anyio through.
-            error = RequestFailedError(f"No response from {server}: {cause!r}.", code="unreachable")
-            error.__cause__ = cause
-            unsent = isinstance(cause, httpx.ConnectError | httpx.ConnectTimeout | ssl.SSLCertVerificationError)
-            return _Failure(error, ambiguous=not unsent)
-        status = response.status_code
-        data = {} if status == 204 else _decode(response.content)
+            status, content = await self._connections[server].send(request, timeout_seconds, wait_seconds)
+        except NoResponseError as failure:
+            error = RequestFailedError(str(failure), code="unreachable")
+            error.__cause__ = failure.__cause__
+            return _Failure(error, ambiguous=failure.sent)
+        data = {} if status == 204 else _decode(content)
         if data is None or (status >= 300 and not isinstance(data.get("code"), str)):
             message = f"{server} responded with status {status}, but not as a RaftQueue node does."
             return _Failure(RequestFailedError(message, code="invalid_response", status=status), ambiguous=True)
@@ -198,7 +172,7 @@ class BackgroundTransport(Transport):
     async def aclose(self) -> None:
         await in_background(super().aclose())
 
-    async def _attempt(self, request: httpx.Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
+    async def _attempt(self, request: Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
         return await in_background(super()._attempt(request, server, timeout_seconds, wait_seconds))
 
 

@@ -1,26 +1,31 @@
-"""The worker: handlers by job type, and the loop that leases jobs for them."""
+"""The worker: its settings, its handlers, and its startup and shutdown."""
 
 import asyncio
 import contextlib
-import contextvars
 import logging
+import math
 import os
 import socket
 from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
 
-from ._errors import AccessDeniedError, OutcomeUnknownError, RaftQueueError, is_rejection
-from ._job_run import CLEANUP_SECONDS, Handler, JobRun, release_delay_ms
-from ._leases import Lease, LeaseApi
+from ._batch_handler import BatchFunction, BatchHandler
+from ._dispatcher import Dispatcher, Handlers
+from ._errors import AccessDeniedError, OutcomeUnknownError, RaftQueueError
+from ._invocation import Invoker
+from ._job_run import CLEANUP_SECONDS, Handler
+from ._lease_loop import LeaseLoop
 from ._logs import LogCapture, logger
-from ._models import Json
 from ._options import Duration, milliseconds, seconds, without_none
 from ._signals import handle_signals, restore_signals
+from ._state import WorkerState
 from ._threads import DaemonExecutor
-from ._transport import DEFAULT_TIMEOUT_SECONDS, BackgroundTransport, Cluster, backoff_seconds
+from ._transport import DEFAULT_TIMEOUT_SECONDS, BackgroundTransport, Cluster
 
 _H = TypeVar("_H", bound=Handler)
+_B = TypeVar("_B", bound=BatchFunction)
 
+_DEFAULT_CONCURRENCY = 10
 _SHUTDOWN_TIMEOUT_SECONDS = 10.0
 """How long a stopping worker tries to release jobs and report outcomes if the cluster does not respond."""
 
@@ -31,7 +36,11 @@ class Worker:
     Args:
         queues: A queue, a list of queues in strict order of priority, or a mapping from queues to their weights.
         servers, token, ca_file: As for `AsyncClient`.
-        concurrency: The maximum number of jobs that run at the same time.
+        concurrency: The maximum number of jobs that run at the same time. The default is 10, or the largest `max_size` of
+            the batch handlers if that is more.
+        max_prefetch: The maximum number of leased jobs that wait for a slot, or 0 for none. The worker holds only as many as
+            it expects to start within about 50 milliseconds. If it crashes, they lose an attempt.
+        pull_ahead: If no job is due, the worker runs scheduled jobs up to this much early.
         lease: How long a job stays leased if this worker crashes. The default is the queue's setting.
         grace_period: How long running jobs may continue after the worker is asked to stop.
         name: Identifies the worker in a job's attempts. The default is the host name and the process id.
@@ -45,30 +54,33 @@ class Worker:
         servers: str | Sequence[str] | None = None,
         token: str | None = None,
         ca_file: str | os.PathLike[str] | None = None,
-        concurrency: int = 10,
+        concurrency: int | None = None,
+        max_prefetch: int = 200,
+        pull_ahead: Duration | None = None,
         lease: Duration | None = None,
         grace_period: Duration = 25,
         name: str | None = None,
         job_log_level: int | None = logging.INFO,
     ) -> None:
-        if not queues or concurrency < 1 or seconds(grace_period) < 0:
+        if not queues or (concurrency is not None and concurrency < 1) or seconds(grace_period) < 0:
             raise ValueError("A worker needs a queue, a concurrency of at least 1, and a grace period that is not negative.")
+        if not isinstance(max_prefetch, int) or max_prefetch < 0:
+            raise ValueError("max_prefetch must be an integer that is not negative.")
+        if pull_ahead is not None and not 0 <= seconds(pull_ahead) < math.inf:
+            raise ValueError("pull_ahead must be a finite duration that is not negative.")
         self._queues = [queues] if isinstance(queues, str) else list(queues)
         weights = [{"name": queue, "weight": queues[queue]} for queue in queues] if isinstance(queues, Mapping) else None
-        self._request = without_none({"queues": weights or self._queues, "leaseMs": milliseconds(lease), "worker": name})
+        durations = {"leaseMs": milliseconds(lease), "pullAheadMs": milliseconds(pull_ahead)}
+        self._request = without_none({"queues": weights or self._queues, "worker": name, **durations})
         self._cluster = Cluster(servers, token, ca_file)
-        self._concurrency = concurrency
+        self._chosen_concurrency = concurrency
+        self._max_prefetch = 0 if weights else max_prefetch  # The cluster does not prefetch from weighted queues.
         self._grace_seconds = seconds(grace_period)
         self._capture = None if job_log_level is None else LogCapture(job_log_level)
-        self._handlers: dict[str, dict[str | None, Handler]] = {queue: {} for queue in self._queues}
-        self._unknown_types: set[tuple[str, str | None]] = set()
-        self._threads = DaemonExecutor(concurrency)
-        self._runs: dict[asyncio.Task[None], JobRun] = {}
+        self._handlers: Handlers = {queue: {} for queue in self._queues}
+        self._batch_handlers: list[BatchHandler] = []
         self._loop: asyncio.AbstractEventLoop | None = None
-        self._changed = asyncio.Event()
-        self._stopping = False
-        self._grace_is_over = False
-        self._error: BaseException | None = None
+        self._state = WorkerState()
 
     def handler(self, job_type: str | None = None, *, queue: str | None = None) -> Callable[[_H], _H]:
         """Returns a decorator that registers a function for the jobs of a type, in one queue or in all of the worker's.
@@ -78,16 +90,35 @@ class Worker:
 
         A job without a type goes to the handler without a type, or else to its queue's only handler.
         """
-        if callable(job_type):
-            raise TypeError('Call the decorator with the job type: @worker.handler("type")')
-        if queue is not None and queue not in self._handlers:
-            raise ValueError(f"{queue!r} is not one of the worker's queues.")
+        queues = self._queues_for(job_type, queue)
 
         def register(function: _H) -> _H:
-            for name in self._handlers if queue is None else [queue]:
-                if job_type in self._handlers[name]:
-                    raise ValueError(f"The queue {name!r} already has a handler for the type {job_type!r}.")
-                self._handlers[name][job_type] = function
+            self._register(queues, job_type, function)
+            return function
+
+        return register
+
+    def batch_handler(
+        self, job_type: str | None = None, *, queue: str | None = None, max_size: int = 100, max_wait: Duration = 1
+    ) -> Callable[[_B], _B]:
+        """Like `handler`, but the function receives a sequence of jobs.
+
+        It is called when `max_size` jobs are ready, `max_wait` after the first of them was, or when the worker stops. It
+        returns None if all jobs succeeded, or a list with one entry for each job: an exception fails that job, and anything
+        else is treated as a handler's return value. If it raises an exception, all jobs of the call fail.
+        """
+        queues = self._queues_for(job_type, queue)
+        if not isinstance(max_size, int) or max_size < 1 or not 0 <= seconds(max_wait) < math.inf:
+            raise ValueError("max_size must be an integer of at least 1, and max_wait a finite duration that is not negative.")
+        if self._chosen_concurrency is not None and self._chosen_concurrency < max_size:
+            raise ValueError(f"Each job of a batch occupies a slot, so the concurrency must be at least max_size ({max_size}).")
+
+        def register(function: _B) -> _B:
+            if self._loop is not None:
+                raise RuntimeError("A batch handler must be registered before the worker runs.")
+            batches = BatchHandler(function, max_size, seconds(max_wait))
+            self._register(queues, job_type, batches.handle)
+            self._batch_handlers.append(batches)
             return function
 
         return register
@@ -130,137 +161,82 @@ class Worker:
         try:
             await asyncio.shield(serving)
         except asyncio.CancelledError:
-            self._end_grace_period()
+            self._state.end_grace_period()
             await serving
             raise
 
     def stop(self) -> None:
         """Starts a graceful shutdown and returns immediately. It can be called from any thread."""
-        self._stopping = True
+        self._state.stopping = True
         if loop := self._loop:
             with contextlib.suppress(RuntimeError):  # The loop is closed if the worker has already stopped.
-                loop.call_soon_threadsafe(self._changed.set)
-                loop.call_soon_threadsafe(loop.call_later, self._grace_seconds, self._end_grace_period)
+                loop.call_soon_threadsafe(self._state.notify)
+                loop.call_soon_threadsafe(loop.call_later, self._grace_seconds, self._state.end_grace_period)
+
+    @property
+    def _concurrency(self) -> int:
+        return self._chosen_concurrency or max([_DEFAULT_CONCURRENCY, *(batches.max_size for batches in self._batch_handlers)])
+
+    def _queues_for(self, job_type: object, queue: str | None) -> list[str]:
+        if callable(job_type):
+            raise TypeError('Call the decorator with the job type: @worker.handler("type")')
+        if queue is not None and queue not in self._handlers:
+            raise ValueError(f"{queue!r} is not one of the worker's queues.")
+        return list(self._handlers) if queue is None else [queue]
+
+    def _register(self, queues: list[str], job_type: str | None, handler: Handler) -> None:
+        for name in queues:
+            if job_type in self._handlers[name]:
+                raise ValueError(f"The queue {name!r} already has a handler for the type {job_type!r}.")
+            self._handlers[name][job_type] = handler
 
     def _on_signal(self) -> None:
-        if self._stopping:
-            self._end_grace_period()
+        if self._state.stopping:
+            self._state.end_grace_period()
         else:
             logger.info("Stopping. Running jobs have %g seconds to finish.", self._grace_seconds)
             self.stop()
 
-    def _end_grace_period(self) -> None:
-        self._stopping = self._grace_is_over = True
-        self._changed.set()
-
-    @property
-    def _is_leasing(self) -> bool:
-        return not self._stopping and self._error is None
-
-    async def _until(self, condition: Callable[[], bool]) -> None:
-        while not condition():
-            self._changed.clear()
-            await self._changed.wait()
-
     async def _serve(self) -> None:
+        state, concurrency = self._state, self._concurrency
         transport = BackgroundTransport(self._cluster, timeout_seconds=DEFAULT_TIMEOUT_SECONDS, retry_seconds=0)
-        api = LeaseApi(transport, {"worker": f"{socket.gethostname()}-{os.getpid()}", **self._request})
+        invoker = Invoker(concurrency)
+        dispatcher = Dispatcher(transport, invoker, state, self._handlers, self._capture, concurrency, self._max_prefetch)
+        leases = LeaseLoop(dispatcher, state, {"worker": f"{socket.gethostname()}-{os.getpid()}", **self._request})
+        for batches in self._batch_handlers:
+            batches.start(invoker)
         if self._capture:
             logging.getLogger().addHandler(self._capture)
-        logger.info("Processing %s with concurrency %d.", ", ".join(self._queues), self._concurrency)
-        leasing = asyncio.create_task(self._lease_jobs(api))
-        leasing.add_done_callback(self._on_task_done)
+        logger.info("Processing %s with concurrency %d.", ", ".join(self._queues), concurrency)
+        leasing = asyncio.create_task(leases.run())
+        leasing.add_done_callback(lambda _: state.record_error(None if leasing.cancelled() else leasing.exception()))
         try:
-            await self._until(lambda: not self._is_leasing)
-            await asyncio.gather(self._stop_leasing(api, leasing), self._until(self._is_drained))
-            await self._abort_runs()
+            await state.until(lambda: not state.is_leasing)
+            dispatcher.stop()
+            for batches in self._batch_handlers:
+                batches.stop()
+            draining = state.until(lambda: state.grace_is_over or dispatcher.is_drained)
+            await asyncio.gather(self._stop_leasing(leases, leasing), draining)
+            await dispatcher.abort(CLEANUP_SECONDS + _SHUTDOWN_TIMEOUT_SECONDS)
         finally:
             if self._capture:
                 logging.getLogger().removeHandler(self._capture)
-            self._threads.shutdown()
-            await api.aclose()
-        if isinstance(error := self._error, OutcomeUnknownError) and error.status in (401, 403):
+            invoker.threads.shutdown()
+            await dispatcher.api.aclose()
+        if isinstance(error := state.error, OutcomeUnknownError) and error.status in (401, 403):
             raise AccessDeniedError(str(error), code=error.code, status=error.status) from error
         if error:
             raise error
 
-    async def _lease_jobs(self, api: LeaseApi) -> None:
-        failures = 0
-        while True:
-            await self._until(lambda: len(self._runs) < self._concurrency or not self._is_leasing)
-            if not self._is_leasing:
-                return
-            try:
-                self._start(api, await api.lease(self._concurrency - len(self._runs)))
-                failures = 0
-            except RaftQueueError as error:
-                if is_rejection(error):
-                    raise
-                api.warn(error)
-                failures += 1
-                await asyncio.sleep(backoff_seconds(failures))
-
-    async def _stop_leasing(self, api: LeaseApi, leasing: asyncio.Task[None]) -> None:
+    async def _stop_leasing(self, leases: LeaseLoop, leasing: asyncio.Task[None]) -> None:
         """Ends the lease request in flight, and releases what it was granted."""
-        if api.can_interrupt:
+        if leases.can_interrupt:
             leasing.cancel()
         try:
             async with asyncio.timeout(_SHUTDOWN_TIMEOUT_SECONDS):
                 await asyncio.wait([leasing])
-                if self._error is None:
-                    self._start(api, await api.recover())
+                if self._state.error is None:
+                    await leases.recover()
         except (RaftQueueError, TimeoutError) as error:
             leasing.cancel()
             logger.warning("If the last lease request was granted jobs, they return when their leases expire: %r", error)
-
-    def _is_drained(self) -> bool:
-        return self._grace_is_over or all(run.lost for run in self._runs.values())
-
-    async def _abort_runs(self) -> None:
-        if not self._runs:
-            return
-        for run in self._runs.values():
-            run.abort()
-        _, unreported = await asyncio.wait(self._runs, timeout=CLEANUP_SECONDS + _SHUTDOWN_TIMEOUT_SECONDS)
-        for task in unreported:
-            logger.warning("The outcome of job %s was not confirmed, so the job may run again.", self._runs[task].job.id)
-            task.cancel()
-
-    def _start(self, api: LeaseApi, jobs: list[Json]) -> None:
-        for data in jobs:
-            run = JobRun(api, data, self._on_lease_lost)
-            task = asyncio.create_task(self._dispatch(run))
-            self._runs[task] = run
-            task.add_done_callback(self._on_task_done)
-
-    async def _dispatch(self, run: JobRun) -> None:
-        job, handlers = run.job, self._handlers[run.job.queue]
-        handler = next(iter(handlers.values())) if job.type is None and len(handlers) == 1 else handlers.get(job.type)
-        if not self._is_leasing:
-            await run.release({"reason": "The worker stopped."})
-        elif handler is None:
-            kind = "without a type" if job.type is None else f"of type {job.type}"
-            if (job.queue, job.type) not in self._unknown_types:
-                self._unknown_types.add((job.queue, job.type))
-                logger.warning(
-                    "Queue %s has jobs %s, which have no handler here and are left for other workers.", job.queue, kind
-                )
-            await run.release({"reason": f"The worker has no handler for jobs {kind}.", "delayMs": release_delay_ms(job)})
-        else:
-            context = contextvars.copy_context()
-            if self._capture:
-                context.run(self._capture.current.set, job._logs)
-            await run.run(handler, self._threads, context)
-
-    def _on_lease_lost(self, lease: Lease) -> None:
-        self._record_error(lease.denied)
-
-    def _on_task_done(self, task: asyncio.Task[None]) -> None:
-        self._runs.pop(task, None)
-        self._record_error(None if task.cancelled() else task.exception())
-
-    def _record_error(self, error: BaseException | None) -> None:
-        if error is not None and self._error is None:
-            logger.error("The worker is stopping: %s", error)
-            self._error = error
-        self._changed.set()

@@ -64,7 +64,7 @@ def produce_with_threads(retry_seconds):
 @contextmanager
 def running(handler, job):
     """Performs the steps before the gate, and reports a cancellation."""
-    emit("started", id=job.id, handler=handler, fence=job.fence)
+    emit("started", id=job.id, handler=handler, fence=job.fence, at=time.time_ns() // 1_000_000)
     if "progress" in job.payload:
         job.set_progress(job.payload["progress"])
     if "log" in job.payload:
@@ -110,6 +110,8 @@ def finish(job):
 
 async def handle_with_asyncio(handler, job):
     with running(handler, job):
+        if "sleepMs" in job.payload:
+            await asyncio.sleep(job.payload["sleepMs"] / 1000)
         if job.payload.get("starve"):
             starve(job)
         while is_gate_closed(job):
@@ -119,6 +121,10 @@ async def handle_with_asyncio(handler, job):
 
 def handle_with_threads(handler, job):
     with running(handler, job):
+        wake_at = time.monotonic() + job.payload.get("sleepMs", 0) / 1000
+        while (remaining := wake_at - time.monotonic()) > 0:
+            time.sleep(min(remaining, 0.05))
+            job.raise_if_cancelled()
         if job.payload.get("starve"):
             # A plain handler has no event loop. It occupies one of the worker's own threads for as long as it runs.
             emit("starved", id=job.id)
@@ -128,12 +134,51 @@ def handle_with_threads(handler, job):
     return finish(job)
 
 
-def work(handle, queues, types, concurrency, lease_ms, grace_ms):
-    worker = raftqueue.Worker(
-        queues.split(","), concurrency=int(concurrency), lease=int(lease_ms) / 1000, grace_period=int(grace_ms) / 1000
-    )
+@contextmanager
+def failing_only(job, outcomes, errors):
+    """Turns these errors into the job's entry in the outcomes of a batch."""
+    try:
+        yield
+    except errors as error:
+        outcomes.append(error)
+    if job.payload.get("outcome") == "throwAll":
+        raise RuntimeError("failed on purpose")
+
+
+async def handle_batch_with_asyncio(jobs):
+    emit("batch", ids=[job.id for job in jobs])
+    outcomes = []
+    for job in jobs:
+        with failing_only(job, outcomes, Exception):
+            outcomes.append(await handle_with_asyncio("task", job))
+    return outcomes
+
+
+def handle_batch_with_threads(jobs):
+    emit("batch", ids=[job.id for job in jobs])
+    outcomes = []
+    for job in jobs:
+        with failing_only(job, outcomes, (Exception, asyncio.CancelledError)):
+            outcomes.append(handle_with_threads("task", job))
+    return outcomes
+
+
+def work(handle, handle_batch, queues, types, concurrency, lease_ms, grace_ms, extra="{}"):
+    extra = json.loads(extra)
+    options = {"concurrency": int(concurrency), "lease": int(lease_ms) / 1000, "grace_period": int(grace_ms) / 1000}
+    if "maxPrefetch" in extra:
+        options["max_prefetch"] = extra["maxPrefetch"]
+    if "pullAheadMs" in extra:
+        options["pull_ahead"] = extra["pullAheadMs"] / 1000
+    worker = raftqueue.Worker(queues.split(","), **options)
     for job_type in types.split(","):
-        worker.handler(job_type)(partial(handle, job_type))
+        if job_type == "task" and (batch := extra.get("batch")) is not None:
+            limits = {"max_size": batch["maxSize"]} if "maxSize" in batch else {}
+            if "maxWaitMs" in batch:
+                limits["max_wait"] = batch["maxWaitMs"] / 1000
+            worker.batch_handler(job_type, **limits)(handle_batch)
+        else:
+            worker.handler(job_type)(partial(handle, job_type))
     try:
         worker.run()
     except raftqueue.RaftQueueError as error:
@@ -147,8 +192,8 @@ match sys.argv[1:]:
     case ["threads", "produce", retry_ms]:
         produce_with_threads(int(retry_ms) / 1000)
     case ["asyncio", "work", *arguments]:
-        work(handle_with_asyncio, *arguments)
+        work(handle_with_asyncio, handle_batch_with_asyncio, *arguments)
     case ["threads", "work", *arguments]:
-        work(handle_with_threads, *arguments)
+        work(handle_with_threads, handle_batch_with_threads, *arguments)
     case _:
-        sys.exit("Usage: program.py asyncio|threads (produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS)")
+        sys.exit("Usage: program.py asyncio|threads (produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS [JSON])")

@@ -1,0 +1,99 @@
+"""Passes several jobs to one call of a function."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from types import TracebackType
+from typing import Any
+
+from ._invocation import Ending, Invocation, Invoker
+from ._running_job import RunningJob
+
+BatchFunction = Callable[[Sequence[RunningJob]], Any]
+
+
+class _Batch:
+    """The jobs of one call. Each is keyed by its lease token."""
+
+    def __init__(self, timer: asyncio.TimerHandle) -> None:
+        self.timer = timer
+        self.jobs: dict[str, RunningJob] = {}
+        self.entries: dict[str, tuple[object, TracebackType | None]] = {}
+        self.ended = asyncio.Event()
+        self.call: Invocation | None = None
+
+    def end(self, ending: Ending) -> None:
+        value, error = ending
+        count = len(self.jobs)
+        if error is None and value is not None and not (isinstance(value, list) and len(value) == count):
+            actual = f"{len(value)} entries" if isinstance(value, list) else f"a value of type {type(value).__name__}"
+            error = ValueError(f"The batch handler must return None or a list of {count} entries, but returned {actual}.")
+        entries = [error] * count if error is not None or value is None else value
+        for token, entry in zip(self.jobs, entries, strict=True):
+            self.entries[token] = entry, entry.__traceback__ if isinstance(entry, BaseException) else None
+        self.ended.set()
+
+    def cancel_if_unneeded(self) -> None:
+        if self.call and all(job.cancelled for job in self.jobs.values()):
+            self.call.cancel()
+            self.call = None
+
+
+class BatchHandler:
+    """Adapts a function for several jobs to `handle`, an ordinary handler. Each job therefore keeps its slot and its lease."""
+
+    _invoker: Invoker
+
+    def __init__(self, function: BatchFunction, max_size: int, max_wait_seconds: float) -> None:
+        self.max_size = max_size
+        self._function = function
+        self._max_wait_seconds = max_wait_seconds
+        self._open: _Batch | None = None
+
+    def start(self, invoker: Invoker) -> None:
+        self._invoker = invoker
+
+    def stop(self) -> None:
+        """Makes the call for the open batch now, and lets no later job wait."""
+        self._max_wait_seconds = 0
+        self._call()
+
+    async def handle(self, job: RunningJob) -> Any:
+        batch = self._open = self._open or _Batch(self._invoker.loop.call_later(self._max_wait_seconds, self._call))
+        token = job.raw["lease"]["token"]
+        batch.jobs[token] = job
+        if len(batch.jobs) >= self.max_size:
+            self._call()
+        try:
+            await batch.ended.wait()
+        except asyncio.CancelledError:
+            if batch is self._open:
+                self._leave(batch, token)
+            if token not in batch.jobs:
+                raise
+            # The call continues for the other jobs, and decides this job's outcome too.
+            batch.cancel_if_unneeded()
+            await batch.ended.wait()
+        entry, traceback = batch.entries.get(token) or (asyncio.CancelledError(), None)
+        if isinstance(entry, BaseException):
+            raise entry.with_traceback(traceback)  # Jobs can share an exception, whose traceback would grow with each of them.
+        return entry
+
+    def _leave(self, batch: _Batch, token: str) -> None:
+        del batch.jobs[token]
+        if not batch.jobs:
+            batch.timer.cancel()
+            self._open = None
+
+    def _call(self) -> None:
+        batch, self._open = self._open, None
+        if batch is None:
+            return
+        batch.timer.cancel()
+        # A job's task learns of a cancellation a moment after the job does.
+        batch.jobs = {token: job for token, job in batch.jobs.items() if not job.cancelled}
+        if batch.jobs:
+            # The function gets a tuple, because sorting a list in place would assign the outcomes to the wrong jobs.
+            jobs = tuple(batch.jobs.values())
+            batch.call = Invocation(self._invoker, self._function, jobs, self._invoker.context.copy(), batch.end)
+        else:
+            batch.ended.set()

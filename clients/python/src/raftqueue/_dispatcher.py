@@ -1,0 +1,170 @@
+"""Assigns leased jobs to a worker's slots."""
+
+import asyncio
+import time
+from collections import deque
+
+from ._invocation import Invoker
+from ._job_run import STOPPED_REASON, Handler, JobRun, release_delay_ms
+from ._leases import Lease, LeaseApi
+from ._logs import LogCapture, logger
+from ._models import Json
+from ._outbox import Outbox
+from ._prefetch import Prefetch
+from ._state import WorkerState
+from ._transport import Transport
+
+Handlers = dict[str, dict[str | None, Handler]]
+"""The handlers by queue and job type."""
+
+_MAX_WAIT_SECONDS = 0.1
+_BUSY_REASON = "The worker prefetched the job, but its handlers were busy."
+
+
+class Dispatcher:
+    """Starts jobs, and holds the prefetched ones until a slot is free. All waiting jobs are from the same response."""
+
+    def __init__(
+        self,
+        transport: Transport,
+        invoker: Invoker,
+        state: WorkerState,
+        handlers: Handlers,
+        capture: LogCapture | None,
+        concurrency: int,
+        max_prefetch: int,
+    ) -> None:
+        self.api = LeaseApi(transport, Outbox(self._notify))
+        self.prefetch = Prefetch(max_prefetch, concurrency)
+        self._invoker = invoker
+        self._state = state
+        self._handlers = handlers
+        self._capture = capture
+        self._concurrency = concurrency
+        self._unknown_types: set[tuple[str, str | None]] = set()
+        self._runs: set[JobRun] = set()
+        self._running = 0
+        self._waiting: deque[Json] = deque()
+        self._received_at = 0.0
+        self._deadline: asyncio.TimerHandle | None = None
+        self._started_since_response = 0
+        self._started_in_turn = 0
+
+    @property
+    def free_slots(self) -> int:
+        """How many jobs a lease request may ask for if it is sent now, with the outcomes in the outbox."""
+        if self._waiting:
+            return 0
+        # Unconfirmed outcomes occupy slots, so that a worker cannot take ever more jobs while their acks fail.
+        unconfirmed = len(self._runs) - self._running - len(self.api.outbox)
+        allowance = self.prefetch.maximum if self.prefetch.limit else 0
+        return self._concurrency - self._running - max(0, unconfirmed - allowance)
+
+    @property
+    def is_drained(self) -> bool:
+        return all(run.lost for run in self._runs)
+
+    def accept(self, jobs: list[Json], prefetched: list[Json]) -> None:
+        """Takes the jobs of a response. Only the prefetched ones may wait."""
+        self._received_at = time.monotonic()
+        for data in jobs:
+            self._start(data)
+        if prefetched:
+            self._waiting.extend(prefetched)
+            self._started_since_response = 0
+            remaining_seconds = self._received_at + _MAX_WAIT_SECONDS - time.monotonic()
+            self._deadline = self._invoker.loop.call_later(remaining_seconds, self._release_waiting)
+            self._start_waiting()
+
+    def stop(self) -> None:
+        self.api.outbox.close()
+        self._release_waiting()
+
+    async def abort(self, timeout_seconds: float) -> None:
+        """Cancels the handlers that are still running, and waits until the outcomes of all jobs are confirmed."""
+        for run in self._runs:
+            run.abort()
+        try:
+            async with asyncio.timeout(timeout_seconds):
+                await self._state.until(lambda: not self._runs)
+        except TimeoutError:
+            for run in self._runs:
+                logger.warning("The outcome of job %s was not confirmed, so the job may run again.", run.job.id)
+                run.abandon()
+
+    def on_handler_ended(self, seconds: float | None) -> None:
+        self._running -= 1
+        if seconds is not None:
+            self.prefetch.record_handler(seconds)
+        self._start_waiting()
+        self._notify()
+
+    def on_lost(self, lease: Lease) -> None:
+        self._state.record_error(lease.denied)
+
+    def on_finished(self, run: JobRun, error: Exception | None) -> None:
+        self._runs.remove(run)
+        if error is not None:
+            self._state.record_error(error)
+        self._notify()
+
+    def _notify(self) -> None:
+        if not self._waiting:  # No request is sent until then, so waking the lease loop would only cost time.
+            self._state.notify()
+
+    def _start_waiting(self) -> None:
+        while self._waiting:
+            # The timer cannot fire while a handler blocks the event loop.
+            if not self._state.is_leasing or time.monotonic() - self._received_at >= _MAX_WAIT_SECONDS:
+                self._release_waiting()
+                return
+            if self._running >= self._concurrency or self._started_in_turn >= self.prefetch.starts_per_turn:
+                return
+            if not self._started_in_turn:
+                self._invoker.loop.call_soon(self._begin_turn)
+            self._started_in_turn += 1
+            self._started_since_response += 1
+            self._start(self._waiting.popleft())
+        self._end_waiting()
+
+    def _begin_turn(self) -> None:
+        self._started_in_turn = 0
+        self._start_waiting()
+
+    def _release_waiting(self) -> None:
+        while self._waiting:
+            self._new_run(self._waiting.popleft()).release({"reason": _BUSY_REASON if self._state.is_leasing else STOPPED_REASON})
+        self._end_waiting()
+
+    def _end_waiting(self) -> None:
+        if self._deadline:
+            self._deadline.cancel()
+            self._deadline = None
+            self.prefetch.record_starts(self._started_since_response, time.monotonic() - self._received_at)
+            self._notify()
+
+    def _new_run(self, data: Json) -> JobRun:
+        run = JobRun(self.api, self._invoker, self, data, self._received_at)
+        self._runs.add(run)
+        return run
+
+    def _start(self, data: Json) -> None:
+        run = self._new_run(data)
+        job, handlers = run.job, self._handlers[run.job.queue]
+        handler = next(iter(handlers.values())) if job.type is None and len(handlers) == 1 else handlers.get(job.type)
+        if not self._state.is_leasing:
+            run.release({"reason": STOPPED_REASON})
+        elif handler is None:
+            kind = "without a type" if job.type is None else f"of type {job.type}"
+            if (job.queue, job.type) not in self._unknown_types:
+                self._unknown_types.add((job.queue, job.type))
+                logger.warning(
+                    "Queue %s has jobs %s, which have no handler here and are left for other workers.", job.queue, kind
+                )
+            run.release({"reason": f"The worker has no handler for jobs {kind}.", "delayMs": release_delay_ms(job)})
+        else:
+            context = self._invoker.context.copy()
+            if self._capture:
+                context.run(self._capture.current.set, job._logs)
+            self._running += 1
+            run.start(handler, context)

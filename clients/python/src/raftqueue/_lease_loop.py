@@ -1,0 +1,138 @@
+"""Requests jobs whenever a worker can start them."""
+
+import asyncio
+from dataclasses import dataclass
+
+from ._dispatcher import Dispatcher
+from ._errors import OutcomeUnknownError, RaftQueueError, is_rejection
+from ._leases import URGENT_TIMEOUT_SECONDS
+from ._models import Json
+from ._options import encode
+from ._outbox import Outcome, encode_finish, settle
+from ._state import WorkerState
+from ._transport import backoff_seconds, new_key
+
+_MAX_JOBS = 1000
+_POLL_MS = 20_000
+_UNKEYED_POLL_MS = 1_000
+
+
+@dataclass
+class _Request:
+    """A lease request. Only its `waitMs` may change when it is repeated with the same key."""
+
+    fields: Json
+    finish: bytes | None
+    key: str | None
+
+    def body(self, wait_ms: int) -> bytes:
+        body = encode({**self.fields, "waitMs": wait_ms})
+        return b'%b,"finish":%b}' % (body[:-1], self.finish) if self.finish else body
+
+
+class LeaseLoop:
+    """Sends one lease request at a time, with the outcomes that are ready. `fields` are the same in every request."""
+
+    def __init__(self, dispatcher: Dispatcher, state: WorkerState, fields: Json) -> None:
+        self._api = dispatcher.api
+        self._dispatcher = dispatcher
+        self._state = state
+        self._fields = fields
+        self._keyed = True
+        self._unanswered: _Request | None = None
+        self._was_rejected = False
+        self._has_prefetched = False
+
+    @property
+    def can_interrupt(self) -> bool:
+        """Whether `recover` can find out what the request of a cancelled `run` was granted."""
+        return self._keyed
+
+    async def run(self) -> None:
+        failures = 0
+        while await self._wait_for_slot():
+            # After a failure, the request is repeated with its key, so that no grant is lost.
+            request, outcomes = (self._unanswered, []) if self._unanswered else self._new_request()
+            try:
+                pause_seconds, failures = await self._lease(request, outcomes), 0
+            except RaftQueueError as error:
+                self._api.outbox.close()
+                if is_rejection(error):
+                    self._adapt_to(request, error)
+                    continue
+                self._api.warn(error)
+                failures += 1
+                pause_seconds = backoff_seconds(failures)
+            if pause_seconds and self._state.is_leasing:
+                self._api.outbox.close()
+                await asyncio.sleep(pause_seconds)
+
+    async def recover(self) -> None:
+        """Passes on the jobs that were granted to a request whose response did not arrive."""
+        while request := self._unanswered:
+            try:
+                self._accept(request, await self._send(request, 0, URGENT_TIMEOUT_SECONDS))
+            except RaftQueueError as error:
+                if is_rejection(error) or (error.status == 0 and not isinstance(error, OutcomeUnknownError)):
+                    raise  # Waiting helps during an election, but not if no node is reachable.
+                await asyncio.sleep(backoff_seconds(3))
+
+    async def _wait_for_slot(self) -> bool:
+        """Returns False if the worker is stopping."""
+        state, dispatcher = self._state, self._dispatcher
+        if state.is_leasing and not self._unanswered and not self._was_rejected:
+            self._api.outbox.open()
+        while state.is_leasing:
+            await state.until(lambda: dispatcher.free_slots > 0 or not state.is_leasing)
+            await asyncio.sleep(0)  # Handlers that ended together add their outcomes to the same request.
+            if dispatcher.free_slots > 0:
+                break
+        return state.is_leasing
+
+    def _new_request(self) -> tuple[_Request, list[Outcome]]:
+        max_jobs = min(self._dispatcher.free_slots, _MAX_JOBS)
+        fields = {**self._fields, "maxJobs": max_jobs}
+        if not self._was_rejected and (prefetch := min(self._dispatcher.prefetch.limit, _MAX_JOBS - max_jobs)):
+            fields["prefetch"] = prefetch
+        outcomes = self._api.outbox.take()
+        return _Request(fields, encode_finish(outcomes) if outcomes else None, new_key() if self._keyed else None), outcomes
+
+    async def _lease(self, request: _Request, outcomes: list[Outcome]) -> float:
+        """Sends a request, and returns how long the node wants the worker to wait before the next one."""
+        self._unanswered = request if request.key else None
+        # The results of `finish` arrive with the response, so such a request does not wait for jobs.
+        wait_ms = 0 if request.finish else _POLL_MS if request.key else _UNKEYED_POLL_MS
+        if wait_ms or not self._has_prefetched:
+            self._api.outbox.close()
+        reply: Json = {}
+        try:
+            reply = await self._send(request, wait_ms, None)
+        finally:
+            settle(outcomes, reply.get("results", []))
+        self._accept(request, reply)
+        return float(reply.get("retryAfterMs", 0) / 1000)
+
+    async def _send(self, request: _Request, wait_ms: int, timeout_seconds: float | None) -> Json:
+        body, wait_seconds = request.body(wait_ms), wait_ms / 1000
+        return await self._api.transport.request(
+            "POST", "/v1/leases", body, key=request.key, wait_seconds=wait_seconds, timeout_seconds=timeout_seconds
+        )
+
+    def _accept(self, request: _Request, reply: Json) -> None:
+        jobs, max_jobs = reply["jobs"], request.fields["maxJobs"]
+        self._unanswered, self._was_rejected, self._has_prefetched = None, False, len(jobs) > max_jobs
+        self._dispatcher.accept(jobs[:max_jobs], jobs[max_jobs:])
+
+    def _adapt_to(self, request: _Request, error: RaftQueueError) -> None:
+        """Removes from the next request what may have caused a rejection, or raises the error if nothing can be removed."""
+        if request.key and "/queues" in error.pointers:
+            # A request for queues of several shards cannot have a key. Such polls are short, because a stopping worker has to
+            # wait for their responses.
+            self._keyed = False
+        elif request.finish or "prefetch" in request.fields:
+            self._was_rejected = True
+        else:
+            raise error
+        if "/prefetch" in error.pointers:
+            self._dispatcher.prefetch.pause()
+        self._unanswered = None

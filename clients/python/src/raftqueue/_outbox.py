@@ -1,0 +1,80 @@
+"""The outcomes that travel with the next lease request."""
+
+import asyncio
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ._models import Json
+
+_VERBS = ("ack", "nack", "reschedule")
+_MAX_ITEMS = 1000
+_MAX_BYTES = 1 << 20  # Larger outcomes would delay the next jobs.
+_MAX_WAIT_SECONDS = 0.01
+
+
+class Outcome(NamedTuple):
+    verb: str
+    token: str
+    item: bytes
+    result: asyncio.Future[Json | None]
+
+
+class Outbox:
+    """Holds outcomes for a moment. It is open only while a lease request is expected soon."""
+
+    def __init__(self, on_offer: Callable[[], None]) -> None:
+        self._on_offer = on_offer
+        self._is_open = False
+        self._outcomes: list[Outcome] = []
+        self._bytes = 0
+        self._timer: asyncio.TimerHandle | None = None
+
+    def __len__(self) -> int:
+        return len(self._outcomes)
+
+    def open(self) -> None:
+        self._is_open = True
+
+    def close(self) -> None:
+        self._is_open = False
+        self._flush()
+
+    async def carry(self, verb: str, token: str, item: bytes) -> Json | None:
+        """Returns the outcome's final result, or None if the caller has to send it in a request of its own."""
+        if not self._is_open or verb not in _VERBS or len(self._outcomes) >= _MAX_ITEMS or self._bytes + len(item) > _MAX_BYTES:
+            return None
+        loop = asyncio.get_running_loop()
+        outcome = Outcome(verb, token, item, loop.create_future())
+        self._outcomes.append(outcome)
+        self._bytes += len(item)
+        self._timer = self._timer or loop.call_later(_MAX_WAIT_SECONDS, self._flush)
+        self._on_offer()
+        return await outcome.result
+
+    def take(self) -> list[Outcome]:
+        """Removes the outcomes. The caller must pass them to `settle`."""
+        if self._timer:
+            self._timer.cancel()
+        outcomes, self._outcomes, self._bytes, self._timer = self._outcomes, [], 0, None
+        return outcomes
+
+    def _flush(self) -> None:
+        settle(self.take(), [])
+
+
+def encode_finish(outcomes: list[Outcome]) -> bytes:
+    """Returns the value of a lease request's `finish`."""
+    lists = {verb: b",".join([outcome.item for outcome in outcomes if outcome.verb == verb]) for verb in _VERBS}
+    return b"{%b}" % b",".join(b'"%bs":[%b]' % (verb.encode(), items) for verb, items in lists.items() if items)
+
+
+def settle(outcomes: list[Outcome], results: list[Json]) -> None:
+    """Gives each outcome its result if that is final. The cause of `forbidden` may be another outcome of the request."""
+    final = {
+        result["token"]: result
+        for result in results
+        if result["status"] not in ("not_applied", "unknown") and result.get("code") != "forbidden"
+    }
+    for outcome in outcomes:
+        if not outcome.result.done():
+            outcome.result.set_result(final.get(outcome.token))

@@ -35,6 +35,10 @@ export async function sleep(delayMs: number, signal?: AbortSignal): Promise<void
   unsubscribe();
 }
 
+export function timeoutError(): Error {
+  return new DOMException("The request timed out.", "TimeoutError");
+}
+
 /** Runs `action` with a signal that is aborted after the timeout or with `parent`, and leaves no timer or callback behind. */
 export async function withTimeout<T>(
   timeoutMs: number,
@@ -42,7 +46,7 @@ export async function withTimeout<T>(
   action: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const controller = new AbortController();
-  const cancel = after(timeoutMs, () => controller.abort(new DOMException("The request timed out.", "TimeoutError")));
+  const cancel = after(timeoutMs, () => controller.abort(timeoutError()));
   const unsubscribe = onAbort(parent, () => controller.abort(parent?.reason));
   try {
     return await action(controller.signal);
@@ -52,9 +56,13 @@ export async function withTimeout<T>(
   }
 }
 
-/** Resolves after all pending promise callbacks have run. */
+/** Calls `callback` after all pending promise callbacks have run. */
+export function onNextTurn(callback: () => void): void {
+  (globalThis.setImmediate ?? setTimeout)(callback);
+}
+
 export function nextTurn(): Promise<void> {
-  return new Promise((resolve) => (globalThis.setImmediate ?? setTimeout)(() => resolve()));
+  return new Promise((resolve) => onNextTurn(resolve));
 }
 
 export function deferred<T = void>(): { promise: Promise<T>; resolve: (value: T) => void } {

@@ -1,16 +1,16 @@
 import { after, deferred, nextTurn, onAbort } from "./async.js";
 
-const MAX_ITEMS = 1_000;
+export const MAX_ITEMS = 1_000;
 
 /** A UTF-16 code unit takes at most three bytes in UTF-8, so this keeps a request below the server's limit of 8 MiB. */
-const MAX_CODE_UNITS = 2_500_000;
+export const MAX_CODE_UNITS = 2_500_000;
 
 /** How long a batch waits for the previous one, so that a request on a dead connection does not hold up all others. */
 const MAX_WAIT_MS = 1_000;
 
 export interface BatchProtocol<Result> {
   /** Sends JSON items and returns their results in order. `elapsedMs` is set for a part of a rejected batch: that batch's age. */
-  send(items: string[], signal: AbortSignal, elapsedMs: number | undefined): Promise<Result[]>;
+  send(items: string[], signal: AbortSignal | undefined, elapsedMs: number | undefined): Promise<Result[]>;
   /** Whether one item may have caused this error, and the items can safely be sent again in smaller requests. */
   canSplit(error: unknown): boolean;
   /** Called when no call is waiting any more. */
@@ -92,11 +92,12 @@ export class Batcher<Result> {
 
   /** The request is aborted when all of its callers have given up, because it would otherwise keep the process alive. */
   async #request(calls: Call<Result>[], elapsedMs: number | undefined): Promise<Result[]> {
+    const items = calls.map((call) => call.item);
+    if (calls.some((call) => !call.signal)) return this.#protocol.send(items, undefined, elapsedMs);
     const controller = new AbortController();
     let interested = calls.length;
     const subscriptions = calls.map((call) => onAbort(call.signal, () => --interested === 0 && controller.abort()));
     try {
-      const items = calls.map((call) => call.item);
       return await this.#protocol.send(items, controller.signal, elapsedMs);
     } finally {
       for (const unsubscribe of subscriptions) unsubscribe();

@@ -1,5 +1,6 @@
 export { RaftQueue } from "./client.js";
 export * from "./errors.js";
+export { batchHandler, type BatchHandler } from "./worker/batch.js";
 export type * from "./types/client.js";
 export type * from "./types/jobs.js";
 export type * from "./types/schedules.js";

@@ -41,3 +41,8 @@ export function requireAtLeast(name: string, value: number, minimum: number): nu
     throw new RangeError(`${name} must be ${minimum} or more, but is ${value}.`);
   return value;
 }
+
+export function requireInteger(name: string, value: number, minimum: number): number {
+  if (!Number.isInteger(value)) throw new RangeError(`${name} must be an integer, but is ${value}.`);
+  return requireAtLeast(name, value, minimum);
+}

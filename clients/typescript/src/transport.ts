@@ -1,5 +1,8 @@
-import { backoffMs, sleep, withTimeout } from "./async.js";
+import { backoffMs, sleep } from "./async.js";
 import { OutcomeUnknownError, RequestError, RequestFailedError, type RequestErrorDetails } from "./errors.js";
+import { rootCause, type Exchange } from "./http/exchange.js";
+import { fetchExchange } from "./http/fetch.js";
+import { nodeExchange } from "./http/node.js";
 import { requireAtLeast, resolveServers, resolveToken } from "./settings.js";
 import type { ClientOptions } from "./types/client.js";
 import { byteLength } from "./wire.js";
@@ -17,8 +20,8 @@ export interface ApiRequest {
   /** Shortens the timeout of each attempt. */
   timeoutMs?: number;
   signal?: AbortSignal;
-  /** Called for each attempt that failed or was aborted but may have been applied. */
-  onAmbiguous?: () => void;
+  /** Called for each attempt that failed or was aborted, with whether it may have been applied. */
+  onFailedAttempt?: (isAmbiguous: boolean) => void;
 }
 
 interface Failure extends RequestErrorDetails {
@@ -33,7 +36,7 @@ export class Transport {
 
   readonly #servers: string[];
   readonly #token: string | undefined;
-  readonly #fetch: ClientOptions["fetch"];
+  readonly #exchange: Exchange;
   readonly #requestTimeoutMs: number;
   readonly #retryForMs: number;
   #preferred: number;
@@ -41,7 +44,7 @@ export class Transport {
   constructor(options: ClientOptions) {
     this.#servers = resolveServers(options.servers);
     this.#token = resolveToken(options.token);
-    this.#fetch = options.fetch;
+    this.#exchange = (options.fetch ? undefined : nodeExchange(this.#servers)) ?? fetchExchange(options.fetch);
     this.#requestTimeoutMs = requireAtLeast("requestTimeoutMs", options.requestTimeoutMs ?? 15_000, 1);
     this.#retryForMs = requireAtLeast("retryForMs", options.retryForMs ?? 5_000, 0);
     this.#preferred = Math.floor(Math.random() * this.#servers.length);
@@ -63,10 +66,8 @@ export class Transport {
         return outcome.value as T;
       }
 
-      if (outcome.ambiguous && request.method !== "GET") {
-        ambiguous ??= outcome;
-        request.onAmbiguous?.();
-      }
+      if (outcome.ambiguous && request.method !== "GET") ambiguous ??= outcome;
+      request.onFailedAttempt?.(outcome.ambiguous);
       // The next call starts with another server, also if the caller gave up on this one because it did not respond.
       const final = outcome.status !== undefined && ((outcome.status >= 300 && outcome.status < 500) || outcome.status === 501);
       if (!final && this.#preferred === index) this.#preferred = (index + 1) % count;
@@ -82,30 +83,20 @@ export class Transport {
   }
 
   async #attempt(request: ApiRequest, server: string): Promise<{ value: unknown } | Failure> {
-    const { method, body } = request;
+    const { method, path, body, signal } = request;
     const headers: Record<string, string> = {};
     if (body !== undefined) headers["Content-Type"] = "application/json";
     if (this.#token !== undefined) headers["Authorization"] = `Bearer ${this.#token}`;
     if (request.idempotencyKey !== undefined) headers["Idempotency-Key"] = request.idempotencyKey;
     const timeoutMs = Math.min(this.#requestTimeoutMs, request.timeoutMs ?? Infinity) + (request.waitMs ?? 0);
-    let status: number, text: string;
-    try {
-      [status, text] = await withTimeout(timeoutMs, request.signal, async (signal) => {
-        const response = await (this.#fetch ?? fetch)(server + request.path, {
-          method,
-          headers,
-          body,
-          redirect: "manual",
-          signal,
-        });
-        return [response.status, await response.text()] as const;
-      });
-    } catch (error) {
-      const cause = rootCause(error);
+    const result = await this.#exchange({ method, server, path, headers, body, timeoutMs, signal });
+    if ("error" in result) {
+      const cause = rootCause(result.error);
       const message = `No response from ${server}: ${cause?.message ?? cause}`;
-      return { code: "unreachable", message, cause: error, ambiguous: !failedToConnect(cause) };
+      return { code: "unreachable", message, cause: result.error, ambiguous: result.mayBeSent };
     }
 
+    const { status, text } = result;
     const value = status === 204 ? {} : parseObject(text);
     const succeeded = status >= 200 && status < 300;
     if (!value || (!succeeded && typeof value.code !== "string")) {
@@ -153,24 +144,4 @@ function parseObject(text: string): Record<string, any> | undefined {
   } catch {
     return undefined;
   }
-}
-
-type SystemError = { message?: string; code?: unknown; syscall?: string } | undefined;
-
-/** `fetch` wraps the system's error. For a host with several addresses, that is an `AggregateError` of connection failures. */
-function rootCause(error: unknown): SystemError {
-  const cause = (error as Error | undefined)?.cause ?? error;
-  return (cause instanceof AggregateError ? cause.errors[0] : cause) as SystemError;
-}
-
-/** Whether the error proves that nothing was sent: the name, the connection or the server's certificate was the problem. */
-function failedToConnect(cause: SystemError): boolean {
-  return (
-    cause?.syscall === "connect" ||
-    cause?.syscall === "getaddrinfo" ||
-    cause?.message === "bad port" ||
-    /^(ECONNREFUSED|UND_ERR_CONNECT_TIMEOUT|ERR_SSL_WRONG_VERSION_NUMBER|UNABLE_TO_VERIFY_LEAF_SIGNATURE)$|CERT/.test(
-      `${cause?.code}`,
-    )
-  );
 }

@@ -98,7 +98,7 @@ describe("a client", { concurrency: true }, () => {
 describe("a worker", { concurrency: true }, () => {
   for (const [what, matches] of [
     ["grant", hasGrant],
-    ["ack", ({ path }) => path === "/v1/leases/ack"],
+    ["ack", ({ body }) => body.includes('"acks"')],
   ]) {
     test(`runs a job and enqueues its follow-up once although the response to the ${what} is lost`, async (t) => {
       const proxy = await startProxy(t, loseFirstResponse(matches));
@@ -125,10 +125,10 @@ describe("a worker", { concurrency: true }, () => {
   });
 
   test("repeats outcomes that were not applied or are unknown", async (t) => {
-    const statuses = ["not_applied", "unknown"];
-    const proxy = await startProxy(t, ({ path }) => {
-      if (!path.endsWith("/ack") || statuses.length === 0) return undefined;
-      return { status: 200, text: JSON.stringify({ results: [{ status: statuses.shift() }] }) };
+    const statuses = ["unknown", "not_applied", "unknown"];
+    const proxy = await startProxy(t, ({ body }) => {
+      if (!body.includes('"acks"') || statuses.length === 0) return undefined;
+      return { status: 200, text: JSON.stringify({ jobs: [], results: [{ status: statuses.shift() }] }) };
     });
     const queue = uniqueName();
     startWorker(t, { queues: [queue], leaseMs: 3_600_000, handlers: { run: (job) => job.attempt } }, proxy.client);

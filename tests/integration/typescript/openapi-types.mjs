@@ -35,11 +35,10 @@ const models = [
   ["Problem", "api.RequestError", "type title detail"],
   // The client does not expose the job that a single validation error refers to.
   ["Problem.errors", "api.RequestError['errors'][number]", "jobId"],
-  // The worker sends its name as worker, chooses maxJobs and waitMs itself, does not lease scheduled jobs early, and reports
-  // outcomes in separate requests.
-  ["LeaseRequest", "api.WorkerOptions", "pullAheadMs finish maxJobs waitMs worker"],
+  // The worker sends its name as worker, and chooses the other fields itself.
+  ["LeaseRequest", "api.WorkerOptions", "finish maxJobs prefetch waitMs worker"],
+  ["LeaseResult", "poller.LeaseResponse"],
   // The worker handles these messages without a named type, so all their fields are listed.
-  ["LeaseResult", "{}", "jobs results retryAfterMs"],
   ["Ack", "{}", "token result logs then"],
   ["Nack", "{}", "token error delayMs dead logs then"],
   ["Extends.extends", "{}", "token leaseMs progress logs"],
@@ -69,6 +68,7 @@ writeFileSync(
   "openapi.ts",
   `import type * as api from "raftqueue";
 import type * as leases from "./node_modules/raftqueue/dist/worker/leases.js";
+import type * as poller from "./node_modules/raftqueue/dist/worker/poller.js";
 type Exactly<Missing, Listed extends keyof Missing> = Missing;
 ${assertions.join("\n")}\n`,
 );

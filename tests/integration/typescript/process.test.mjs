@@ -38,7 +38,25 @@ describe("a process", { concurrency: true }, () => {
         console.log(await each.enqueue("q", {}).then((job) => job.id, (e) => e.name));`;
     const env = { RAFTQUEUE_SERVER: `https://127.0.0.1:${node.address().port}` };
     await assertExits(startScript(t, script, env), "7\nRequestFailedError\n");
+    await assertExits(startScript(t, script, { ...env, NODE_EXTRA_CA_CERTS: "ca.pem" }), "7\n7\n");
   });
+
+  test("is not kept alive by an idle connection", async (t) => {
+    const script = `await new RaftQueue().getJob("none");
+      setImmediate(() => console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name))));`;
+    await assertExits(startScript(t, script), "[]\n");
+  });
+
+  for (const [runtime, setUp] of [
+    ["has only web APIs", "globalThis.process = undefined"],
+    ["emulates Node.js", `Object.defineProperty(globalThis, "navigator", { value: { userAgent: "Bun/1.2" } })`],
+  ]) {
+    test(`uses the global fetch in a runtime that ${runtime}`, async (t) => {
+      const script = `globalThis.fetch = async () => ({ status: 200, text: async () => '{"id":"7"}' }); ${setUp};
+        console.log((await new RaftQueue({ servers: "http://127.0.0.1:2" }).enqueue("q", {})).id);`;
+      await assertExits(startScript(t, script), "7\n");
+    });
+  }
 
   test("finishes running jobs after one signal, releases them after a second, and exits", async (t) => {
     const queue = uniqueName();

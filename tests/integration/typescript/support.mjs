@@ -109,6 +109,10 @@ export async function startProxy(t, intercept = () => {}) {
   return { url, requests, client: new RaftQueue({ servers: [url], requestTimeoutMs: 60_000, retryForMs: 60_000 }) };
 }
 
+/** Returns the bodies of the lease requests that a proxy has received. */
+export const leaseRequests = (proxy) =>
+  proxy.requests.filter(({ path }) => path === "/v1/leases").map(({ body }) => JSON.parse(body));
+
 export const problem = (status, code, more) => ({ status, text: JSON.stringify({ code, detail: code, ...more }) });
 
 /** Runs Node.js in this directory. `exited` resolves to the exit code. */

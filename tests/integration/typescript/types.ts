@@ -1,5 +1,5 @@
 // Compiled but not run. The compiler fails if a line after @ts-expect-error is accepted.
-import { RaftQueue, type RunningJob } from "raftqueue";
+import { batchHandler, RaftQueue, type RunningJob } from "raftqueue";
 
 interface Jobs {
   resize: { file: string };
@@ -37,6 +37,24 @@ await client.work({
   },
 });
 
+await client.work({
+  queues: ["q"],
+  handlers: {
+    resize: batchHandler(async (jobs) => jobs.map(({ payload }) => payload.file || new Error("no file")), { maxSize: 5 }),
+    count: batchHandler(([job]) => {
+      // @ts-expect-error: the payload is a number
+      job.payload.file;
+      // @ts-expect-error: the payload belongs to another type
+      job.followUp("q", { type: "resize", payload: 1 });
+    }),
+    // @ts-expect-error: a batch handler returns nothing or an array
+    cleanup: batchHandler(async () => "done"),
+  },
+});
+// @ts-expect-error: the handler is for another payload
+await client.work({ queues: ["q"], handlers: { count: batchHandler<Jobs["resize"]>(() => {}) } });
+
 const untyped = new RaftQueue();
 await untyped.enqueue("q", { payload: [1] });
 await untyped.work({ queues: ["q"], handlers: { any: (job) => job.payload.anything } });
+await untyped.work({ queues: ["q"], handlers: { any: batchHandler((jobs) => jobs.map((job) => job.payload.anything)) } });

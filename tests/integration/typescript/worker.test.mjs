@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { JobCancelledError, JobDeadError, RaftQueue, RetryAfterError } from "raftqueue";
 import { aborted, api, client, createToken, gate, jobsIn, jobWhere, startProxy, startWorker } from "./support.mjs";
-import { problem, uniqueName, until } from "./support.mjs";
+import { leaseRequests, problem, uniqueName, until } from "./support.mjs";
 
 /** Enqueues one job into a new queue, and starts a worker whose only handler is `run`. */
 async function runJob(t, run, job = {}, options = {}) {
@@ -42,7 +42,7 @@ describe("handlers", { concurrency: true }, () => {
     assert.equal(JSON.parse(body).releases[0].delayMs, 30_000);
   });
 
-  test("a worker leases no more jobs than it can run, and batches their acks", async (t) => {
+  test("a worker leases no more jobs than it can run at first, and batches their acks", async (t) => {
     const [queue, held, proxy] = [uniqueName(), gate(), await startProxy(t)];
     const jobs = await client.enqueueMany(queue, Array(9).fill({}));
     let started = 0;
@@ -51,7 +51,7 @@ describe("handlers", { concurrency: true }, () => {
     assert.equal((await api("GET", `queues/${queue}`)).counts.leased, 3);
     held.open();
     await Promise.all(jobs.map(({ id }) => client.waitForResult(id)));
-    assert.equal(JSON.parse(proxy.requests.find(({ path }) => path.endsWith("/ack")).body).acks.length, 3);
+    assert.equal(leaseRequests(proxy)[1].finish.acks.length, 3);
   });
 
   test("a worker serves queues of several shards", async (t) => {
@@ -148,7 +148,15 @@ describe("handlers", { concurrency: true }, () => {
     for (const invalid of [{ queues: [] }, { queues: "q" }, { handlers: {} }, { handlers: { a: 1 } }, { concurrency: 0 }]) {
       await assert.rejects(client.work({ ...valid, ...invalid }), /queues|handler|concurrency/);
     }
-    await assert.rejects(client.work({ ...valid, leaseMs: NaN, signal: AbortSignal.abort() }), /leaseMs/);
+    for (const invalid of [
+      { leaseMs: NaN },
+      { maxPrefetch: -1 },
+      { maxPrefetch: 1.5 },
+      { pullAheadMs: -1 },
+      { pullAheadMs: NaN },
+    ]) {
+      await assert.rejects(client.work({ ...valid, ...invalid, signal: AbortSignal.abort() }), RegExp(Object.keys(invalid)[0]));
+    }
     await assert.rejects(client.work({ ...valid, leaseMs: 1 }), { code: "invalid_request" });
   });
 });

@@ -3,7 +3,10 @@ export interface ClientOptions {
   servers?: string | readonly (string | URL)[];
   /** The access token. Default: `RAFTQUEUE_TOKEN`, or the content of the file that `RAFTQUEUE_TOKEN_FILE` names. */
   token?: string;
-  /** Replaces the global `fetch`, for example to trust a private certificate authority. It must not retry requests. */
+  /**
+   * Sends the requests, for example through a proxy or with a private certificate authority. It must not retry them. Default:
+   * `node:http` and `node:https` in Node.js, and the global `fetch` in other runtimes.
+   */
   fetch?: (url: string, init: FetchInit) => Promise<{ status: number; text(): Promise<string> }>;
   /** The timeout of one attempt, in addition to any time that the request asks the server to wait. Default: 15,000. */
   requestTimeoutMs?: number;

@@ -1,3 +1,4 @@
+import type { BatchHandler } from "../worker/batch.js";
 import type { AnyJobs, Job, NewJob } from "./jobs.js";
 
 export interface WorkerOptions<Jobs = AnyJobs> {
@@ -8,8 +9,18 @@ export interface WorkerOptions<Jobs = AnyJobs> {
    * there is exactly one handler.
    */
   handlers: Handlers<Jobs>;
-  /** The maximum number of jobs that run at the same time. Default: 10. */
+  /**
+   * The maximum number of jobs that run at the same time, including each job of a batch. Default: 10, or the largest `maxSize` of
+   * a batch handler if that is more.
+   */
   concurrency?: number;
+  /**
+   * The maximum number of leased jobs that wait for a slot. The worker prefetches only as many as it expects to start within
+   * 50 ms, and releases those that wait for 100 ms. A crash costs each waiting job an attempt. 0 turns prefetch off. Default: 200.
+   */
+  maxPrefetch?: number;
+  /** If no job is due, the worker runs jobs that are scheduled within this time, so they run up to that much early. Default: 0. */
+  pullAheadMs?: number;
   /** The lease duration. The worker extends a lease after a third of it. Default: the queue's setting. */
   leaseMs?: number;
   /** The name that is recorded in each job's attempts. Default: the host name and the process id. */
@@ -29,10 +40,22 @@ export interface Logger {
   error(message: string): void;
 }
 
-export type Handlers<Jobs = AnyJobs> = { [Type in keyof Jobs]?: Handler<Jobs[Type], Jobs> };
+export type Handlers<Jobs = AnyJobs> = { [Type in keyof Jobs]?: Handler<Jobs[Type], Jobs> | BatchHandler<Jobs[Type], Jobs> };
 
 /** Runs a job. The value that it returns or resolves to is stored as the job's result, and an exception fails the attempt. */
 export type Handler<Payload = any, Jobs = any> = (job: RunningJob<Payload, Jobs>) => unknown;
+
+/** Runs several jobs. It returns nothing if all succeed, or one entry per job: an `Error` that fails the job, or its result. */
+export type BatchFunction<Payload = any, Jobs = any> = (
+  jobs: readonly RunningJob<Payload, Jobs>[],
+) => void | readonly unknown[] | PromiseLike<void | readonly unknown[]>;
+
+export interface BatchOptions {
+  /** The maximum number of jobs in one call. Default: 100. */
+  maxSize?: number;
+  /** How long the first job of a batch waits for more jobs. Default: 1,000. */
+  maxWaitMs?: number;
+}
 
 /** The job that a handler is running. Its functions can be destructured. */
 export interface RunningJob<Payload = any, Jobs = any> extends Omit<Job<Payload>, "lease"> {

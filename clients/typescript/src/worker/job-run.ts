@@ -33,10 +33,11 @@ export class JobRun {
   #nextRun: object | undefined;
   #isCancelRequested = false;
 
-  constructor(worker: WorkerContext, job: LeasedJob) {
+  /** `grantedAt` is the `performance.now()` at which the grant arrived. */
+  constructor(worker: WorkerContext, job: LeasedJob, grantedAt: number) {
     this.#worker = worker;
     this.#job = job;
-    this.#keeper = new LeaseKeeper(worker, job, (code) => this.#abort(code));
+    this.#keeper = new LeaseKeeper(worker, job, grantedAt, (code) => this.#abort(code));
   }
 
   /** Returns the job without running it and without using an attempt. */
@@ -44,7 +45,8 @@ export class JobRun {
     return this.#report({ verb: "release", fields });
   }
 
-  async run(handler: Handler): Promise<void> {
+  /** Runs the handler and reports its outcome. In between, it calls `onEnded`. */
+  async run(handler: Handler, onEnded: () => void): Promise<void> {
     this.#cleanups.push(onAbort(this.#worker.aborting, () => this.#abort("shutdown")));
     this.#keeper.start();
     let outcome = SHUTDOWN;
@@ -52,6 +54,7 @@ export class JobRun {
       outcome = await Promise.race([this.#handle(handler), this.#abandoned.promise]);
     } finally {
       for (const cleanup of this.#cleanups) cleanup();
+      onEnded();
       await this.#keeper.stop(outcome.verb === "release");
     }
     if (!this.#keeper.isLost) await this.#report(outcome);
@@ -108,9 +111,9 @@ export class JobRun {
   #failure(error: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
     const { attempt, maxAttempts } = this.#job;
     if (!this.#keeper.isLost) {
-      const isFinal = fields.dead || attempt >= maxAttempts;
-      const message = `${this.#name} failed ${isFinal ? "permanently " : ""}in attempt ${attempt} of ${maxAttempts}: ${error}`;
-      this.#worker.logger[isFinal ? "error" : "warn"](message);
+      const isLast = fields.dead || attempt >= maxAttempts;
+      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt} of ${maxAttempts}: ${error}`;
+      this.#worker.logger[isLast ? "error" : "warn"](message);
     }
     return { verb: "nack", fields: { error: truncate(error, MAX_ERROR_BYTES), ...fields } };
   }
@@ -129,19 +132,24 @@ export class JobRun {
 
   /** Giving up would waste completed work, so an outcome is repeated for as long as it can still count. */
   async #send({ verb, fields }: Outcome): Promise<LeaseResult> {
-    const { leases, deadline } = this.#worker;
+    const { leases, outbox, deadline } = this.#worker;
     const item = {
       ...fields,
       token: this.#job.lease.token,
       logs: verb === "release" ? undefined : this.#keeper.logs.finalBatch(),
     };
+    const carried = verb === "release" ? undefined : await outbox.add(verb, JSON.stringify(item));
+    if (carried && isFinal(carried)) return carried;
     for (let round = 0; ; round++) {
       const result = await leases.send(verb, item, deadline);
-      const isUnresolved = result.status === "unknown" || result.status === "not_applied";
-      if (!isUnresolved || deadline.aborted || this.#keeper.isAbandoned) return result;
+      if (isFinal(result) || deadline.aborted || this.#keeper.isAbandoned) return result;
       await sleep(backoffMs(round, 100, 2_000), deadline);
     }
   }
+}
+
+function isFinal({ status }: LeaseResult): boolean {
+  return status !== "unknown" && status !== "not_applied";
 }
 
 function snapshotResult(result: unknown): unknown {

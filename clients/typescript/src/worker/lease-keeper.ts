@@ -31,13 +31,18 @@ export class LeaseKeeper {
   #cancelTimer: (() => void) | undefined;
   #checking: Promise<void> | undefined;
 
-  constructor(worker: WorkerContext, job: LeasedJob, abortHandler: (code: "cancelled" | "lease_lost") => void) {
+  constructor(
+    worker: WorkerContext,
+    job: LeasedJob,
+    grantedAt: number,
+    abortHandler: (code: "cancelled" | "lease_lost") => void,
+  ) {
     this.#worker = worker;
     this.#job = job;
     this.#abortHandler = abortHandler;
     // The remaining time of a grant that was delivered again may be almost nothing, which is no duration to extend by.
     this.#leaseMs = worker.leaseMs ?? Math.max(job.lease.remainingMs, 1_000);
-    this.#expiresAt = performance.now() + job.lease.remainingMs;
+    this.#expiresAt = grantedAt + job.lease.remainingMs;
   }
 
   /** Whether the lease has expired and no node has responded for a further lease duration, so the job may run elsewhere. */

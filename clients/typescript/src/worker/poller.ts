@@ -2,52 +2,87 @@ import { backoffMs, sleep } from "../async.js";
 import { RequestError } from "../errors.js";
 import { isRejection, type ApiRequest, type Transport } from "../transport.js";
 import type { Logger, WorkerOptions } from "../types/worker.js";
-import { URGENT_TIMEOUT_MS, type LeasedJob } from "./leases.js";
+import { URGENT_TIMEOUT_MS, type LeasedJob, type LeaseResult } from "./leases.js";
+import type { Finish } from "./outbox.js";
 
-const MAX_JOBS = 1_000;
+/** The limit of `maxJobs` and `prefetch` together. */
+export const MAX_JOBS = 1_000;
 const WAIT_MS = 10_000;
 
 /** A request without a key cannot be repeated to learn what it was granted, so it is short, and a shutdown waits for it. */
 const UNKEYED_WAIT_MS = 1_000;
 
+/** How long the worker does not prefetch after a node of an older release has rejected the option. */
+const PREFETCH_PAUSE_MS = 60_000;
+
 interface PollerOptions {
   transport: Transport;
   logger: Logger;
-  request: Pick<WorkerOptions, "queues" | "leaseMs"> & { worker: string };
+  request: Pick<WorkerOptions, "queues" | "leaseMs" | "pullAheadMs"> & { worker: string };
   /** Aborted when the worker stops leasing. */
   stopping: AbortSignal;
   /** Aborted when a stopping worker gives up its last requests. */
   deadline: AbortSignal;
 }
 
+/** The fields that differ between a worker's lease requests. They must not change under one idempotency key. */
+export interface Demand {
+  maxJobs: number;
+  prefetch?: number;
+  finish?: Finish;
+}
+
+export interface LeaseResponse {
+  jobs: LeasedJob[];
+  results?: LeaseResult[];
+  retryAfterMs?: number;
+}
+
 /** Sends a worker's lease requests, one at a time. */
 export class Poller {
   readonly #options: PollerOptions;
   #spansShards = false;
+  #prefetchResumesAt: number;
 
   constructor(options: PollerOptions) {
     this.#options = options;
+    const isWeighted = options.request.queues.some((queue) => typeof queue !== "string");
+    this.#prefetchResumesAt = isWeighted ? Infinity : 0;
+  }
+
+  /** Whether the cluster is expected to accept a request with `prefetch`. */
+  get mayPrefetch(): boolean {
+    return performance.now() >= this.#prefetchResumesAt;
   }
 
   /**
-   * Waits for up to `maxJobs` jobs, and outlasts outages. If the worker stops meanwhile, it returns what the request had already
-   * been granted, which the caller must release. Throws if the cluster refuses the worker.
+   * Waits for jobs, unless the request carries outcomes, and outlasts outages. If the worker stops meanwhile, it returns what the
+   * request had already been granted, which the caller must release. Throws if the cluster refuses the worker.
    */
-  async lease(maxJobs: number): Promise<LeasedJob[]> {
-    const { logger, request, stopping, deadline } = this.#options;
+  async lease(demand: Demand): Promise<LeasedJob[]> {
+    const { logger, request, stopping } = this.#options;
     // All retries have the same key, so that a grant whose response was lost is delivered again.
     const key = crypto.randomUUID();
     let mayHaveGrant = false;
-    const onAmbiguous = () => (mayHaveGrant = true);
+    const onFailedAttempt = (isAmbiguous: boolean) => {
+      mayHaveGrant ||= isAmbiguous;
+      // Outcomes do not wait for the retries, because an overloaded node rejects lease requests but still accepts outcomes.
+      demand.finish?.settle();
+    };
     for (let failures = 0; !stopping.aborted;) {
       try {
-        return this.#spansShards
-          ? await this.#send(maxJobs, { waitMs: UNKEYED_WAIT_MS, signal: deadline })
-          : await this.#send(maxJobs, { waitMs: WAIT_MS, signal: stopping, idempotencyKey: key, onAmbiguous });
+        return await this.#poll(demand, key, onFailedAttempt);
       } catch (error) {
+        demand.finish?.settle();
         if (stopping.aborted) break;
         if (!(error instanceof RequestError)) throw error;
-        if (!this.#spansShards && request.queues.length > 1 && error.errors.some(({ pointer }) => pointer === "/queues")) {
+        const rejects = (field: string) => error.errors.some(({ pointer }) => pointer === field);
+        if (rejects("/prefetch")) this.#prefetchResumesAt = performance.now() + PREFETCH_PAUSE_MS;
+        // One outcome can cause any final response, including a 429 for a follow-up job and a proxy's 413.
+        const { status = 0 } = error;
+        const isFinal = (status >= 400 && status < 500) || status === 501;
+        if (isFinal && (demand.finish || demand.prefetch)) return this.lease({ maxJobs: demand.maxJobs });
+        if (!this.#spansShards && request.queues.length > 1 && rejects("/queues")) {
           // The server rejects an idempotency key if the queues belong to different shards.
           this.#spansShards = true;
           continue;
@@ -57,24 +92,36 @@ export class Poller {
         await sleep(Math.max(backoffMs(failures++, 500, 5_000), error.retryAfterMs ?? 0), stopping);
       }
     }
-    return mayHaveGrant && !this.#spansShards ? this.#recoverGrant(maxJobs, key) : [];
+    return mayHaveGrant && !this.#spansShards ? this.#recoverGrant(demand, key) : [];
   }
 
-  async #recoverGrant(maxJobs: number, idempotencyKey: string): Promise<LeasedJob[]> {
+  async #poll(demand: Demand, idempotencyKey: string, onFailedAttempt: ApiRequest["onFailedAttempt"]): Promise<LeasedJob[]> {
+    const { stopping, deadline } = this.#options;
+    // The results of the outcomes arrive with the response, so a request that carries any does not wait.
+    const waitMs = demand.finish ? 0 : this.#spansShards ? UNKEYED_WAIT_MS : WAIT_MS;
+    const options = this.#spansShards ? { signal: deadline } : { signal: stopping, idempotencyKey };
+    const { jobs, results, retryAfterMs } = await this.#send(demand, { ...options, waitMs, onFailedAttempt });
+    demand.finish?.settle(results);
+    if (retryAfterMs && jobs.length === 0) await sleep(retryAfterMs, stopping);
+    return jobs;
+  }
+
+  async #recoverGrant(demand: Demand, idempotencyKey: string): Promise<LeasedJob[]> {
     const { logger, deadline } = this.#options;
     try {
-      return await this.#send(maxJobs, { waitMs: 0, timeoutMs: URGENT_TIMEOUT_MS, signal: deadline, idempotencyKey });
+      return (await this.#send(demand, { waitMs: 0, timeoutMs: URGENT_TIMEOUT_MS, signal: deadline, idempotencyKey })).jobs;
     } catch (error) {
-      // A request for queues of several shards cannot have been granted anything under a key.
+      // An invalid request, such as one for queues of several shards, cannot have been granted anything.
       if (error instanceof RequestError && error.code === "invalid_request") return [];
       logger.warn(`If the last lease request was granted jobs, they run again after their leases expire: ${error}`);
       return [];
     }
   }
 
-  async #send(maxJobs: number, options: Omit<ApiRequest, "method" | "path">): Promise<LeasedJob[]> {
+  #send({ maxJobs, prefetch, finish }: Demand, options: Omit<ApiRequest, "method" | "path">): Promise<LeaseResponse> {
     const { transport, request } = this.#options;
-    const body = JSON.stringify({ ...request, maxJobs: Math.min(maxJobs, MAX_JOBS), waitMs: options.waitMs });
-    return (await transport.send<{ jobs: LeasedJob[] }>({ method: "POST", path: "v1/leases", body, ...options })).jobs;
+    const json = JSON.stringify({ ...request, maxJobs, prefetch: prefetch || undefined, waitMs: options.waitMs });
+    const body = finish ? `${json.slice(0, -1)},"finish":${finish.json}}` : json;
+    return transport.send({ method: "POST", path: "v1/leases", body, ...options });
   }
 }

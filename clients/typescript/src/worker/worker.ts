@@ -1,46 +1,68 @@
-import { after, deferred, nextTurn, onAbort } from "../async.js";
-import { defaultWorkerName, requireAtLeast } from "../settings.js";
+import { after, deferred, onAbort, onNextTurn } from "../async.js";
+import { defaultWorkerName, requireAtLeast, requireInteger } from "../settings.js";
 import type { Transport } from "../transport.js";
-import type { Handler, WorkerOptions } from "../types/worker.js";
+import type { WorkerOptions } from "../types/worker.js";
 import { requireFinite } from "../wire.js";
 import type { WorkerContext } from "./context.js";
+import { HandlerTable } from "./handlers.js";
 import { JobRun } from "./job-run.js";
 import { LeaseOperations, type LeasedJob } from "./leases.js";
-import { Poller } from "./poller.js";
+import { Outbox } from "./outbox.js";
+import { MAX_JOBS, Poller, type Demand } from "./poller.js";
+import { Prefetch } from "./prefetch.js";
 import { onTermination } from "./signals.js";
 
 /** How long the last requests may take after the grace period. */
 const DEADLINE_AFTER_MS = 9_000;
 
-/** Leases jobs while it has free slots, and runs them. A job occupies its slot until its outcome has been reported. */
+/** How long the worker keeps starting waiting jobs before it lets the event loop run timers and I/O. */
+const TIME_SLICE_MS = 2;
+
+const BUSY_REASON = "The worker prefetched the job, but its handlers were busy.";
+
+/** Leases jobs while it has free slots, and runs them. Every event that may allow a next step calls `#wake`. */
 export class Worker {
   readonly #options: WorkerOptions;
-  readonly #handlers: Map<string, Handler>;
+  readonly #handlers: HandlerTable;
   readonly #concurrency: number;
+  readonly #maxPrefetch: number;
   readonly #gracePeriodMs: number;
   readonly #context: WorkerContext;
   readonly #poller: Poller;
-  readonly #running = new Set<Promise<void>>();
-  readonly #unknownTypes = new Set<string | undefined>();
+  readonly #prefetch: Prefetch;
+  readonly #outbox = new Outbox(() => this.#wake());
   readonly #stopping = new AbortController();
   readonly #aborting = new AbortController();
   readonly #deadline = new AbortController();
+  readonly #stopped = deferred();
   readonly #cleanups: (() => void)[] = [];
-  #wake = () => {};
+  /** The jobs whose handler is running. */
+  #running = 0;
+  /** The jobs that are running, or whose outcome or release is not resolved. */
+  #unresolved = 0;
+  /** The lease request in flight. */
+  #demand: Demand | undefined;
+  /** The `performance.now()` of the last lease response, and whether it had prefetched jobs. */
+  #grantedAt = 0;
+  #hasPrefetched = false;
+  #sliceEndsAt = 0;
+  #isAwake = false;
   #failure: { error: unknown } | undefined;
 
   constructor(transport: Transport, options: WorkerOptions) {
-    const { queues, leaseMs, name = defaultWorkerName(), logger = console, concurrency = 10 } = options;
+    const { queues, leaseMs, pullAheadMs, name = defaultWorkerName(), logger = console } = options;
     if (!Array.isArray(queues) || queues.length === 0) throw new TypeError("queues must be an array with at least one queue.");
-    if (!Number.isInteger(concurrency)) throw new RangeError(`concurrency must be an integer, but is ${concurrency}.`);
     requireFinite({ leaseMs });
+    if (pullAheadMs !== undefined) requireInteger("pullAheadMs", pullAheadMs, 0);
     this.#options = options;
-    this.#handlers = readHandlers(options.handlers);
-    this.#concurrency = requireAtLeast("concurrency", concurrency, 1);
+    this.#handlers = new HandlerTable(options.handlers, logger, this.#stopping.signal);
+    this.#concurrency = resolveConcurrency(options.concurrency, this.#handlers.maxBatchSize);
+    this.#maxPrefetch = requireInteger("maxPrefetch", options.maxPrefetch ?? 200, 0);
     this.#gracePeriodMs = requireAtLeast("gracePeriodMs", options.gracePeriodMs ?? 20_000, 0);
     this.#context = {
       transport,
       leases: new LeaseOperations(transport),
+      outbox: this.#outbox,
       logger,
       leaseMs,
       stopping: this.#stopping.signal,
@@ -51,58 +73,109 @@ export class Worker {
         this.#stopLeasing();
       },
     };
-    this.#poller = new Poller({ ...this.#context, request: { queues, leaseMs, worker: name } });
+    this.#poller = new Poller({ ...this.#context, request: { queues, leaseMs, pullAheadMs, worker: name } });
+    this.#prefetch = new Prefetch({
+      concurrency: this.#concurrency,
+      maxPrefetch: this.#maxPrefetch,
+      onOverdue: (jobs) => jobs.forEach((job) => this.#track(job, (run) => run.release({ reason: BUSY_REASON }))),
+    });
   }
 
   async run(): Promise<void> {
     this.#cleanups.push(onAbort(this.#options.signal, () => this.#shutDown()));
     if (this.#options.handleSignals ?? true) this.#handleSignals();
-    await this.#leaseJobs().catch(this.#context.fail);
-    await Promise.all(this.#running);
+    this.#advance();
+    await this.#stopped.promise;
     for (const cleanup of this.#cleanups) cleanup();
     if (this.#failure) throw this.#failure.error;
   }
 
-  async #leaseJobs(): Promise<void> {
-    while (!this.#stopping.signal.aborted) {
-      const free = this.#concurrency - this.#running.size;
-      if (free > 0) {
-        for (const job of await this.#poller.lease(free)) this.#start(job);
-      } else {
-        const { promise, resolve } = deferred();
-        this.#wake = resolve;
-        await promise;
-        await nextTurn(); // The jobs whose outcomes shared a request free their slots together.
-      }
+  /** The step waits for the next turn of the event loop, so that the jobs that end together share a request. */
+  #wake(): void {
+    if (this.#isAwake) return;
+    this.#isAwake = true;
+    onNextTurn(() => {
+      this.#isAwake = false;
+      this.#advance();
+    });
+  }
+
+  #advance(): void {
+    this.#sliceEndsAt = performance.now() + TIME_SLICE_MS;
+    this.#startWaitingJobs();
+    const isStopping = this.#stopping.signal.aborted;
+    if (!isStopping && !this.#demand && this.#prefetch.isEmpty) this.#leaseForFreeSlots();
+    // After a response with prefetched jobs, the next request is likely to follow soon, unless a long poll is in its way.
+    const isLongPolling = this.#demand && !this.#demand.finish;
+    if (isStopping || isLongPolling || !this.#hasPrefetched) this.#outbox.flush();
+    if (isStopping && !this.#demand && this.#unresolved === 0) this.#stopped.resolve();
+  }
+
+  /** Unconfirmed outcomes occupy slots, so that the worker does not keep taking jobs while it cannot finish them. */
+  #leaseForFreeSlots(): void {
+    const limit = this.#poller.mayPrefetch ? this.#prefetch.limit : 0;
+    const unconfirmed = this.#unresolved - this.#running - this.#outbox.size;
+    const free = this.#concurrency - this.#running - Math.max(0, unconfirmed - (limit > 0 ? this.#maxPrefetch : 0));
+    if (free <= 0) return;
+    const maxJobs = Math.min(free, MAX_JOBS);
+    this.#demand = { maxJobs, prefetch: Math.min(limit, MAX_JOBS - maxJobs), finish: this.#outbox.take() };
+    void this.#poller
+      .lease(this.#demand)
+      .then((jobs) => this.#accept(jobs, maxJobs))
+      .catch(this.#context.fail)
+      .finally(() => {
+        this.#demand = undefined;
+        this.#wake();
+      });
+  }
+
+  /** Only the jobs after the first `maxJobs` may wait. The others can have a timeout or hold a permit. */
+  #accept(jobs: LeasedJob[], maxJobs: number): void {
+    this.#grantedAt = performance.now();
+    this.#sliceEndsAt = this.#grantedAt + TIME_SLICE_MS;
+    this.#hasPrefetched = jobs.length > maxJobs;
+    if (!this.#stopping.signal.aborted) this.#prefetch.hold(jobs.splice(maxJobs), this.#grantedAt);
+    for (const job of jobs) this.#start(job);
+    this.#startWaitingJobs();
+  }
+
+  #startWaitingJobs(): void {
+    while (this.#running < this.#concurrency && !this.#prefetch.isEmpty) {
+      const now = performance.now();
+      if (now >= this.#sliceEndsAt) return this.#wake();
+      const job = this.#prefetch.next(now);
+      if (job) this.#start(job);
     }
   }
 
   #start(job: LeasedJob): void {
-    const running = this.#dispatch(job)
-      .catch(this.#context.fail)
-      .finally(() => {
-        this.#running.delete(running);
+    if (this.#stopping.signal.aborted) return this.#track(job, (run) => run.release());
+    const handler = this.#handlers.find(job);
+    if (!handler) return this.#track(job, (run) => run.release(this.#handlers.decline(job)));
+    const startedAt = performance.now();
+    this.#running++;
+    this.#track(job, (run) =>
+      run.run(handler, () => {
+        this.#running--;
+        this.#prefetch.recordHandler(performance.now() - startedAt);
+        this.#startWaitingJobs();
         this.#wake();
-      });
-    this.#running.add(running);
+      }),
+    );
   }
 
-  async #dispatch(job: LeasedJob): Promise<void> {
-    const run = new JobRun(this.#context, job);
-    if (this.#stopping.signal.aborted) return run.release();
-    const handlers = this.#handlers;
-    const handler = job.type !== undefined ? handlers.get(job.type) : handlers.size === 1 ? [...handlers.values()][0] : undefined;
-    if (handler) return run.run(handler);
-
-    const kind = job.type === undefined ? "without a type" : `of type ${job.type}`;
-    if (!this.#unknownTypes.has(job.type)) {
-      this.#unknownTypes.add(job.type);
-      this.#context.logger.warn(
-        `Queue ${job.queue} has jobs ${kind}, but this worker has no handler for them, so they are released for other workers. ` +
-          `Handled types: ${[...handlers.keys()].join(", ")}`,
-      );
-    }
-    return run.release({ reason: `The worker has no handler for jobs ${kind}.`, delayMs: releaseDelayMs(job) });
+  /** Counts a job of the last response as unresolved until `action` has ended. */
+  #track(job: LeasedJob, action: (run: JobRun) => Promise<void>): void {
+    this.#unresolved++;
+    void (async () => {
+      try {
+        await action(new JobRun(this.#context, job, this.#grantedAt));
+      } catch (error) {
+        this.#context.fail(error);
+      }
+      this.#unresolved--;
+      this.#wake();
+    })();
   }
 
   #handleSignals(): void {
@@ -112,6 +185,7 @@ export class Worker {
 
   #stopLeasing(): void {
     this.#stopping.abort();
+    for (const job of this.#prefetch.clear()) this.#track(job, (run) => run.release());
     this.#wake();
   }
 
@@ -126,21 +200,9 @@ export class Worker {
   }
 }
 
-/** A map has no inherited entries, so a job of type `constructor` finds no handler in it. */
-function readHandlers(handlers: WorkerOptions["handlers"]): Map<string, Handler> {
-  const map = new Map<string, Handler>();
-  for (const [type, handler] of Object.entries(handlers ?? {})) {
-    if (typeof handler !== "function") throw new TypeError(`The handler for jobs of type ${type} is not a function.`);
-    map.set(type, handler.bind(handlers));
-  }
-  if (map.size === 0) throw new TypeError("handlers must be an object with a function for at least one job type.");
-  return map;
-}
-
-/** Returns half the time since the job was first released, between a second and five minutes, so that the delay grows. */
-function releaseDelayMs({ attempts = [] }: LeasedJob): number {
-  const lastRun = attempts.findLastIndex(({ outcome }) => outcome !== "released" && outcome !== "running");
-  const starts = attempts.slice(lastRun + 1).map(({ startedAt }) => Date.parse(startedAt));
-  const elapsedMs = (starts.at(-1) ?? 0) - (starts[0] ?? 0);
-  return Math.min(Math.max(Math.round(elapsedMs / 2), 1_000), 300_000);
+/** Each job of a batch occupies a slot, so a batch could never fill with fewer slots than its size. */
+function resolveConcurrency(concurrency: number | undefined, maxBatchSize: number): number {
+  concurrency = requireInteger("concurrency", concurrency ?? Math.max(10, maxBatchSize), 1);
+  if (concurrency >= maxBatchSize) return concurrency;
+  throw new RangeError(`concurrency counts jobs, so it must be at least the maxSize of ${maxBatchSize}, but is ${concurrency}.`);
 }

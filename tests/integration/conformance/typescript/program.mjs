@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { closeSync, existsSync, open, openSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { OutcomeUnknownError, PermanentError, RaftQueue, RequestError, RetryAfterError } from "raftqueue";
+import { batchHandler, OutcomeUnknownError, PermanentError, RaftQueue, RequestError, RetryAfterError } from "raftqueue";
 
 const emit = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
 
@@ -36,11 +36,13 @@ function starve({ id, payload }) {
 
 async function handle(handler, job) {
   const { id, fence, payload } = job;
-  emit("started", { id, handler, fence });
+  emit("started", { id, handler, fence, at: Date.now() });
   if (payload.progress) job.setProgress(payload.progress);
   if (payload.log) job.log(payload.log);
-  const freeThreads = payload.starve && starve(job);
+  let freeThreads;
   try {
+    if (payload.sleepMs) await sleep(payload.sleepMs, undefined, { signal: job.signal });
+    if (payload.starve) freeThreads = starve(job);
     while (payload.gate && !existsSync(payload.gate)) await sleep(50, undefined, { signal: job.signal });
   } catch (error) {
     emit("cancelled", { id });
@@ -52,6 +54,7 @@ async function handle(handler, job) {
   for (const queue of payload.then ?? []) job.followUp(queue, { payload: { name: payload.name, fence } });
   switch (payload.outcome) {
     case "throw":
+    case "throwAll":
       throw new Error("failed on purpose");
     case "dead":
       throw new PermanentError("failed on purpose");
@@ -64,14 +67,32 @@ async function handle(handler, job) {
   }
 }
 
-async function work(queues, types, concurrency, leaseMs, graceMs) {
+async function handleBatch(jobs) {
+  emit("batch", { ids: jobs.map(({ id }) => id) });
+  const outcomes = [];
+  for (const job of jobs) {
+    try {
+      outcomes.push(await handle("task", job));
+    } catch (error) {
+      if (job.payload.outcome === "throwAll") throw error;
+      outcomes.push(error);
+    }
+  }
+  return outcomes;
+}
+
+async function work(queues, types, concurrency, leaseMs, graceMs, options = "{}") {
+  const { maxPrefetch, pullAheadMs, batch } = JSON.parse(options);
+  const handlerOf = (type) => (batch && type === "task" ? batchHandler(handleBatch, batch) : (job) => handle(type, job));
   try {
     await new RaftQueue().work({
       queues: queues.split(","),
-      handlers: Object.fromEntries(types.split(",").map((type) => [type, (job) => handle(type, job)])),
+      handlers: Object.fromEntries(types.split(",").map((type) => [type, handlerOf(type)])),
       concurrency: Number(concurrency),
       leaseMs: Number(leaseMs),
       gracePeriodMs: Number(graceMs),
+      maxPrefetch,
+      pullAheadMs,
     });
   } catch (error) {
     emit("error", { code: error.code });
@@ -83,4 +104,4 @@ async function work(queues, types, concurrency, leaseMs, graceMs) {
 const [command, ...args] = process.argv.slice(2);
 if (command === "produce") await produce(...args);
 else if (command === "work") await work(...args);
-else throw new Error("Usage: produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS");
+else throw new Error("Usage: produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS [OPTIONS]");

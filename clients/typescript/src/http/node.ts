@@ -1,0 +1,91 @@
+import type { Agent, ClientRequest, IncomingMessage, RequestOptions } from "node:http";
+import { after, onAbort, timeoutError } from "../async.js";
+import { failedToConnect, type Exchange, type HttpRequest, type HttpResult } from "./exchange.js";
+
+/** Shorter than the idle timeouts of common servers and proxies, so that a request rarely meets a connection that is closing. */
+const IDLE_TIMEOUT_MS = 4_000;
+const CONNECT_TIMEOUT_MS = 10_000;
+
+interface Endpoint {
+  send(options: RequestOptions): ClientRequest;
+  agent: Agent;
+  hostname: string;
+  url: URL;
+}
+
+/** All clients share their connections. An agent unreferences idle sockets, so they do not keep the process alive. */
+const agents: Record<string, Agent> = {};
+
+/**
+ * Returns an exchange that uses `node:http` and `node:https`, which need much less CPU time than the `fetch` of Node.js. Returns
+ * `undefined` in other runtimes, also in those that emulate these modules on top of their own `fetch`.
+ */
+export function nodeExchange(servers: readonly string[]): Exchange | undefined {
+  const { userAgent = "Node.js" } = (globalThis as { navigator?: { userAgent?: string } }).navigator ?? {};
+  if (!globalThis.process?.getBuiltinModule || !userAgent.startsWith("Node.js")) return undefined;
+  const endpoints = new Map(servers.map((server) => [server, toEndpoint(new URL(server))]));
+  return (request) => exchange(endpoints.get(request.server)!, request);
+}
+
+function toEndpoint(url: URL): Endpoint {
+  // Bundlers do not resolve these calls, unlike imports.
+  const http = url.protocol === "https:" ? process.getBuiltinModule("node:https") : process.getBuiltinModule("node:http");
+  const agent = (agents[url.protocol] ??= new http.Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS }));
+  return { send: (options) => http.request(options), agent, hostname: url.hostname.replace(/^\[|\]$/g, ""), url };
+}
+
+function exchange({ send, agent, hostname, url }: Endpoint, request: HttpRequest): Promise<HttpResult> {
+  const { method, headers, body, signal } = request;
+  return new Promise((resolve) => {
+    const outgoing = send({ agent, hostname, port: url.port, method, path: url.pathname + request.path, headers });
+    // A failure on a reused connection is ambiguous: a connection that the server had closed before the request looks the same
+    // as one that broke after the server had applied it.
+    let isConnected = outgoing.reusedSocket;
+    let isSettled = false;
+    const cleanups: (() => void)[] = [];
+
+    function settle(result: HttpResult): void {
+      isSettled = true;
+      for (const cleanup of cleanups) cleanup();
+      resolve(result);
+    }
+
+    function fail(error: unknown, mayBeSent = isConnected): void {
+      if (isSettled) return;
+      settle({ error, mayBeSent });
+      outgoing.destroy();
+    }
+
+    if (!isConnected) {
+      const cancel = after(CONNECT_TIMEOUT_MS, () => fail(new Error("The connection attempt timed out.")));
+      cleanups.push(cancel);
+      onConnected(outgoing, url, () => {
+        isConnected = true;
+        cancel();
+      });
+    }
+    outgoing.on("error", (error) => fail(error, isConnected && !failedToConnect(error)));
+    outgoing.on("response", (incoming) => read(incoming, settle, fail));
+    outgoing.end(body);
+    cleanups.push(after(request.timeoutMs, () => fail(timeoutError())));
+    if (signal) cleanups.push(onAbort(signal, () => fail(signal.reason)));
+  });
+}
+
+/** Calls `callback` as soon as the request can leave this process. */
+function onConnected(outgoing: ClientRequest, url: URL, callback: () => void): void {
+  outgoing.once("socket", (socket) => {
+    if (socket.connecting) socket.once(url.protocol === "https:" ? "secureConnect" : "connect", callback);
+    else callback();
+  });
+}
+
+function read(incoming: IncomingMessage, onEnd: (result: HttpResult) => void, onError: (error: Error) => void): void {
+  const chunks: Buffer[] = [];
+  incoming.on("data", (chunk: Buffer) => chunks.push(chunk));
+  incoming.on("error", onError);
+  incoming.on("end", () => {
+    const bytes = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
+    onEnd({ status: incoming.statusCode!, text: bytes.toString() });
+  });
+}

@@ -1,0 +1,91 @@
+import { after, onAbort } from "../async.js";
+import { requireAtLeast, requireInteger } from "../settings.js";
+import type { BatchFunction, BatchOptions, RunningJob } from "../types/worker.js";
+
+/** A handler that runs several jobs in one call. Create it with `batchHandler`. */
+export class BatchHandler<Payload = any, Jobs = any> {
+  readonly maxSize: number;
+  readonly maxWaitMs: number;
+  readonly #handle: BatchFunction<Payload, Jobs>;
+
+  constructor(handle: BatchFunction<Payload, Jobs>, { maxSize = 100, maxWaitMs = 1_000 }: BatchOptions) {
+    if (typeof handle !== "function") throw new TypeError("The first argument of batchHandler is not a function.");
+    this.#handle = handle;
+    this.maxSize = requireInteger("maxSize", maxSize, 1);
+    this.maxWaitMs = requireAtLeast("maxWaitMs", maxWaitMs, 0);
+  }
+
+  /** Calls the function, and returns one entry per job: its result, or the error that fails it. */
+  readonly run = async (jobs: readonly RunningJob<Payload, Jobs>[]): Promise<readonly unknown[]> => {
+    // Outcomes are matched by position, so the function must not reorder the jobs.
+    const outcomes: unknown = await this.#handle.call(undefined, Object.freeze([...jobs]));
+    if (outcomes === undefined) return jobs.map(() => undefined);
+    if (Array.isArray(outcomes) && outcomes.length === jobs.length) return outcomes;
+    const actual = Array.isArray(outcomes) ? `an array of length ${outcomes.length}` : "another value";
+    throw new TypeError(`A batch handler must return nothing or an array of length ${jobs.length}, but returned ${actual}.`);
+  };
+}
+
+/**
+ * Creates a handler that receives up to `maxSize` jobs in one call. If `handle` returns nothing, all jobs succeed. It can also
+ * return an array with one entry per job, in which an `Error` fails that job and any other value is its result. If it throws, all
+ * jobs of the call fail.
+ */
+export function batchHandler<Payload = any, Jobs = any>(
+  handle: BatchFunction<Payload, Jobs>,
+  options: BatchOptions = {},
+): BatchHandler<Payload, Jobs> {
+  return new BatchHandler(handle, options);
+}
+
+interface Member {
+  job: RunningJob;
+  resolve(result: unknown): void;
+  reject(error: unknown): void;
+  unsubscribe(): void;
+}
+
+/** The jobs of one worker that wait for the next call of a batch handler. Each keeps its own slot, lease and outcome. */
+export class OpenBatch {
+  readonly #handler: BatchHandler;
+  readonly #members = new Set<Member>();
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(handler: BatchHandler, stopping: AbortSignal) {
+    this.#handler = handler;
+    onAbort(stopping, () => void this.#call());
+  }
+
+  /** Acts as the handler of one job. The job leaves the batch if its signal is aborted before the call. */
+  readonly join = (job: RunningJob): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      const unsubscribe = onAbort(job.signal, () => {
+        this.#members.delete(member);
+        if (this.#members.size === 0) this.#cancelTimer?.();
+        reject(job.signal.reason);
+      });
+      const member = { job, resolve, reject, unsubscribe };
+      this.#members.add(member);
+      if (this.#members.size === this.#handler.maxSize) void this.#call();
+      else if (this.#members.size === 1) this.#cancelTimer = after(this.#handler.maxWaitMs, () => void this.#call());
+    });
+
+  async #call(): Promise<void> {
+    const members = [...this.#members];
+    if (members.length === 0) return;
+    this.#members.clear();
+    this.#cancelTimer?.();
+    for (const member of members) member.unsubscribe();
+    try {
+      const outcomes = await this.#handler.run(members.map(({ job }) => job));
+      members.forEach(({ resolve, reject }, i) => (isError(outcomes[i]) ? reject : resolve)(outcomes[i]));
+    } catch (error) {
+      for (const { reject } of members) reject(error);
+    }
+  }
+}
+
+/** `instanceof` misses the errors of another realm, such as those of Node.js itself in a test runner's sandbox. */
+function isError(value: unknown): boolean {
+  return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
+}

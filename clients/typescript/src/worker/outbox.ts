@@ -1,0 +1,71 @@
+import { after } from "../async.js";
+import { MAX_CODE_UNITS, MAX_ITEMS } from "../batcher.js";
+import type { LeaseResult } from "./leases.js";
+
+/** The longest time that an outcome waits for a lease request. */
+const MAX_WAIT_MS = 10;
+
+const VERBS = ["ack", "nack", "reschedule"] as const;
+
+interface Entry {
+  verb: (typeof VERBS)[number];
+  item: string;
+  resolve(result: LeaseResult | undefined): void;
+}
+
+/** The outcomes that one lease request carries. */
+export interface Finish {
+  /** The value of the request's `finish` field. */
+  json: string;
+  /** Passes the results to their jobs. A job without a result sends its outcome separately. Only the first call counts. */
+  settle(results?: readonly LeaseResult[]): void;
+}
+
+/** Holds outcomes for the next lease request, which saves a replicated round trip. */
+export class Outbox {
+  readonly #onAdded: () => void;
+  #entries: Entry[] = [];
+  #codeUnits = 0;
+  #cancelTimer: (() => void) | undefined;
+
+  /** After `onAdded`, the owner calls `take` or `flush`, unless the outcome may wait. */
+  constructor(onAdded: () => void) {
+    this.#onAdded = onAdded;
+  }
+
+  get size(): number {
+    return this.#entries.length;
+  }
+
+  /** Returns the result of the outcome, or `undefined` if the caller must send it separately. */
+  add(verb: Entry["verb"], item: string): Promise<LeaseResult | undefined> | undefined {
+    if (this.size === MAX_ITEMS || this.#codeUnits + item.length > MAX_CODE_UNITS) return undefined;
+    if (this.size === 0) this.#cancelTimer = after(MAX_WAIT_MS, () => this.flush());
+    this.#codeUnits += item.length;
+    this.#onAdded();
+    return new Promise((resolve) => this.#entries.push({ verb, item, resolve }));
+  }
+
+  /** Removes the outcomes for a lease request. */
+  take(): Finish | undefined {
+    if (this.size === 0) return undefined;
+    const entries = this.#clear();
+    const lists = VERBS.map((verb) => entries.filter((entry) => entry.verb === verb)).filter((list) => list.length > 0);
+    const fields = lists.map((list) => `"${list[0]!.verb}s":[${list.map(({ item }) => item).join(",")}]`);
+    return {
+      json: `{${fields.join(",")}}`,
+      settle: (results) => lists.flat().forEach((entry, i) => entry.resolve(results?.[i])),
+    };
+  }
+
+  /** Has all outcomes sent separately. */
+  flush(): void {
+    for (const entry of this.#clear()) entry.resolve(undefined);
+  }
+
+  #clear(): Entry[] {
+    this.#cancelTimer?.();
+    this.#codeUnits = 0;
+    return this.#entries.splice(0);
+  }
+}

@@ -57,6 +57,9 @@ public static class ClusterVersions
     /// </summary>
     public const byte Capacity = 2;
 
+    /// <summary>The version from which a lease request can prefetch jobs.</summary>
+    public const byte Prefetch = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

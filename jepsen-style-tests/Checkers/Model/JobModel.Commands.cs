@@ -63,7 +63,15 @@ public sealed partial class JobModel
         return (holder ?? Create(queue, spec, unique, owner), holder is null, replaced);
     }
 
-    public string Lease(string[] names, int max, long? leaseMs, string worker, long pullAhead, (Int128 Key, Int128 Body)? key)
+    public string Lease(
+        string[] names,
+        int max,
+        long? leaseMs,
+        string worker,
+        long pullAhead,
+        (Int128 Key, Int128 Body)? key,
+        int prefetch = 0
+    )
     {
         Last = new ModelEffect();
         if (key is { } replay && FindKey(replay.Key) is { Leases: not null } first && first.Body == replay.Body)
@@ -76,20 +84,21 @@ public sealed partial class JobModel
             return response;
         if (key is not null && WasGranted)
             return Head(ResultCode.DuplicateRequest);
-        var granted = new List<ModelJob>();
+        var request = new ModelLease(max, Supports(ClusterVersions.Prefetch) ? prefetch : 0, leaseMs, worker);
+        List<ModelJob> granted = request.Granted;
         int overdueBudget = MaxTimersPerEntry;
         _claimBudget = Math.Max(max, 32);
         foreach (string name in names)
         {
-            if (granted.Count < max && Queue(name) is { } queue)
-                GrantReady(queue, granted, max, leaseMs, worker, ref overdueBudget);
+            if (request.HasRoom && Queue(name) is { } queue)
+                GrantReady(queue, request, ref overdueBudget);
         }
 
         bool nothingDue = granted.Count == 0;
         foreach (string name in names)
         {
-            if (nothingDue && pullAhead > 0 && granted.Count < max && Queue(name) is { } queue)
-                GrantAhead(queue, granted, max, leaseMs, worker, pullAhead, ref overdueBudget);
+            if (nothingDue && pullAhead > 0 && request.HasRoom && Queue(name) is { } queue)
+                GrantAhead(queue, request, pullAhead, ref overdueBudget);
         }
 
         if (granted.Count == 0)
@@ -103,14 +112,7 @@ public sealed partial class JobModel
     /// <param name="overdueBudget">
     /// How many more overdue timers this lease request may fire itself, when more timers are due than the log entry could fire.
     /// </param>
-    private void GrantReady(
-        ModelQueue queue,
-        List<ModelJob> granted,
-        int max,
-        long? leaseMs,
-        string worker,
-        ref int overdueBudget
-    )
+    private void GrantReady(ModelQueue queue, ModelLease request, ref int overdueBudget)
     {
         if (HasTimerBacklog)
             Backlog.Leases++;
@@ -118,7 +120,7 @@ public sealed partial class JobModel
             FireTimer(_jobs[due], BecomesDueAt);
         if (LeasesLeft(queue) > 0)
             Nominate(queue);
-        while (granted.Count < max && LeasesLeft(queue) > 0 && NextReady(queue) is { } job)
+        while (request.HasRoom && LeasesLeft(queue) > 0 && NextReady(queue) is { } job)
         {
             if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {
@@ -127,22 +129,14 @@ public sealed partial class JobModel
                 continue;
             }
 
-            Grant(job, leaseMs, worker);
-            granted.Add(job);
+            if (request.TryAdd(job))
+                Grant(job, request.LeaseMs, request.Worker);
         }
     }
 
-    private void GrantAhead(
-        ModelQueue queue,
-        List<ModelJob> granted,
-        int max,
-        long? leaseMs,
-        string worker,
-        long pullAhead,
-        ref int overdueBudget
-    )
+    private void GrantAhead(ModelQueue queue, ModelLease request, long pullAhead, ref int overdueBudget)
     {
-        while (granted.Count < max && LeasesLeft(queue) > 0 && FirstAhead(queue, Now + pullAhead) is { } job)
+        while (request.HasRoom && LeasesLeft(queue) > 0 && FirstAhead(queue, Now + pullAhead) is { } job)
         {
             if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {
@@ -151,8 +145,8 @@ public sealed partial class JobModel
                 continue;
             }
 
-            Grant(job, leaseMs, worker);
-            granted.Add(job);
+            if (request.TryAdd(job))
+                Grant(job, request.LeaseMs, request.Worker);
         }
     }
 

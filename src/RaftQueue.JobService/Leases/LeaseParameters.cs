@@ -17,6 +17,9 @@ public sealed class LeaseParameters
 
     public int MaxJobs { get; init; } = 1;
 
+    /// <inheritdoc cref="LeaseCommand.Prefetch"/>
+    public int Prefetch { get; init; }
+
     /// <summary>The maximum total size of the granted jobs. A single job may exceed it.</summary>
     public required int MaxBytes { get; init; }
 
@@ -96,9 +99,9 @@ public sealed class LeaseParameters
         int maxBytes
     )
     {
-        LeaseCommand.WriteStart(writer, envelope, end - start);
+        LeaseCommand.WriteStart(writer, envelope, end - start, Prefetch);
         for (int i = start; i < end; i++)
             writer.WriteString(queues[i].AsSpan());
-        LeaseCommand.WriteEnd(writer, MaxJobs, LeaseMs, Worker, PullAheadMs, maxBytes);
+        LeaseCommand.WriteEnd(writer, MaxJobs, LeaseMs, Worker, PullAheadMs, maxBytes, Prefetch);
     }
 }

@@ -3,9 +3,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Leases jobs: <c>[ envelope, [ queue, … ], maxJobs, leaseMs|nil, worker|nil, pullAheadMs, maxBytes ]</c>. Queues are tried in
-/// strict order. <c>maxBytes</c> counts payloads, tags, headers and past attempts, but the first job is granted regardless of its
-/// size.
+/// Leases jobs: <c>[ envelope, [ queue, … ], maxJobs, leaseMs|nil, worker|nil, pullAheadMs, maxBytes ; prefetch ]</c>. Queues are
+/// tried in strict order. <c>maxBytes</c> counts payloads, tags, headers and past attempts, but the first job is granted
+/// regardless of its size.
 /// </summary>
 public ref struct LeaseCommand
 {
@@ -24,13 +24,16 @@ public ref struct LeaseCommand
     public long PullAheadMs;
     public long MaxBytes;
 
+    /// <summary>How many jobs beyond <see cref="MaxJobs"/> may be granted if they can safely wait in the worker.</summary>
+    public int Prefetch;
+
     /// <summary>
     /// Writes the start of the command. The caller must then write <paramref name="queueCount"/> strings and call
-    /// <see cref="WriteEnd"/>.
+    /// <see cref="WriteEnd"/> with the same <paramref name="prefetch"/>.
     /// </summary>
-    public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, int queueCount)
+    public static void WriteStart(in MessagePackWriter writer, in CommandEnvelope envelope, int queueCount, int prefetch = 0)
     {
-        envelope.WriteStart(writer, RequiredFields);
+        envelope.WriteStart(writer, RequiredFields + (prefetch > 0 ? 1 : 0));
         writer.WriteArrayHeader(queueCount);
     }
 
@@ -40,7 +43,8 @@ public ref struct LeaseCommand
         long? leaseMs,
         ReadOnlySpan<byte> worker,
         long pullAheadMs,
-        long maxBytes
+        long maxBytes,
+        int prefetch = 0
     )
     {
         writer.WriteInt64(maxJobs);
@@ -48,6 +52,8 @@ public ref struct LeaseCommand
         writer.WriteStringOrNil(worker);
         writer.WriteInt64(pullAheadMs);
         writer.WriteInt64(maxBytes);
+        if (prefetch > 0)
+            writer.WriteInt64(prefetch);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out LeaseCommand command)
@@ -73,6 +79,16 @@ public ref struct LeaseCommand
             && reader.TryReadStringOrNil(JobLimits.MaxWorkerBytes, out command.Worker)
             && reader.TryReadDuration(out command.PullAheadMs)
             && reader.TryReadInt64(out command.MaxBytes)
+            && (reader.TryReadAbsent(ref rest) || TryReadPrefetch(ref reader, command.MaxJobs, out command.Prefetch))
             && reader.TryEndRecord(rest);
+    }
+
+    /// <summary>Cluster version 1 skips this field, so a malformed value counts as 0 instead of invalidating the command.</summary>
+    private static bool TryReadPrefetch(scoped ref MessagePackReader reader, int maxJobs, out int prefetch)
+    {
+        bool isRead = reader.TryReadRaw(out ReadOnlySpan<byte> encoded);
+        var value = new MessagePackReader(encoded);
+        prefetch = value.TryReadInt32(out int count) ? Math.Clamp(count, 0, JobLimits.MaxJobsPerLease - maxJobs) : 0;
+        return isRead;
     }
 }

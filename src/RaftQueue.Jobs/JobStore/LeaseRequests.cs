@@ -59,9 +59,11 @@ internal sealed class LeaseRequests(
     /// </summary>
     private void GrantAll(scoped in LeaseCommand command)
     {
+        int prefetch = _state.Supports(ClusterVersions.Prefetch) ? command.Prefetch : 0;
         var budget = new LeaseBudget
         {
-            Jobs = command.MaxJobs,
+            Jobs = command.MaxJobs + prefetch,
+            Prefetch = prefetch,
             Bytes = command.MaxBytes,
             Promotions = JobLimits.TimersPerEntry,
             Claims = Math.Max(command.MaxJobs, MinClaimsPerRequest),
@@ -109,8 +111,8 @@ internal sealed class LeaseRequests(
         if (states.Limited.NextReserved(queue) is not 0 and long reserved)
             return reserved;
         long next = queue.NextReady();
-        long limited = states.Limited.Next(queue, ref budget.Promotions, budget.Jobs);
-        if (limited + next != 0 && !states.Limited.QueueWide.CheckOrHold(queue, budget.Jobs))
+        long limited = states.Limited.Next(queue, ref budget.Promotions, budget.Permits);
+        if (limited + next != 0 && !states.Limited.QueueWide.CheckOrHold(queue, budget.Permits))
             return 0;
         if (limited == 0 || next == 0)
             return limited + next;
@@ -151,6 +153,13 @@ internal sealed class LeaseRequests(
         JobRecord job = _jobs.Load(slot);
         if (IsExpired(job) || current.IsClaimed(queue, slot, job))
             return TryEnd(queue, slot, ref job, ref budget);
+        if (Granted.Count >= command.MaxJobs && !MayPrefetch(queue, job))
+        {
+            // Later jobs must not overtake this one, so the request ends here.
+            budget.Jobs = 0;
+            return false;
+        }
+
         if (!TryCharge(job, ref budget))
             return false;
         long leaseMs = command.LeaseMs ?? queue.Settings.Defaults.LeaseMs ?? _state.Settings.DefaultLeaseMs;
@@ -158,6 +167,20 @@ internal sealed class LeaseRequests(
         Granted.Add(new LeaseReference(slot, job.Sequence, job.Fence));
         return true;
     }
+
+    /// <summary>
+    /// Returns whether the job can wait in a worker without harm. A crash of the worker must not use up its attempts, its timeout
+    /// and expiry must count from its real start, and it must not take a permit or a group's turn before it runs. A released job
+    /// goes only to a free slot, so that it is not passed from one busy worker to the next.
+    /// </summary>
+    private bool MayPrefetch(QueueState queue, in JobRecord job) =>
+        queue is { HasLimits: false, Settings: { Rate: null, Concurrency: null } }
+        && job.Attempt + 1L < job.MaxAttempts
+        && !job.Has(JobFlags.Expires)
+        && !job.Has(JobFlags.Grouped)
+        && !job.Has(JobFlags.Returned)
+        && _jobs.LimitsOf(job).IsEmpty
+        && _jobs.Rare(job).TimeoutMs is null;
 
     /// <summary>
     /// Returns whether the job has passed its expiry time without being leased. This can happen before the timer that expires the
@@ -276,9 +299,13 @@ internal sealed class LeaseRequests(
 
     private struct LeaseBudget
     {
-        public int Jobs;
+        public int Jobs; // Includes the jobs to prefetch.
+        public int Prefetch;
         public long Bytes;
         public int Promotions;
         public int Claims;
+
+        /// <summary>How many permits the request could use. Prefetched jobs use none.</summary>
+        public readonly int Permits => Math.Max(1, Jobs - Prefetch);
     }
 }

@@ -238,8 +238,9 @@ public sealed partial class ModelRun : IDisposable
         string worker = choices.Of("w1", "w2");
         long pullAhead = choices.OneIn(2) ? 1000 : 0;
         (int, int)? key = choices.OneIn(6) ? (choices.Below(2), choices.Below(5) / 4) : null;
-        byte[] body = Bodies.Lease(queues, max, leaseMs, worker, pullAhead, 8 << 20, key);
-        Add(CommandType.Lease, body, () => _model.Lease(queues, max, leaseMs, worker, pullAhead, key));
+        int prefetch = worker == "w2" ? 3 : 0;
+        byte[] body = Bodies.Lease(queues, max, leaseMs, worker, pullAhead, 8 << 20, key, prefetch);
+        Add(CommandType.Lease, body, () => _model.Lease(queues, max, leaseMs, worker, pullAhead, key, prefetch));
     }
 
     private void Cancel(Choices choices)

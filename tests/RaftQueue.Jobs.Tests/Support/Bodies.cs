@@ -31,15 +31,24 @@ public static class Bodies
         string? worker = null,
         long pullAheadMs = 0,
         long maxBytes = 8 << 20,
-        (int Key, int Body)? idempotency = null
+        (int Key, int Body)? idempotency = null,
+        int prefetch = 0
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
-                LeaseCommand.WriteStart(writer, Envelope(idempotency), queues.Count);
+                LeaseCommand.WriteStart(writer, Envelope(idempotency), queues.Count, prefetch);
                 foreach (string queue in queues)
                     writer.WriteString(queue);
-                LeaseCommand.WriteEnd(writer, maxJobs, leaseMs, Encoding.UTF8.GetBytes(worker ?? ""), pullAheadMs, maxBytes);
+                LeaseCommand.WriteEnd(
+                    writer,
+                    maxJobs,
+                    leaseMs,
+                    Encoding.UTF8.GetBytes(worker ?? ""),
+                    pullAheadMs,
+                    maxBytes,
+                    prefetch
+                );
             }
         );
 

@@ -62,9 +62,9 @@ public sealed class Shard(Replica replica) : IDisposable
         return [.. Ids];
     }
 
-    public List<LeaseToken> Lease(string queue, int maxJobs = 1, long? leaseMs = 1000, long pullAheadMs = 0)
+    public List<LeaseToken> Lease(string queue, int maxJobs = 1, long? leaseMs = 1000, long pullAheadMs = 0, int prefetch = 0)
     {
-        Run(CommandType.Lease, Bodies.Lease([queue], maxJobs, leaseMs, "w", pullAheadMs));
+        Run(CommandType.Lease, Bodies.Lease([queue], maxJobs, leaseMs, "w", pullAheadMs, prefetch: prefetch));
         return [.. Tokens];
     }
 

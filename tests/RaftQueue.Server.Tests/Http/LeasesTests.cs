@@ -177,6 +177,31 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task PrefetchLeasesFurtherJobsThatARepeatedRequestReceivesAgain()
+    {
+        await EnqueueAsync("prefetch", """{"jobs":[{},{},{},{"timeoutMs":60000},{}]}""");
+        const string Body = """{"queues":["prefetch"],"prefetch":10}""";
+        for (int round = 0; round < 2; round++)
+        {
+            Reply leased = await node.Http.PostAsync("/v1/leases", Body, ("Idempotency-Key", "prefetch"));
+            Assert.Equal(3, leased.Json["jobs"]!.AsArray().Count);
+        }
+
+        Reply other = await node.Http.PostAsync("/v1/leases", Body.Replace("10", "11"), ("Idempotency-Key", "prefetch"));
+        Assert.Equal((409, "idempotency_conflict"), (other.Status, other.Code));
+    }
+
+    [Theory]
+    [InlineData("""{"queues":["q"],"prefetch":-1}""")]
+    [InlineData("""{"queues":["q"],"prefetch":500,"maxJobs":501}""")]
+    [InlineData("""{"queues":[{"name":"q","weight":1}],"prefetch":1}""")]
+    public async Task AnInvalidPrefetchIsRejected(string body)
+    {
+        Reply reply = await node.Http.PostAsync("/v1/leases", body);
+        Assert.Equal((400, "/prefetch"), (reply.Status, reply.Json["errors"]![0]!["pointer"]!.GetValue<string>()));
+    }
+
+    [Fact]
     public async Task EveryVerbReturnsResultsInRequestOrder()
     {
         await EnqueueAsync("verbs", $"{{\"jobs\":[{string.Join(',', Enumerable.Repeat("{\"payload\":0}", 6))}]}}");

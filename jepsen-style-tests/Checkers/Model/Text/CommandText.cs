@@ -390,7 +390,16 @@ internal static class CommandText
 
         // The first job is granted regardless of its size. With a byte budget of 0, no further job fits.
         int maxJobs = command.MaxBytes == 0 ? 1 : command.MaxJobs;
-        return model.Lease(names, maxJobs, command.LeaseMs, Text(command.Worker), command.PullAheadMs, KeyOf(command.Envelope));
+        int prefetch = command.MaxBytes == 0 ? 0 : command.Prefetch;
+        return model.Lease(
+            names,
+            maxJobs,
+            command.LeaseMs,
+            Text(command.Worker),
+            command.PullAheadMs,
+            KeyOf(command.Envelope),
+            prefetch
+        );
     }
 
     private static string OnTokens(JobModel model, CommandType type, ReadOnlySpan<byte> body)

@@ -10,7 +10,16 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     : BodyRequest,
         IDisposable
 {
-    private static readonly Fields Names = new("queues", "maxJobs", "leaseMs", "waitMs", "worker", "pullAheadMs", "finish");
+    private static readonly Fields Names = new(
+        "queues",
+        "maxJobs",
+        "prefetch",
+        "leaseMs",
+        "waitMs",
+        "worker",
+        "pullAheadMs",
+        "finish"
+    );
     private const int MaxWeight = 1_000_000;
     private static readonly Fields QueueNames = new("name", "weight");
     private static readonly Fields FinishNames = new("acks", "nacks", "reschedules");
@@ -18,6 +27,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     private readonly List<byte[]> _queues = [];
     private List<int>? _weights; // One weight per queue, or null if the queues are unweighted.
     private int _maxJobs = 1;
+    private int _prefetch;
     private long? _leaseMs;
     private long _pullAheadMs;
     private byte[] _worker = [];
@@ -42,6 +52,10 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             ReadField(ref reader, name);
         if (!members.Has("queues"u8))
             _errors.Add("queues", "This field is required. Specify the names of the queues to lease from.");
+        if (_maxJobs + _prefetch > limits.LeaseJobs)
+            _errors.Add("prefetch", $"The sum of maxJobs and prefetch must be at most {limits.LeaseJobs}.");
+        if (_prefetch > 0 && _weights is not null)
+            _errors.Add("prefetch", "Cannot be combined with weighted queues, because it would change their shares.");
         if (key is not null && _queues.DistinctBy(queue => QueueName.ShardOf(queue, shards)).Count() > 1)
             _errors.Add(
                 "queues",
@@ -59,6 +73,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             Queues = _queues,
             Weights = _weights,
             MaxJobs = _maxJobs,
+            Prefetch = _prefetch,
             MaxBytes = maxBytes,
             LeaseMs = _leaseMs,
             WaitMs = waitMs,
@@ -80,6 +95,9 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
                 break;
             case "maxJobs":
                 _maxJobs = (int)(FieldReading.Integer(ref reader, _errors, name, 1, limits.LeaseJobs) ?? 1);
+                break;
+            case "prefetch":
+                _prefetch = (int)(FieldReading.Integer(ref reader, _errors, name, 0, limits.LeaseJobs - 1) ?? 0);
                 break;
             case "leaseMs":
                 _leaseMs = FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs);

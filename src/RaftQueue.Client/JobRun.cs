@@ -47,6 +47,9 @@ public sealed class JobRun
         set => _progress = value?.Text;
     }
 
+    /// <summary>Signaled when the job must not wait for other jobs to join its batch, because none will come.</summary>
+    internal CancellationToken FlushBatch { get; init; }
+
     internal int FollowUpCount => Volatile.Read(ref _followUps).Count;
 
     /// <summary>The lines to send, or null if the run has logged nothing.</summary>

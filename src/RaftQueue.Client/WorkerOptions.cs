@@ -3,13 +3,31 @@ namespace RaftQueue.Client;
 /// <summary>Configures a <see cref="Worker"/>.</summary>
 public sealed record WorkerOptions
 {
+    private readonly int? _concurrency;
+
     /// <summary>
     /// The queues to lease from, either in strict priority order or with weights. See <see cref="LeaseRequest"/>.
     /// </summary>
     public required IReadOnlyList<string> Queues { get; init; }
 
-    /// <summary>The maximum number of jobs that run concurrently.</summary>
-    public int Concurrency { get; init; } = 1;
+    /// <summary>
+    /// The maximum number of jobs that run concurrently. The default is 1, or the size of a batch for a batch handler.
+    /// </summary>
+    public int Concurrency
+    {
+        get => _concurrency ?? 1;
+        init => _concurrency = value;
+    }
+
+    /// <summary>
+    /// The maximum number of leased jobs that wait in the worker for a free slot, or 0 to turn prefetching off. The worker holds
+    /// only as many as it expects to start within 50 ms, and releases those that have not started after 100 ms. A crash costs the
+    /// waiting jobs one attempt, but never their last. A worker with weighted queues or <see cref="MaxJobs"/> does not prefetch.
+    /// </summary>
+    public int MaxPrefetch { get; init; } = 200;
+
+    /// <summary>If no job is due, runs the jobs that are scheduled within this time early, earliest first.</summary>
+    public TimeSpan? PullAhead { get; init; }
 
     /// <summary>
     /// The lease duration, or null to use the queue's setting. The worker extends a lease at intervals of a third of this
@@ -32,7 +50,10 @@ public sealed record WorkerOptions
     /// <summary>The number of jobs after which the worker stops, or null for no limit.</summary>
     public long? MaxJobs { get; init; }
 
-    /// <summary>Called for each finished job, with the server's response. Must not throw.</summary>
+    /// <summary>
+    /// Called for each finished job, with the server's response. Must not throw, and should not block, because it may run on the
+    /// thread that leases jobs.
+    /// </summary>
     public Action<JobRun, JobOutcome, LeaseResult>? OnFinished { get; init; }
 
     /// <summary>
@@ -54,4 +75,15 @@ public sealed record WorkerOptions
     /// How often a running job is checked for new progress and log lines. Jobs that finish sooner never send a progress update.
     /// </summary>
     internal TimeSpan ProgressInterval { get; init; } = TimeSpan.FromSeconds(1);
+
+    internal bool HasConcurrency => _concurrency is not null;
+
+    internal void RequireRoomFor(int batchSize)
+    {
+        if (Concurrency < batchSize)
+            throw new ArgumentException(
+                $"The worker of {string.Join(", ", Queues)} has a concurrency of {Concurrency} jobs, so it can never fill a "
+                    + $"batch of {batchSize}. Raise Concurrency or lower MaxSize."
+            );
+    }
 }

@@ -31,6 +31,8 @@ public sealed class JobContext
     /// <summary>Gets the full job, including its id, tags, headers and previous attempts.</summary>
     public Job Job => _run.Job;
 
+    internal JobRun Run => _run;
+
     /// <summary>Gets the attempt number, starting at 1.</summary>
     public int Attempt => _run.Job.Attempt;
 

@@ -55,12 +55,17 @@ internal sealed class JobHandlers
 
         /// <summary>The names of the derived types that the payload type declares for JSON polymorphism.</summary>
         public IReadOnlyList<string> DerivedTypes { get; init; } = [];
+
+        /// <summary>The maximum number of jobs in one call of the handler.</summary>
+        public int BatchSize { get; init; } = 1;
     }
 
     public string Queue { get; }
 
     /// <summary>The job types that have a handler.</summary>
     public IEnumerable<string> Types => _byType.Keys;
+
+    public int MaxBatchSize => _registrations.Max(handler => handler.BatchSize);
 
     /// <summary>Groups the handlers of one client by queue.</summary>
     public static IReadOnlyList<JobHandlers> Of(IEnumerable<Registration> registrations, string? clientName = null) =>

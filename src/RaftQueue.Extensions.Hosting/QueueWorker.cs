@@ -30,9 +30,7 @@ internal sealed class QueueWorker(
         {
             try
             {
-                WorkerOptions options = handlers.Configure(
-                    new WorkerOptions { Queues = [handlers.Queue], Concurrency = DefaultConcurrency }
-                );
+                WorkerOptions options = CreateOptions(handlers);
                 options = options with
                 {
                     OnError = LogError + options.OnError,
@@ -56,6 +54,16 @@ internal sealed class QueueWorker(
                 await Task.Delay(RestartDelay, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
+    }
+
+    /// <exception cref="ArgumentException">The configured concurrency is less than the size of a batch.</exception>
+    public static WorkerOptions CreateOptions(JobHandlers handlers)
+    {
+        int concurrency = Math.Max(DefaultConcurrency, handlers.MaxBatchSize);
+        WorkerOptions options = handlers.Configure(new WorkerOptions { Queues = [handlers.Queue], Concurrency = concurrency });
+        if (handlers.MaxBatchSize > 1)
+            options.RequireRoomFor(handlers.MaxBatchSize);
+        return options;
     }
 
     /// <summary>

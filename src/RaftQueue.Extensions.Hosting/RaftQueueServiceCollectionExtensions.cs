@@ -54,27 +54,61 @@ public static class RaftQueueServiceCollectionExtensions
     )
         where THandler : class, IJobHandler<TJob>
     {
-        queue = QueueNames.Check(queue ?? TypedJobs.QueueOf(typeof(TJob)) ?? throw TypedJobs.NoQueue(typeof(TJob)));
-        services.TryAddScoped<THandler>();
-        IReadOnlyList<string> derivedTypes = types is null ? [.. JobTypes.DerivedTypesOf(typeof(TJob)).Keys] : [];
-        types ??= JobTypes.NameOf(typeof(TJob)) is { } name ? [name] : [];
-        services.AddSingleton(
-            new JobHandlers.Registration(queue, types, configure, static (context, cancellationToken) =>
+        JobHandlers.Registration registration = Describe<TJob>(queue, configure, types, static (context, cancellationToken) =>
+        {
+            TJob job = context.Client.ReadPayload<TJob>(context.Job);
+            return context.Services.GetRequiredService<THandler>().HandleAsync(job, context, cancellationToken);
+        });
+        return services.AddHandler<THandler>(registration with { ClientName = clientName });
+    }
+
+    /// <summary>
+    /// Registers <typeparamref name="THandler"/> to process the jobs of a queue in batches. The concurrency of the queue's worker
+    /// counts jobs, and defaults to the size of a batch if that is more than ten. Middleware runs for each job, around its wait for
+    /// the batch, so ambient state that it sets does not reach the handler.
+    /// </summary>
+    /// <param name="services">The service collection, in which a client must also be registered.</param>
+    /// <param name="queue">The queue name. The default is the queue that <typeparamref name="TJob"/> declares.</param>
+    /// <param name="batchOptions">The size of a batch and the wait for it. The default is 100 jobs and one second.</param>
+    /// <param name="configure">
+    /// Customizes the queue's worker. If the concurrency is less than the size of a batch, the host fails to start.
+    /// </param>
+    /// <param name="types">The job types that the handler accepts, as for <see cref="AddJobHandler"/>.</param>
+    /// <param name="clientName">The name of the keyed client that leases the jobs, or null for the default client.</param>
+    /// <exception cref="ArgumentException">The queue name is invalid, or there is none.</exception>
+    public static IServiceCollection AddBatchJobHandler<
+        TJob,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(
+        this IServiceCollection services,
+        string? queue = null,
+        BatchHandlerOptions? batchOptions = null,
+        Func<WorkerOptions, WorkerOptions>? configure = null,
+        IReadOnlyList<string>? types = null,
+        string? clientName = null
+    )
+        where THandler : class, IBatchJobHandler<TJob>
+    {
+        batchOptions ??= new BatchHandlerOptions();
+        object key = new();
+        JobHandlers.Registration registration = Describe<TJob>(queue, configure, types, (context, cancellationToken) =>
+        {
+            var job = new BatchJob<TJob>(context.Client.ReadPayload<TJob>(context.Job), context, cancellationToken);
+            return context
+                .Services.GetRequiredKeyedService<JobBatcher<BatchJob<TJob>>>(key)
+                .RunAsync(job, context.Run, cancellationToken);
+        });
+        services.AddKeyedSingleton(key, (root, _) =>
+            new JobBatcher<BatchJob<TJob>>(batchOptions, async (jobs, cancellationToken) =>
             {
-                TJob job = context.Client.ReadPayload<TJob>(context.Job);
-                return context.Services.GetRequiredService<THandler>().HandleAsync(job, context, cancellationToken);
+                await using AsyncServiceScope scope = root.CreateAsyncScope();
+                await scope
+                    .ServiceProvider.GetRequiredService<THandler>()
+                    .HandleAsync(jobs, cancellationToken)
+                    .ConfigureAwait(false);
             })
-            {
-                Handler = typeof(THandler),
-                Payload = typeof(TJob),
-                ClientName = clientName,
-                DerivedTypes = derivedTypes,
-            }
         );
-        services.TryAddKeyedSingleton<FailingQueues>(clientName);
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILoggerProvider, JobLoggerProvider>());
-        services.AddHostedService<JobWorkers>();
-        return services;
+        return services.AddHandler<THandler>(registration with { ClientName = clientName, BatchSize = batchOptions.MaxSize });
     }
 
     /// <summary>
@@ -94,4 +128,34 @@ public static class RaftQueueServiceCollectionExtensions
         builder.Add(
             ClusterHealthCheck.Registration(name ?? ClusterHealthCheck.DefaultName(clientName), clientName, failureStatus)
         );
+
+    private static JobHandlers.Registration Describe<TJob>(
+        string? queue,
+        Func<WorkerOptions, WorkerOptions>? configure,
+        IReadOnlyList<string>? types,
+        Func<JobContext, CancellationToken, Task> handle
+    )
+    {
+        queue = QueueNames.Check(queue ?? TypedJobs.QueueOf(typeof(TJob)) ?? throw TypedJobs.NoQueue(typeof(TJob)));
+        IReadOnlyList<string> derivedTypes = types is null ? [.. JobTypes.DerivedTypesOf(typeof(TJob)).Keys] : [];
+        types ??= JobTypes.NameOf(typeof(TJob)) is { } name ? [name] : [];
+        return new JobHandlers.Registration(queue, types, configure, handle)
+        {
+            Payload = typeof(TJob),
+            DerivedTypes = derivedTypes,
+        };
+    }
+
+    private static IServiceCollection AddHandler<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(this IServiceCollection services, JobHandlers.Registration registration)
+        where THandler : class
+    {
+        services.TryAddScoped<THandler>();
+        services.AddSingleton(registration with { Handler = typeof(THandler) });
+        services.TryAddKeyedSingleton<FailingQueues>(registration.ClientName);
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILoggerProvider, JobLoggerProvider>());
+        services.AddHostedService<JobWorkers>();
+        return services;
+    }
 }

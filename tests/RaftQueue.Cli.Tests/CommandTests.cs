@@ -177,6 +177,16 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
+    public async Task WorkRunsAScheduledJobEarlyOnlyWithPullAhead()
+    {
+        string id = (await cluster.CommandAsync("enqueue", "ahead", "1", "--delay", "1h")).Ok();
+        (await cluster.CommandAsync("work", "ahead", "--drain", "--", "true")).Ok();
+        Assert.Equal("scheduled", (await cluster.JsonAsync("job", id)).GetProperty("state").GetString());
+        (await cluster.CommandAsync("work", "ahead", "--drain", "--pull-ahead", "2h", "--", "true")).Ok();
+        Assert.Equal("succeeded", (await cluster.JsonAsync("job", id)).GetProperty("state").GetString());
+    }
+
+    [Fact]
     public async Task ABackupBecomesANewCluster()
     {
         using var scratch = new Scratch();

@@ -25,6 +25,7 @@ public sealed class UsageTests
     [InlineData("work q")]
     [InlineData("work q --concurrency 0 -- true")]
     [InlineData("work q --lease-ms 5 -- true")]
+    [InlineData("work q --max-prefetch -1 -- true")]
     [InlineData("check /no/such/directory")]
     [InlineData("bench disk /no/such/directory")]
     [InlineData("bench disk --seconds 0")]

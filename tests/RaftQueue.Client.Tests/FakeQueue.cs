@@ -45,6 +45,9 @@ internal sealed class FakeQueue
     /// </summary>
     public int HeldBack { get; set; }
 
+    /// <summary>Whether the jobs may be prefetched. Otherwise the queue behaves like one with a rate limit.</summary>
+    public bool Prefetches { get; init; }
+
     /// <summary>Whether acks with a result are rejected as invalid.</summary>
     public bool RejectsResults { get; init; }
 
@@ -109,7 +112,8 @@ internal sealed class FakeQueue
         var jobs = new List<string>();
         if (HeldBack-- > 0)
             return $$"""{"jobs":[]{{results}}}""";
-        for (int i = body.GetProperty("maxJobs").GetInt32(); i > 0 && _ready.TryDequeue(out string? payload); i--)
+        int prefetch = Prefetches && body.TryGetProperty("prefetch", out JsonElement extra) ? extra.GetInt32() : 0;
+        for (int i = body.GetProperty("maxJobs").GetInt32() + prefetch; i > 0 && _ready.TryDequeue(out string? payload); i--)
         {
             _fence++;
             jobs.Add(

@@ -40,6 +40,21 @@ internal static class WorkCommand
             + "They are then terminated and their jobs are returned to the queue. Default: 25s."
     );
 
+    private static readonly Option<TimeSpan?> PullAhead = Durations.Option(
+        "--pull-ahead",
+        "5m",
+        "If no job is due, run the jobs that are scheduled within this duration early, earliest first."
+    );
+
+    private static readonly Option<int> MaxPrefetch = new("--max-prefetch")
+    {
+        Description =
+            "Maximum number of leased jobs that wait for a free slot. "
+            + "Jobs are prefetched only while commands take less than 50 ms. 0 turns this off.",
+        HelpName = "N",
+        DefaultValueFactory = _ => 200,
+    };
+
     private static readonly Option<bool> Once = new("--once") { Description = "Stop after one job. Exit with 1 if it failed." };
 
     private static readonly Option<bool> Drain = new("--drain")
@@ -64,7 +79,7 @@ internal static class WorkCommand
         ClientCommand.Build(
             "work",
             "Run a command for each job in a queue, with the payload on its standard input.",
-            [Queues, Concurrency, LeaseMs, Grace, Once, Drain, Name, NoLogs],
+            [Queues, Concurrency, LeaseMs, Grace, PullAhead, MaxPrefetch, Once, Drain, Name, NoLogs],
             run => RunAsync(run, childCommand)
         );
 
@@ -75,6 +90,7 @@ internal static class WorkCommand
             throw new UsageException("missing command; put it after the queues: raftqueue work QUEUE -- COMMAND");
         UsageException.ThrowIfOutOfRange("--concurrency", parsed.GetValue(Concurrency), 1, 1000);
         UsageException.ThrowIfOutOfRange("--lease-ms", parsed.GetValue(LeaseMs), 100, 43_200_000);
+        UsageException.ThrowIfOutOfRange("--max-prefetch", parsed.GetValue(MaxPrefetch), 0, 999);
         TimeSpan grace = parsed.GetValue(Grace) ?? DefaultGrace;
         if (grace > MaxGrace)
             throw new UsageException("--grace must be at most 1d.");
@@ -98,6 +114,8 @@ internal static class WorkCommand
             Queues = parsed.GetValue(Queues)!,
             Concurrency = parsed.GetValue(Concurrency),
             Lease = parsed.GetValue(LeaseMs) is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null,
+            PullAhead = parsed.GetValue(PullAhead),
+            MaxPrefetch = parsed.GetValue(MaxPrefetch),
             StopWhenEmpty = parsed.GetValue(Drain),
             MaxJobs = parsed.GetValue(Once) ? 1 : null,
             OnFinished = jobs.Finished,

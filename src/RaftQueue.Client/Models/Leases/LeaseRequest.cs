@@ -12,6 +12,13 @@ public sealed record LeaseRequest([property: JsonConverter(typeof(QueuesConverte
     /// <summary>The maximum number of jobs to lease, from 1 to 1,000.</summary>
     public int MaxJobs { get; init; } = 1;
 
+    /// <summary>
+    /// How many jobs beyond <see cref="MaxJobs"/> to lease, provided that they can safely wait in the worker. The response ends
+    /// before the first job that is on its last attempt, has just been released, or has a timeout, an expiry, a group, or a rate
+    /// or concurrency limit. The sum of both numbers is at most 1,000, and the queues must have no weights.
+    /// </summary>
+    public int? Prefetch { get; init; }
+
     /// <summary>The lease duration, or null to use the queue's setting.</summary>
     [JsonPropertyName("leaseMs")]
     public TimeSpan? Lease { get; init; }

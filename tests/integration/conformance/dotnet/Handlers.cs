@@ -15,16 +15,45 @@ internal sealed record Script(
     bool IgnoreCancellation = false,
     string[]? Then = null,
     string? Outcome = null,
-    long DelayMs = 0
+    long DelayMs = 0,
+    int SleepMs = 0
 );
 
 internal sealed class TaskHandler(ILogger<TaskHandler> logger) : ScriptHandler("task", logger);
 
 internal sealed class NewerHandler(ILogger<NewerHandler> logger) : ScriptHandler("newer", logger);
 
+internal sealed class BatchTaskHandler : IBatchJobHandler<Script>
+{
+    public async Task HandleAsync(IReadOnlyList<BatchJob<Script>> jobs, CancellationToken cancellationToken)
+    {
+        Events.Print(new { Event = "batch", Ids = jobs.Select(job => job.Context.Job.Id) });
+        foreach (BatchJob<Script> job in jobs)
+        {
+            try
+            {
+                await ScriptHandler.RunAsync("task", job.Payload, job.Context, line => job.Log(line), job.CancellationToken);
+            }
+            catch (Exception exception) when (job.Payload.Outcome != "throwAll" && !cancellationToken.IsCancellationRequested)
+            {
+                job.Context.Outcome = JobOutcome.Failed(exception.Message);
+            }
+        }
+    }
+}
+
 internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler<Script>
 {
-    public async Task HandleAsync(Script job, JobContext context, CancellationToken cancellationToken)
+    public Task HandleAsync(Script job, JobContext context, CancellationToken cancellationToken) =>
+        RunAsync(name, job, context, line => logger.LogInformation("{Line}", line), cancellationToken);
+
+    public static async Task RunAsync(
+        string name,
+        Script job,
+        JobContext context,
+        Action<string> log,
+        CancellationToken cancellationToken
+    )
     {
         Events.Print(
             new
@@ -33,16 +62,18 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
                 context.Job.Id,
                 Handler = name,
                 context.Fence,
+                At = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             }
         );
         if (job.Progress is { } progress)
             context.Progress = JsonText.From(progress);
         if (job.Log is not null)
-            logger.LogInformation("{Line}", job.Log);
+            log(job.Log);
         if (job.Starve)
             Starve(job.Gate!, context.Job.Id);
         try
         {
+            await Task.Delay(job.SleepMs, cancellationToken);
             while (job.Gate is not null && !File.Exists(job.Gate))
                 await Task.Delay(50, cancellationToken);
         }
@@ -57,7 +88,7 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
             context.Then(queue, new { job.Name, context.Fence });
         context.Outcome = job.Outcome switch
         {
-            "throw" => throw new InvalidOperationException("failed on purpose"),
+            "throw" or "throwAll" => throw new InvalidOperationException("failed on purpose"),
             "dead" => JobOutcome.Dead("failed on purpose"),
             "retry" => JobOutcome.Failed("failed on purpose", TimeSpan.FromMilliseconds(job.DelayMs)),
             "reschedule" => JobOutcome.Reschedule(TimeSpan.FromMilliseconds(job.DelayMs)),

@@ -1,4 +1,5 @@
 // The .NET program of the conformance suite. ../README.md describes its command line and its events.
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -15,20 +16,21 @@ switch (args)
     case ["produce", var retryMs]:
         await Producer.RunAsync(options with { RetryFor = Milliseconds(retryMs) });
         break;
-    case ["work", var queues, var types, var concurrency, var leaseMs, var graceMs]:
+    case ["work", var queues, var types, var concurrency, var leaseMs, var graceMs, .. var rest]:
         await WorkAsync(
             queues.Split(','),
             types.Split(','),
             int.Parse(concurrency),
             Milliseconds(leaseMs),
-            Milliseconds(graceMs)
+            Milliseconds(graceMs),
+            JsonSerializer.Deserialize<ExtraOptions>(rest is [var json] ? json : "{}", JsonSerializerOptions.Web)!
         );
         break;
     default:
-        throw new ArgumentException("Usage: produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS");
+        throw new ArgumentException("Usage: produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS [OPTIONS]");
 }
 
-async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan lease, TimeSpan grace)
+async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan lease, TimeSpan grace, ExtraOptions extra)
 {
     HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
     builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
@@ -38,7 +40,9 @@ async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan 
     builder.Services.AddRaftQueue(_ => options);
     foreach (string queue in queues)
     {
-        if (types.Contains("task"))
+        if (types.Contains("task") && extra.Batch is { } batch)
+            builder.Services.AddBatchJobHandler<Script, BatchTaskHandler>(queue, batch.ToOptions(), Configure, ["task"]);
+        else if (types.Contains("task"))
             builder.Services.AddJobHandler<Script, TaskHandler>(queue, Configure, ["task"]);
         if (types.Contains("newer"))
             builder.Services.AddJobHandler<Script, NewerHandler>(queue, Configure, ["newer"]);
@@ -51,6 +55,8 @@ async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan 
         {
             Concurrency = concurrency,
             Lease = lease,
+            MaxPrefetch = extra.MaxPrefetch ?? worker.MaxPrefetch,
+            PullAhead = extra.PullAheadMs is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null,
             OnError = error => Events.Print(new { Event = "error", error.Code }),
         };
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 
 namespace RaftQueue.Client;
@@ -6,13 +8,14 @@ namespace RaftQueue.Client;
 /// Runs the jobs that a <see cref="Worker"/> has leased and reports their outcomes. <see cref="RunAsync"/> waits for
 /// the report itself instead of calling another asynchronous method, which would allocate its state for every job.
 /// </summary>
+/// <param name="slots">The worker's slots, or null if the caller runs a single job.</param>
 /// <param name="ended">Signaled when the worker is stopped or aborted. Jobs that have not started are then released.</param>
 /// <param name="abortToken">Signaled when the running jobs must be cancelled too.</param>
 internal sealed class JobRunner(
     RaftQueueClient client,
     WorkerOptions options,
     JobHandler handler,
-    PendingOutcomes done,
+    WorkerSlots? slots,
     CancellationToken ended,
     CancellationToken abortToken
 ) : IDisposable
@@ -21,6 +24,11 @@ internal sealed class JobRunner(
     private readonly ShutdownTimeout _abortTimeout = new(abortToken);
 
     private readonly Dictionary<string, LeaseKeeper> _keepers = new(StringComparer.Ordinal);
+
+    private ExceptionDispatchInfo? _failure;
+
+    /// <summary>The first exception that a callback or a disposed client threw. It has stopped the worker.</summary>
+    public ExceptionDispatchInfo? Failure => _failure;
 
     public void Dispose()
     {
@@ -37,54 +45,48 @@ internal sealed class JobRunner(
     {
         if (jobs.Any(job => job.Lease?.Token is null))
             throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
-        return
-        [
-            .. jobs.Select(job => new RunningJob(new JobRun(job, job.Lease!.Token!), client, options, KeeperOf(job), abortToken)),
-        ];
+        CancellationToken flushBatch = slots is null ? new CancellationToken(canceled: true) : ended;
+        return [.. jobs.Select(job => new RunningJob(CreateRun(job), client, options, KeeperOf(job), abortToken))];
+
+        JobRun CreateRun(Job job) => new(job, job.Lease!.Token!) { FlushBatch = flushBatch };
     }
 
-    /// <summary>Starts the handlers, and adds a task for each job to <paramref name="running"/>.</summary>
-    public void Start(RunningJob[] jobs, HashSet<Task> running)
-    {
-        foreach (RunningJob job in jobs)
-            running.Add(RunAsync(job));
-    }
+    /// <summary>Runs a job that has been given a slot.</summary>
+    public void Start(RunningJob job) => _ = RunAsync(job);
 
     private LeaseKeeper KeeperOf(Job job) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_keepers, job.Queue, out _) ??= new LeaseKeeper(client);
 
     /// <summary>
     /// Runs a job and reports its outcome. Because giving up would waste completed work, the report is retried until the lease is
-    /// considered abandoned: the lease has expired, and no node has responded for a further lease duration.
+    /// considered abandoned: the lease has expired, and no node has responded for a further lease duration. Never throws,
+    /// but sets <see cref="Failure"/>.
     /// </summary>
-    private async Task RunAsync(RunningJob job)
+    public async Task RunAsync(RunningJob job)
     {
         ShutdownTimeout timeout = _abortTimeout;
+        long startedAt = Stopwatch.GetTimestamp();
+        bool hasSlot = true;
         try
         {
             // The handler may block before its first await, which must not delay the other jobs.
             await Task.Yield();
             await ProcessAsync(job).ConfigureAwait(false);
-            if (job.Run.IsLeaseLost)
-            {
-                options.OnFinished?.Invoke(
-                    job.Run,
-                    job.Outcome!,
-                    new LeaseResult { Token = job.Run.Token, Status = LeaseStatus.LeaseLost }
-                );
-                return;
-            }
-
             if (job.Outcome!.IsRelease || abortToken.IsCancellationRequested)
                 timeout = new ShutdownTimeout(job.Outcome.IsRelease ? ended : abortToken);
-            for (TimeSpan pause = Worker.ErrorDelay; ; )
+            PendingOutcome? pending =
+                job.Run.IsLeaseLost || job.Outcome.IsRelease || slots is null ? null : new(job.Run.Token, ItemOf(job));
+            hasSlot = false;
+            FreeSlot(job, pending, startedAt);
+            LeaseResult? result =
+                job.Run.IsLeaseLost ? new LeaseResult { Token = job.Run.Token, Status = LeaseStatus.LeaseLost }
+                : pending is null ? null
+                : await pending.Task.ConfigureAwait(false);
+            for (TimeSpan pause = Worker.ErrorDelay; ; result = null)
             {
-                LeaseResult result;
                 try
                 {
-                    object item = ItemOf(job.Run.Token, job.Outcome, job.Run.Logs?.FinalBatch());
-                    result = (job.Outcome.IsRelease ? null : await done.ReportAsync(job.Run.Token, item).ConfigureAwait(false))
-                        ?? await SendAsync(item, timeout.Token).ConfigureAwait(false);
+                    result ??= await SendAsync(ItemOf(job), timeout.Token).ConfigureAwait(false);
                 }
                 catch (OperationCanceledException) when (timeout.Token.IsCancellationRequested)
                 {
@@ -104,12 +106,27 @@ internal sealed class JobRunner(
                 await prepared.ConfigureAwait(false);
             }
         }
+        catch (Exception exception)
+        {
+            Interlocked.CompareExchange(ref _failure, ExceptionDispatchInfo.Capture(exception), null);
+            slots?.Stop();
+        }
         finally
         {
             job.Dispose();
             if (timeout != _abortTimeout)
                 timeout.Dispose();
+            if (hasSlot)
+                FreeSlot(job, outcome: null, startedAt);
+            slots?.OnReported();
         }
+    }
+
+    private void FreeSlot(RunningJob job, PendingOutcome? outcome, long startedAt)
+    {
+        TimeSpan? duration = job.Outcome is JobOutcome.Return { Started: false } ? null : Stopwatch.GetElapsedTime(startedAt);
+        if (slots?.OnHandled(outcome, duration) is { } next)
+            Start(next);
     }
 
     /// <summary>Runs the handler and sets the job's outcome.</summary>
@@ -191,11 +208,14 @@ internal sealed class JobRunner(
         bool isUnresolved = result.Status is LeaseStatus.NotApplied or LeaseStatus.Unknown;
         if (!isUnresolved || job.IsAbandoned || timeout.IsCancellationRequested)
             return false;
-        prepared = Worker.DelayAsync(pause, timeout);
+        prepared = DelayAsync(pause, timeout);
         if (result.Code is "unauthorized" or "forbidden")
             pause = Worker.NextBackoff(pause);
         return true;
     }
+
+    private static async Task DelayAsync(TimeSpan length, CancellationToken timeout) =>
+        await Task.Delay(length, timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private async Task DropFollowUpsAsync(RunningJob job, string reason) =>
         job.Outcome = await client.WithRejectedFollowUpsAsync(job.Run, job.Outcome!, reason).ConfigureAwait(false);
@@ -217,6 +237,8 @@ internal sealed class JobRunner(
             Detail = exception.Message,
         };
     }
+
+    private static object ItemOf(RunningJob job) => ItemOf(job.Run.Token, job.Outcome!, job.Run.Logs?.FinalBatch());
 
     private static object ItemOf(string token, JobOutcome outcome, IReadOnlyList<NewLogLine>? logs) =>
         outcome switch

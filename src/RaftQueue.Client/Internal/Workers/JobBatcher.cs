@@ -1,0 +1,104 @@
+namespace RaftQueue.Client;
+
+/// <summary>
+/// Combines the runs of single jobs into calls of a batch handler. Each job keeps its own slot and lease while it waits for its
+/// batch. Thread-safe.
+/// </summary>
+/// <param name="handle">Processes a batch. Its token is signaled when the tokens of all its jobs are.</param>
+internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadOnlyList<TItem>, CancellationToken, Task> handle)
+{
+    private readonly Lock _lock = new();
+    private Batch? _open;
+
+    /// <summary>
+    /// Adds a job to the open batch, and completes or fails with the call for that batch. If the token is signaled before that
+    /// call, the job leaves the batch.
+    /// </summary>
+    public async Task RunAsync(TItem item, JobRun run, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var member = new Member(item);
+        Batch batch;
+        lock (_lock)
+        {
+            batch = _open ??= new Batch(options.MaxWait, Close);
+            batch.Members.Add(member);
+            if (++batch.Interested == options.MaxSize)
+                Close(batch);
+        }
+
+        using CancellationTokenRegistration leave = cancellationToken.Register(() => Leave(batch, member, cancellationToken));
+        using CancellationTokenRegistration flush = run.FlushBatch.Register(() => Close(batch));
+        await member.Task.ConfigureAwait(false);
+    }
+
+    private void Close(Batch batch)
+    {
+        lock (_lock)
+        {
+            if (_open != batch)
+                return;
+            _open = null;
+        }
+
+        batch.Timer.Dispose();
+
+        // The call belongs to no single job, so it must not inherit the trace or the log scope of this one.
+        if (batch.Members.Count > 0)
+            ThreadPool.UnsafeQueueUserWorkItem(closed => _ = CallAsync(closed), batch, preferLocal: false);
+    }
+
+    private void Leave(Batch batch, Member member, CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            bool isLast = --batch.Interested == 0;
+            if (_open == batch)
+            {
+                batch.Members.Remove(member);
+                member.SetCanceled(cancellationToken);
+                if (isLast)
+                    Close(batch);
+                return;
+            }
+
+            if (!isLast)
+                return;
+        }
+
+        batch.Cancellation.Cancel();
+    }
+
+    private async Task CallAsync(Batch batch)
+    {
+        try
+        {
+            await handle(batch.Members.ConvertAll(member => member.Item), batch.Cancellation.Token).ConfigureAwait(false);
+            batch.Members.ForEach(member => member.SetResult());
+        }
+        catch (Exception exception)
+        {
+            batch.Members.ForEach(member => member.SetException(exception));
+        }
+    }
+
+    private sealed class Member(TItem item) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        public TItem Item => item;
+    }
+
+    private sealed class Batch
+    {
+        public Batch(TimeSpan maxWait, Action<Batch> close) =>
+            Timer = TimeProvider.System.CreateTimer(_ => close(this), state: null, maxWait, Timeout.InfiniteTimeSpan);
+
+        public ITimer Timer { get; }
+
+        public List<Member> Members { get; } = [];
+
+        public CancellationTokenSource Cancellation { get; } = new();
+
+        /// <summary>The number of jobs whose tokens have not been signaled.</summary>
+        public int Interested { get; set; }
+    }
+}

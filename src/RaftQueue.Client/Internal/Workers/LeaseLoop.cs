@@ -1,0 +1,246 @@
+namespace RaftQueue.Client;
+
+/// <summary>
+/// Leases a worker's jobs, one request at a time, and releases prefetched jobs that do not start. The loop has its own thread and
+/// makes only blocking calls, so handlers that exhaust the thread pool cannot delay it.
+/// </summary>
+/// <param name="ended">Signaled when the worker is stopped or aborted.</param>
+internal sealed class LeaseLoop(
+    RaftQueueClient client,
+    WorkerOptions options,
+    WorkerSlots slots,
+    JobRunner runner,
+    CancellationToken ended
+)
+{
+    /// <summary>The server's limit for the jobs, and for the outcomes, of one request.</summary>
+    private const int MaxJobsPerRequest = 1000;
+
+    /// <summary>How long to lease without prefetching after a node of an older release has rejected that option.</summary>
+    private const long PrefetchPauseMs = 60_000;
+
+    /// <summary>
+    /// How long a worker with <c>StopWhenEmpty</c> waits for a job that a rate or concurrency limit holds back, before it checks
+    /// again whether its queues are empty.
+    /// </summary>
+    private static readonly TimeSpan HeldBackWait = TimeSpan.FromSeconds(1);
+
+    private long _remaining = options.MaxJobs ?? long.MaxValue;
+    private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.Wait;
+    private long _prefetchFrom;
+
+    /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
+    private TimeSpan? _backoff;
+
+    /// <summary>Returns when the worker has stopped and all outcomes have been reported.</summary>
+    public void Run()
+    {
+        try
+        {
+            LeaseUntilStopped();
+        }
+        finally
+        {
+            slots.Stop();
+            try
+            {
+                HandBack(slots.WaitForStep(heldJobs: 0));
+            }
+            finally
+            {
+                slots.WaitUntilIdle();
+            }
+        }
+    }
+
+    private void LeaseUntilStopped()
+    {
+        using CancellationTokenRegistration stop = ended.Register(slots.Stop);
+        for (int heldJobs = int.MaxValue; _remaining > 0; )
+        {
+            WorkerStep step = slots.WaitForStep(heldJobs);
+            if (step.FreeSlots == 0 || ended.IsCancellationRequested)
+            {
+                HandBack(step);
+                if (step.IsLast || ended.IsCancellationRequested)
+                    return;
+                continue;
+            }
+
+            heldJobs = int.MaxValue;
+            LeaseRequest request = CreateRequest(step);
+            if (Lease(request, step.Outcomes) is not { } jobs)
+                continue;
+            foreach (RunningJob job in slots.Add(jobs, request.MaxJobs))
+                runner.Start(job);
+            _remaining -= jobs.Length;
+            if (jobs.Length > 0 || step.Outcomes.Count > 0 || !options.StopWhenEmpty)
+                continue;
+
+            // The outcome of a job may make further jobs ready, so ask again after each one.
+            if (step.HeldJobs > 0)
+                heldJobs = step.HeldJobs;
+            else if (AreJobsHeldBack())
+                _wait = HeldBackWait;
+            else
+                return;
+        }
+    }
+
+    /// <summary>Makes the step's jobs report their outcomes separately, and releases its prefetched jobs.</summary>
+    private void HandBack(WorkerStep step)
+    {
+        foreach (PendingOutcome outcome in step.Outcomes)
+            outcome.SetResult(null);
+        if (step.ToRelease.Length == 0)
+            return;
+        string reason = step.IsLast ? "The worker shut down." : "The worker prefetched the job, but its handlers were busy.";
+        Release[] releases = [.. step.ToRelease.Select(job => new Release(job.Run.Token) { Reason = reason })];
+        foreach (RunningJob job in step.ToRelease)
+            job.Dispose();
+        using var timeout = new ShutdownTimeout(ended);
+        try
+        {
+            IReadOnlyList<LeaseResult> results = BlockingCalls.Run(() => client.ReleaseAsync(releases, timeout.Token));
+            if (results.FirstOrDefault(result => result.Status is not (LeaseStatus.Ok or LeaseStatus.LeaseLost)) is { } failed)
+                OnNotReleased(failed.Code, failed.Detail ?? failed.Status.ToString());
+        }
+        catch (OperationCanceledException) when (timeout.Token.IsCancellationRequested)
+        {
+            OnNotReleased(code: null, "No node responded in time.");
+        }
+        catch (RaftQueueException exception)
+        {
+            OnNotReleased(exception.Code, exception.Message);
+        }
+    }
+
+    private void OnNotReleased(string? code, string detail) =>
+        options.OnError?.Invoke(
+            new RaftQueueException(
+                code ?? "outcome_unknown",
+                $"Prefetched jobs may not have been released, in which case they run after their leases expire: {detail}"
+            )
+        );
+
+    /// <summary>
+    /// Returns whether a rate or concurrency limit is temporarily keeping ready jobs from being leased. Paused queues do not
+    /// count, because a pause may last indefinitely. Returns false if the token may not read the queues.
+    /// </summary>
+    private bool AreJobsHeldBack()
+    {
+        try
+        {
+            return options.Queues.Any(queue =>
+                BlockingCalls.Run(() => client.GetQueueAsync(QueuesConverter.NameOf(queue), ended))
+                    is { Paused: false, Counts.Ready: > 0 }
+            );
+        }
+        catch (OperationCanceledException) when (ended.IsCancellationRequested)
+        {
+            return false;
+        }
+        catch (RaftQueueException exception) when (exception.Code == "forbidden")
+        {
+            return false;
+        }
+        catch (RaftQueueException exception) when (IsTransient(exception))
+        {
+            options.OnError?.Invoke(exception);
+            ended.WaitHandle.WaitOne(Worker.ErrorDelay);
+            return true;
+        }
+    }
+
+    private static bool IsTransient(RaftQueueException exception) =>
+        exception.IsOutcomeUnknown || exception.Status is 0 or 429 or >= 500;
+
+    private LeaseRequest CreateRequest(WorkerStep step)
+    {
+        int maxJobs = (int)Math.Min(Math.Min(step.FreeSlots, _remaining), MaxJobsPerRequest);
+        int prefetch = Environment.TickCount64 < _prefetchFrom ? 0 : Math.Min(step.Prefetch, MaxJobsPerRequest - maxJobs);
+        IEnumerable<object> items = step.Outcomes.Take(MaxJobsPerRequest).Select(outcome => outcome.Item);
+        return new LeaseRequest(options.Queues)
+        {
+            MaxJobs = maxJobs,
+            Prefetch = prefetch > 0 ? prefetch : null,
+            Lease = options.Lease,
+
+            // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the first
+            // request after a failure, which checks whether the cluster has recovered.
+            Wait = step.Outcomes.Count > 0 || _backoff is not null ? TimeSpan.Zero : _wait,
+            Worker = options.Name,
+            PullAhead = options.PullAhead,
+            Finish =
+                step.Outcomes.Count == 0
+                    ? null
+                    : new LeaseItems
+                    {
+                        Acks = items.OfType<Ack>(),
+                        Nacks = items.OfType<Nack>(),
+                        Reschedules = items.OfType<Reschedule>(),
+                    },
+        };
+    }
+
+    /// <summary>
+    /// Sends a lease request that also reports the outcomes of finished jobs. Returns the leased jobs, or null if the request
+    /// failed or was cancelled.
+    /// </summary>
+    private RunningJob[]? Lease(LeaseRequest request, IReadOnlyList<PendingOutcome> outcomes)
+    {
+        try
+        {
+            RunningJob[] jobs = Send(request, outcomes);
+            _backoff = null;
+            options.OnLeaseRequest?.Invoke(null);
+            return jobs;
+        }
+        catch (OperationCanceledException exception) when (ended.IsCancellationRequested)
+        {
+            if (exception.InnerException is RaftQueueException failure)
+                options.OnError?.Invoke(failure);
+        }
+        catch (RaftQueueException exception)
+            when (request.Prefetch > 0 && exception.Errors.Any(error => error.Pointer == "/prefetch"))
+        {
+            _prefetchFrom = Environment.TickCount64 + PrefetchPauseMs;
+        }
+        catch (RaftQueueException exception) when (outcomes.Count > 0 && !exception.IsOutcomeUnknown)
+        {
+            // The lease request had no effect, so the job outcomes that it carried are sent in separate requests instead. If the
+            // error persists, the next lease request reports it.
+        }
+        catch (RaftQueueException exception) when (IsTransient(exception) || options.OnLeaseRequest is not null)
+        {
+            options.OnLeaseRequest?.Invoke(exception);
+            options.OnError?.Invoke(exception);
+            _backoff = IsTransient(exception) || _backoff is null ? Worker.ErrorDelay : Worker.NextBackoff(_backoff.Value);
+            ended.WaitHandle.WaitOne(_backoff.Value);
+        }
+
+        return null;
+    }
+
+    private RunningJob[] Send(LeaseRequest request, IReadOnlyList<PendingOutcome> outcomes)
+    {
+        var byToken = new Dictionary<string, LeaseResult>(outcomes.Count, StringComparer.Ordinal);
+        try
+        {
+            LeaseReply reply = BlockingCalls.Run(() => client.FinishAndLeaseAsync(request, ended));
+            foreach (LeaseResult result in reply.Results ?? [])
+            {
+                // An outcome without a result is reported separately, which shows whether it is the forbidden one.
+                if (!result.IsForbidden)
+                    byToken[result.Token] = result;
+            }
+
+            return runner.Keep(reply.Jobs);
+        }
+        finally
+        {
+            foreach (PendingOutcome outcome in outcomes)
+                outcome.SetResult(byToken.GetValueOrDefault(outcome.Token));
+        }
+    }
+}

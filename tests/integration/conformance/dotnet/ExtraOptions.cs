@@ -1,0 +1,11 @@
+using RaftQueue.Client;
+
+namespace RaftQueue.Conformance;
+
+/// <summary>The optional last argument of <c>work</c>.</summary>
+internal sealed record ExtraOptions(int? MaxPrefetch = null, long? PullAheadMs = null, BatchSettings? Batch = null);
+
+internal sealed record BatchSettings(int MaxSize = 100, long MaxWaitMs = 1000)
+{
+    public BatchHandlerOptions ToOptions() => new() { MaxSize = MaxSize, MaxWait = TimeSpan.FromMilliseconds(MaxWaitMs) };
+}

@@ -3,6 +3,7 @@
 import asyncio
 import gc
 import os
+import signal
 import socket
 import warnings
 from subprocess import PIPE, STDOUT
@@ -14,12 +15,28 @@ import raftqueue
 UNCLOSED_CLIENTS = """
 import asyncio, gc, sys, raftqueue
 kept, shared = raftqueue.Client(retry_for=120), raftqueue.AsyncClient(retry_for=120)
-kept.enqueue(sys.argv[1])
-raftqueue.Client(retry_for=120).enqueue(sys.argv[1])
+for client in (kept, raftqueue.Client(retry_for=120)):
+    client.get_job(client.enqueue(sys.argv[1]).id)
+del client
 for _ in range(2):
     asyncio.run(shared.enqueue(sys.argv[1]))
     asyncio.run(raftqueue.AsyncClient(retry_for=120).enqueue(sys.argv[1]))
     gc.collect()
+"""
+
+INTERRUPTED_PRODUCER = """
+import os, signal, sys, raftqueue
+signal.signal(signal.SIGINT, signal.default_int_handler)
+client = raftqueue.Client(sys.argv[1], request_timeout=120, retry_for=0)
+client.enqueue("queue", "parent")
+if (child := os.fork()) == 0:
+    client.enqueue("queue", "child")
+    sys.exit()
+assert os.waitpid(child, 0)[1] == 0
+try:
+    client.enqueue("queue", "interrupted")
+except KeyboardInterrupt:
+    client.enqueue("queue", "last")
 """
 
 ENQUEUED = b'{"id":"1","state":"ready"}'
@@ -46,10 +63,15 @@ class KeepAliveTests(Case):
                 request += data
             return request
 
-    async def enqueue_with(self, client):
-        call = asyncio.create_task(client.enqueue(self.queue, 1))
-        await self.receive()
+    async def respond(self):
+        request = await self.receive()
         self.connection.sendall(b"HTTP/1.1 201 Created\r\nContent-Length: %d\r\n\r\n%b" % (len(ENQUEUED), ENQUEUED))
+        return request
+
+    async def enqueue_with(self, client):
+        is_blocking = isinstance(client, raftqueue.Client)
+        call = asyncio.create_task(asyncio.to_thread(client.enqueue, "queue", 1) if is_blocking else client.enqueue("queue", 1))
+        await self.respond()
         await call
 
     async def test_a_connection_that_the_node_has_closed_is_not_used(self):
@@ -82,6 +104,32 @@ class KeepAliveTests(Case):
                 gc.collect()
             self.assertEqual(b"", await self.receive())
 
+    async def test_the_blocking_client_reuses_its_connection_until_either_side_closes_it(self):
+        client = raftqueue.Client(self.url, retry_for=0)
+        for _ in range(2):
+            await self.enqueue_with(client)
+        client.close()
+        self.assertEqual(b"", await self.receive())
+        self.connection = None
+        await self.enqueue_with(client)
+        self.connection.close()
+        self.listener.close()
+        with self.assertRaises(raftqueue.RequestFailedError):
+            client.enqueue(self.queue)
+
+    async def test_the_blocking_client_does_not_reuse_its_connection_after_a_fork_or_an_interrupt(self):
+        process = await self.python("-c", INTERRUPTED_PRODUCER, self.url)
+        self.assertIn(b"parent", await self.respond())
+        parent, self.connection = self.connection, None
+        self.assertIn(b"child", await self.respond())
+        self.connection = parent
+        self.assertIn(b"interrupted", await self.receive())
+        process.send_signal(signal.SIGINT)
+        self.assertEqual(b"", await self.receive())
+        self.connection = None
+        self.assertIn(b"last", await self.respond())
+        await self.exits(process)
+
     async def test_an_invalid_response_does_not_put_the_token_into_the_error(self):
         call = asyncio.create_task(self.connect(self.url, token="secret", retry_for=0).enqueue(self.queue, 1))
         await self.receive()
@@ -104,11 +152,15 @@ class LibraryTests(Case):
         self.assertEqual([], [warning.message for warning in caught if "aiohttp" in warning.filename])
         with self.assertRaises(raftqueue.RequestFailedError) as rejected:
             await self.client.enqueue_many(self.queue, [raftqueue.NewJob("x" * 1_000_000)] * 12)
-        self.assertEqual(413, rejected.exception.status)
+        with self.assertRaises(raftqueue.RequestFailedError) as rejected_blocking:
+            raftqueue.Client(request_timeout=PATIENCE_SECONDS).enqueue(self.queue, "x" * 12_000_000)
+        self.assertEqual((413, 413), (rejected.exception.status, rejected_blocking.exception.status))
 
     async def test_a_user_name_in_the_url_does_not_replace_the_token(self):
-        await self.connect(SERVER.replace("//", "//user:password@"), retry_for=0).enqueue(self.queue, 1)
-        self.assertEqual([1], self.payloads())
+        server = SERVER.replace("//", "//user:password@")
+        await self.connect(server).enqueue(self.queue, 1)
+        raftqueue.Client(server).enqueue(self.queue, 2)
+        self.assertEqual([1, 2], self.payloads())
 
     async def test_unclosed_clients_print_nothing_and_ignore_proxy_variables(self):
         environment = os.environ | {"http_proxy": DEAD_SERVER, "no_proxy": "", "NO_PROXY": ""}

@@ -68,7 +68,10 @@ class ClientTests(Case):
         with self.assertRaises(raftqueue.RequestFailedError):
             await self.connect(proxy.url, retry_for=0).enqueue(self.queue, "untrusted")
         await self.connect(proxy.url, ca_file=f"{directory}/ca").enqueue(self.queue, "trusted")
-        self.assertEqual(["trusted"], self.payloads())
+        with self.assertRaises(raftqueue.RequestFailedError):
+            await asyncio.to_thread(raftqueue.Client(proxy.url, retry_for=0).enqueue, self.queue, "untrusted")
+        await asyncio.to_thread(raftqueue.Client(proxy.url, ca_file=f"{directory}/ca").enqueue, self.queue, "blocking")
+        self.assertEqual(["trusted", "blocking"], self.payloads())
 
     async def test_a_proxy_that_rejects_requests_is_not_used_for_the_next_call(self):
         misrouted = await self.proxy(lambda _: (404, "No such backend"))
@@ -78,6 +81,17 @@ class ClientTests(Case):
             await client.enqueue(self.queue, 1)
         await client.enqueue(self.queue, 2)
         self.assertEqual([2], self.payloads())
+
+    async def test_the_blocking_client_repeats_an_enqueue_after_a_timeout_or_a_lost_response(self):
+        proxy = await self.proxy(first("/jobs", "freeze", "lose", NO_LEADER))
+        with raftqueue.Client([proxy.url, DEAD_SERVER], request_timeout=1, retry_for=PATIENCE_SECONDS) as client:
+            await asyncio.to_thread(client.enqueue, self.queue, 1)
+        self.assertEqual(([1], [proxy.requests[0]] * 4), (self.payloads(), proxy.requests[:4]))
+
+    async def test_the_blocking_client_reports_a_lost_response_as_unknown(self):
+        proxy = await self.proxy(lambda _: "lose")
+        with self.assertRaises(raftqueue.OutcomeUnknownError):
+            await asyncio.to_thread(raftqueue.Client(proxy.url, retry_for=0).enqueue, self.queue)
 
     async def test_a_failed_read_is_never_unknown(self):
         proxy = await self.proxy(lambda _: "lose")

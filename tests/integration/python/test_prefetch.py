@@ -57,7 +57,8 @@ class PrefetchTests(Case):
             self.queue, self.runs, self.handle = new_name(), [], handler
             proxy, _ = await self.work_on(range(300), max_prefetch=50)
             await self.drained(300)
-            self.assertEqual(list(range(300)), self.runs)
+            # On a busy machine, some jobs are released and run later.
+            self.assertEqual(list(range(300)), sorted(self.runs) if releases(proxy) else self.runs)
             self.assertEqual([None, 8], prefetches(proxy)[:2])
             self.assertTrue(8 < max(filter(None, prefetches(proxy))) <= 50)
             self.assertLess(len(proxy.sent_to("/leases")), 150)

@@ -15,13 +15,14 @@ import raftqueue
 FORKING_PRODUCER = """
 import atexit, os, sys, threading, raftqueue
 queue, client = sys.argv[1], raftqueue.Client(retry_for=120)
-job = client.enqueue(queue, "parent")
+job = client.get_job(client.enqueue(queue, "parent").id)
 if (child := os.fork()) == 0:
-    client.enqueue(queue, "child")
+    client.get_job(client.enqueue(queue, "child").id)
     sys.exit()
 assert os.waitpid(child, 0)[1] == 0
 client.enqueue(queue, "parent again")
 threading.Thread(target=client.wait_for_result, args=[job.id], daemon=True).start()
+atexit.register(client.enqueue_many, queue, [raftqueue.NewJob("last")])
 atexit.register(client.enqueue, queue, "at exit")
 """
 
@@ -108,7 +109,9 @@ class SyncClientTests(Case):
 
         with raftqueue.Client(retry_for=PATIENCE_SECONDS) as client:
             job = client.get_job(client.enqueue(self.queue, tags=tags()).id)
-        self.assertEqual([threading.current_thread().name], job.tags)
+            schedule = client.put_schedule(self.queue, self.queue, every=3600, tags=tags())
+            client.delete_schedule(self.queue)
+        self.assertEqual([[threading.current_thread().name]] * 2, [job.tags, schedule.raw["job"]["tags"]])
 
     async def test_the_clients_have_the_same_methods(self):
         methods = [{name for name in vars(client) if name[0] != "_"} for client in (raftqueue.Client, raftqueue.AsyncClient)]
@@ -123,7 +126,7 @@ class SyncClientTests(Case):
                 "RAFTQUEUE_SERVER": f"{DEAD_SERVER}, {SERVER}",
             }
             await self.exits(await self.python("-c", FORKING_PRODUCER, self.queue, env=os.environ | settings))
-        self.assertEqual(["parent", "child", "parent again", "at exit"], self.payloads())
+        self.assertEqual(["parent", "child", "parent again", "at exit", "last"], self.payloads())
 
 
 class WorkerProcessTests(Case):

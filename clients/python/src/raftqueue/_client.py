@@ -18,7 +18,7 @@ _FULL_QUEUE_WAIT_SECONDS = 10.0
 _RESULT_POLL_SECONDS = 20.0
 
 
-class _Session:
+class Session:
     """The part of a client that belongs to one event loop."""
 
     def __init__(self, transport: Transport) -> None:
@@ -29,6 +29,9 @@ class _Session:
         query = "" if wait_seconds is None else f"?waitMs={milliseconds(wait_seconds)}"
         key = new_key() if key is None else key
         return await self.transport.request("POST", f"{path}/jobs{query}", body, key=key, wait_seconds=wait_seconds or 0)
+
+    async def enqueue_batched(self, path: str, job: bytes) -> Json:
+        return await self.enqueues.submit(path, job)
 
     async def _send_batch(self, path: str, jobs: list[bytes], elapsed_seconds: float) -> list[Json]:
         # The parts of a rejected batch wait for room in a full queue only for the rest of the default time.
@@ -67,7 +70,7 @@ class AsyncClient:
         self._retry_seconds = seconds(retry_for)
         if self._timeout_seconds <= 0 or self._retry_seconds < 0:
             raise ValueError("request_timeout must be positive, and retry_for must not be negative.")
-        self._sessions: dict[asyncio.AbstractEventLoop, _Session] = {}
+        self._sessions: dict[asyncio.AbstractEventLoop, Session] = {}
 
     async def __aenter__(self) -> "AsyncClient":
         return self
@@ -104,7 +107,7 @@ class AsyncClient:
         # In a shared request, a reference could link the jobs of unrelated callers.
         uses_refs = "ref" in job or any(name.startswith("#") for name in job.get("dependsOn", ()))
         if idempotency_key is None and wait_if_full is None and not uses_refs:
-            return parse_enqueued(await session.enqueues.submit(path, encode(job)))
+            return parse_enqueued(await session.enqueue_batched(path, encode(job)))
         wait_seconds = None if wait_if_full is None else seconds(wait_if_full)
         return parse_enqueued(await session.enqueue(path, encode(job), idempotency_key, wait_seconds))
 
@@ -215,7 +218,7 @@ class AsyncClient:
     async def _request(self, method: str, path: str, body: bytes | None = None) -> Json:
         return await self._session().transport.request(method, path, body, key=new_key() if method == "POST" else None)
 
-    def _session(self) -> _Session:
+    def _session(self) -> Session:
         # Connections cannot move between event loops, but a module-level client may see several: one per asyncio.run(),
         # per thread or per forked process.
         loop = asyncio.get_running_loop()
@@ -224,7 +227,7 @@ class AsyncClient:
                 if known.is_closed():
                     self._sessions.pop(known, None)
             transport = Transport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
-            self._sessions[loop] = _Session(transport)
+            self._sessions[loop] = Session(transport)
         return self._sessions[loop]
 
 

@@ -10,14 +10,14 @@ import time
 import weakref
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Protocol
 
 import aiohttp
 
 _SLOTS = 32
 _MAX_SLOT_SECONDS = 1.0
 _CONNECT_TIMEOUT_SECONDS = 2.0
-_KEEP_ALIVE_SECONDS = 5.0
+KEEP_ALIVE_SECONDS = 5.0
 _MAX_PLAIN_BODY_BYTES = 1 << 20
 _NO_TIMEOUT = aiohttp.ClientTimeout(total=None)
 _Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
@@ -38,12 +38,26 @@ class NoResponseError(Exception):
         super().__init__(message)
         self.sent = sent
 
+    @classmethod
+    def caused_by(cls, cause: Exception, server: str, *, sent: bool) -> "NoResponseError":
+        if isinstance(cause, TimeoutError):
+            return cls(f"{server} did not respond in time.", sent=sent)
+        # The repr of some of aiohttp's exceptions includes the request's headers, and therefore the token.
+        return cls(f"No response from {server}: {type(cause).__name__}: {cause}.", sent=sent)
+
+
+class Sender(Protocol):
+    async def send(self, request: Request, timeout_seconds: float, wait_seconds: float) -> tuple[int, bytes]:
+        """Returns the status and the body of the response. The node may hold the request for a further `wait_seconds`."""
+
+    async def aclose(self) -> None: ...
+
 
 class _Connection(aiohttp.TCPConnector):
     """A connector that serves one request at a time, so that it can tell whether that request may have been sent."""
 
     def __init__(self, tls: ssl.SSLContext) -> None:
-        super().__init__(ssl=tls, resolver=aiohttp.ThreadedResolver(), use_dns_cache=False, keepalive_timeout=_KEEP_ALIVE_SECONDS)
+        super().__init__(ssl=tls, resolver=aiohttp.ThreadedResolver(), use_dns_cache=False, keepalive_timeout=KEEP_ALIVE_SECONDS)
         self.sent = False
         self._connect_seconds = 0.0
         self._stream: asyncio.Transport | None = None
@@ -83,9 +97,7 @@ class _Connection(aiohttp.TCPConnector):
         """Whether the idle connection is open. The event loop may not have run since the node closed it."""
         if self._stream is None or self._stream.is_closing():
             return False
-        with _Selector() as selector:
-            selector.register(self._stream.get_extra_info("socket").fileno(), selectors.EVENT_READ)
-            return not selector.select(0)
+        return not is_readable(self._stream.get_extra_info("socket").fileno())
 
     def abort(self) -> None:
         if self._stream is not None and not self._stream.is_closing():
@@ -108,7 +120,6 @@ class Connections:
         self._finalizer: weakref.finalize | None = None
 
     async def send(self, request: Request, timeout_seconds: float, wait_seconds: float) -> tuple[int, bytes]:
-        """Returns the status and the body of the response. The node may hold the request for a further `wait_seconds`."""
         if wait_seconds:  # Long polls take no slot, because they would delay all other requests.
             return await self._exchange(request, timeout_seconds + wait_seconds)
         while not await self._acquire_slot(timeout_seconds):
@@ -146,16 +157,12 @@ class Connections:
         connection, keep = self._take(), False
         try:
             async with asyncio.timeout(timeout_seconds):
-                response = await connection.exchange(self._server, request, min(_CONNECT_TIMEOUT_SECONDS, timeout_seconds / 2))
+                response = await connection.exchange(self._server, request, connect_timeout(timeout_seconds))
             self._responded_at = time.monotonic()
             keep = len(self._idle) < self._max_idle
             return response
-        except TimeoutError as cause:
-            raise NoResponseError(f"{self._server} did not respond in time.", sent=connection.sent) from cause
         except Exception as cause:  # aiohttp also lets the exceptions of ssl and of its parser through.
-            # The representation of some of these exceptions includes the request's headers, and therefore the token.
-            message = f"No response from {self._server}: {type(cause).__name__}: {cause}."
-            raise NoResponseError(message, sent=connection.sent) from cause
+            raise NoResponseError.caused_by(cause, self._server, sent=connection.sent) from cause
         finally:
             if keep:
                 self._idle.append(connection)
@@ -171,6 +178,16 @@ class Connections:
             self._finalizer = weakref.finalize(self, _abort_later, asyncio.get_running_loop(), self._idle)
             self._finalizer.atexit = False
         return _Connection(self._tls)
+
+
+def connect_timeout(timeout_seconds: float) -> float:
+    return min(_CONNECT_TIMEOUT_SECONDS, timeout_seconds / 2)
+
+
+def is_readable(descriptor: int) -> bool:
+    with _Selector() as selector:
+        selector.register(descriptor, selectors.EVENT_READ)
+        return bool(selector.select(0))
 
 
 async def _stream_of(body: bytes) -> AsyncIterator[bytes]:

@@ -120,11 +120,11 @@ class Dispatcher:
                 return
             if self._running >= self._concurrency or self._started_in_turn >= self.prefetch.starts_per_turn:
                 return
-            if not self._started_in_turn:
-                self._invoker.loop.call_soon(self._begin_turn)
-            self._started_in_turn += 1
             self._started_since_response += 1
             self._start(self._waiting.popleft())
+            self._started_in_turn += 1
+            if self._started_in_turn == 1:
+                self._invoker.loop.call_soon(self._begin_turn)
         self._end_waiting()
 
     def _begin_turn(self) -> None:

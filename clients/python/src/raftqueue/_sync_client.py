@@ -3,12 +3,14 @@
 import asyncio
 import functools
 import os
+import threading
 from collections.abc import Callable, Coroutine, Iterable, Sequence
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack
 
-from ._client import AsyncClient
-from ._models import EnqueuedJob
-from ._options import Duration, NewJob
+from ._blocking import BlockingTransport, run_blocking
+from ._client import AsyncClient, Session
+from ._models import EnqueuedJob, Json
+from ._options import Duration, JobOptions, NewJob
 from ._threads import background_loop
 from ._transport import DEFAULT_TIMEOUT_SECONDS
 
@@ -24,23 +26,46 @@ def _run(call: Coroutine[Any, Any, _T]) -> _T:
         future.cancel()  # Ends the call if the wait was interrupted, for example by KeyboardInterrupt.
 
 
+def _read_collections(options: Any) -> None:
+    # A lazy collection, such as a Django query set, may block or use thread-local state, so the caller's thread reads it.
+    for name in ("tags", "limits", "depends_on"):
+        if name in options and isinstance(values := options[name], Iterable) and not isinstance(values, str):
+            options[name] = list(values)
+
+
 def _blocking(method: Callable[Concatenate[AsyncClient, _P], Coroutine[Any, Any, _T]]) -> Callable[Concatenate["Client", _P], _T]:
     def call(self: "Client", /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
-        # A lazy collection, such as a Django query set, may block or use thread-local state, so the caller's thread reads it.
-        for name in ("tags", "limits", "depends_on"):
-            if isinstance(values := kwargs.get(name), Iterable) and not isinstance(values, str):
-                kwargs[name] = list(values)
+        _read_collections(kwargs)
         return _run(method(self._client, *args, **kwargs))
 
     functools.update_wrapper(call, method)
     return call
 
 
+class _UnbatchedSession(Session):
+    async def enqueue_batched(self, path: str, job: bytes) -> Json:
+        return await self.enqueue(path, job, None, None)
+
+
+class _DirectClient(AsyncClient):
+    """Has the settings of `client`, and enqueues without an event loop. A caller must hold `lock`."""
+
+    def __init__(self, client: AsyncClient) -> None:
+        self.lock = threading.Lock()
+        self.transport = BlockingTransport(
+            client._cluster, timeout_seconds=client._timeout_seconds, retry_seconds=client._retry_seconds
+        )
+        self._only_session = _UnbatchedSession(self.transport)
+
+    def _session(self) -> Session:
+        return self._only_session
+
+
 class Client:
     """A blocking client with the same arguments, methods and errors as `AsyncClient`.
 
-    Share one instance between threads, so that their enqueues are batched. It can be created and used before a fork. The
-    requests run on a daemon thread, so closing the client is optional.
+    Share one instance between threads, so that their enqueues are batched. It can be created and used before a fork.
+    Closing the client is optional.
     """
 
     def __init__(
@@ -53,12 +78,54 @@ class Client:
         retry_for: Duration = 5,
     ) -> None:
         self._client = AsyncClient(servers, token=token, ca_file=ca_file, request_timeout=request_timeout, retry_for=retry_for)
+        self._direct = _DirectClient(self._client)
+        self._background_enqueues: list[None] = []  # Counts the calls in flight without needing a lock.
 
     def __enter__(self) -> "Client":
         return self
 
     def __exit__(self, *exception: object) -> None:
         self.close()
+
+    def close(self) -> None:
+        """Waits for the batches in flight and closes the connections. A later call opens new ones."""
+        _run(self._client.aclose())
+        if self._direct.lock.acquire(blocking=False):  # A connection that is in use is closed when the client is discarded.
+            try:
+                run_blocking(self._direct.transport.aclose())
+            finally:
+                self._direct.lock.release()
+
+    def enqueue(
+        self,
+        queue: str,
+        payload: Any = None,
+        *,
+        idempotency_key: str | None = None,
+        wait_if_full: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> EnqueuedJob:
+        """Enqueues a job, and returns when a majority of the nodes has stored it. See `AsyncClient.enqueue`."""
+        _read_collections(options)
+        enqueue = functools.partial(
+            AsyncClient.enqueue,
+            queue=queue,
+            payload=payload,
+            idempotency_key=idempotency_key,
+            wait_if_full=wait_if_full,
+            **options,
+        )
+        # A lone call has nothing to be batched with, so it is sent on this thread.
+        if not self._background_enqueues and self._direct.lock.acquire(blocking=False):
+            try:
+                return run_blocking(enqueue(self._direct))
+            finally:
+                self._direct.lock.release()
+        self._background_enqueues.append(None)
+        try:
+            return _run(enqueue(self._client))
+        finally:
+            self._background_enqueues.pop()
 
     def enqueue_many(
         self, queue: str, jobs: Iterable[NewJob], *, idempotency_key: str | None = None, wait_if_full: Duration | None = None
@@ -67,8 +134,6 @@ class Client:
         # A generator may block or use thread-local state, such as a database cursor, so it runs on the caller's thread.
         return _run(self._client.enqueue_many(queue, list(jobs), idempotency_key=idempotency_key, wait_if_full=wait_if_full))
 
-    close = _blocking(AsyncClient.aclose)
-    enqueue = _blocking(AsyncClient.enqueue)
     get_job = _blocking(AsyncClient.get_job)
     get_job_log = _blocking(AsyncClient.get_job_log)
     cancel_job = _blocking(AsyncClient.cancel_job)

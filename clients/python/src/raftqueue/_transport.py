@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from ._connections import Connections, NoResponseError, Request
+from ._connections import Connections, NoResponseError, Request, Sender
 from ._errors import (
     AccessDeniedError,
     NotFoundError,
@@ -93,7 +93,7 @@ class Transport:
         self._timeout_seconds = timeout_seconds
         self._retry_seconds = retry_seconds
         self._preferred = random.randrange(len(cluster.servers))
-        self._connections = {server: Connections(server, cluster.tls) for server in cluster.servers}
+        self._connections = {server: self._connect(server) for server in cluster.servers}
 
     async def aclose(self) -> None:
         for connections in self._connections.values():
@@ -143,9 +143,15 @@ class Transport:
             pause = max(backoff_seconds(rounds) if position == 0 else 0, reply.retry_after_seconds)
             if rounds > 0 and time.monotonic() + pause >= deadline:
                 break
-            await asyncio.sleep(pause)
+            await self._pause(pause)
         assert isinstance(reply, _Failure)
         raise reply.error if ambiguous is None else _unknown_outcome(ambiguous, reply.error)
+
+    def _connect(self, server: str) -> Sender:
+        return Connections(server, self._cluster.tls)
+
+    async def _pause(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
 
     async def _attempt(self, request: Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
         try:

@@ -81,7 +81,7 @@ test("waiting jobs are released when a handler turns out to be slow, and earlier
   await assertReleased(run.ids.slice(3), BUSY);
   await client.waitForResult(run.ids[1]);
   const { releases } = JSON.parse(run.proxy.requests.find(({ path }) => path.endsWith("/release")).body);
-  assert.deepEqual(releases.map(Object.keys), Array(3).fill(["reason", "token"]));
+  assert.deepEqual(releases.map(Object.keys), Array(3).fill(["token", "reason"]));
   assert.deepEqual([run.started, run.messages], [run.ids.slice(0, 2), []]);
 });
 

@@ -1,5 +1,6 @@
 import { after, backoffMs, deferred, onAbort, sleep } from "../async.js";
 import { JobAbortedError, PermanentError, RetryAfterError } from "../errors.js";
+import type { Job } from "../types/jobs.js";
 import type { Handler, RunningJob } from "../types/worker.js";
 import { decodePayload, encodeJob, snapshot, truncate } from "../wire.js";
 import type { WorkerContext } from "./context.js";
@@ -97,8 +98,7 @@ export class JobRun {
 
   #describe(): RunningJob {
     const { lease, ...job } = decodePayload(this.#job);
-    return {
-      ...job,
+    const members: Omit<RunningJob, keyof Job> = {
       fence: lease.fence,
       signal: this.#controller.signal,
       setProgress: (progress) => void (this.#keeper.progress = { value: snapshot(progress) ?? null }),
@@ -106,6 +106,8 @@ export class JobRun {
       followUp: (queue, next) => void this.#followUps.push(snapshot({ ...encodeJob(next), queue })),
       reschedule: (next) => void (this.#nextRun = snapshot({ ...encodeJob(next) }) as object),
     };
+    // In Node.js 20, a literal that adds properties after a spread takes several microseconds for each of them.
+    return Object.assign(job, members);
   }
 
   #failure(error: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
@@ -134,9 +136,9 @@ export class JobRun {
   async #send({ verb, fields }: Outcome): Promise<LeaseResult> {
     const { leases, outbox, deadline } = this.#worker;
     const item = {
-      ...fields,
       token: this.#job.lease.token,
       logs: verb === "release" ? undefined : this.#keeper.logs.finalBatch(),
+      ...fields,
     };
     const carried = verb === "release" ? undefined : await outbox.add(verb, JSON.stringify(item));
     if (carried && isFinal(carried)) return carried;

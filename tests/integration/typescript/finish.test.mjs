@@ -96,10 +96,10 @@ describe("outcomes", { concurrency: true }, () => {
   }
 
   test("are followed by no lease request for as long as the node asks", async (t) => {
-    const { proxy, results, worker } = await runJobs(t, 1, (request) => {
-      if (!hasFinish(request)) return undefined;
-      return { status: 200, text: JSON.stringify({ jobs: [], results: [{ status: "unknown" }], retryAfterMs: 1e9 }) };
-    });
+    // The separate ack shows that the response has arrived, and the second slot would allow another request at once.
+    const response = { status: 200, text: JSON.stringify({ jobs: [], results: [{ status: "unknown" }], retryAfterMs: 1e9 }) };
+    const intercept = (request) => (hasFinish(request) ? response : undefined);
+    const { proxy, results, worker } = await runJobs(t, 1, intercept, { concurrency: 2 });
     await results();
     await worker.stop();
     assert.equal(leaseRequests(proxy).length, 2);

@@ -22,6 +22,12 @@ async function start(t, specs, { intercept, handlers, weight, ...options } = {})
   return { ...worker, queue, proxy, ids, started, succeeded, asked: () => leaseRequests(proxy).map(({ prefetch }) => prefetch) };
 }
 
+/** Returns an interceptor that makes leases look short. The real ones stay long, so that none expires on a busy machine. */
+const reportLease = (remainingMs) => async (_, forward) => {
+  const { status, text } = await forward();
+  return { status, text: text.replace(/"remainingMs":\d+/g, `"remainingMs":${remainingMs}`) };
+};
+
 async function assertReleased(ids, reason) {
   for (const id of ids) {
     const { state, attempt, attempts } = await jobWhere(id, ({ attempts }) => attempts?.[0]?.outcome === "released");
@@ -90,17 +96,20 @@ for (const [what, blockedMs, leaseMs] of [
   ["used half of their short lease", 99, 190],
 ]) {
   test(`waiting jobs are released if a handler has ${what}, and the limit shrinks`, async (t) => {
-    // The node grants long leases, so that none expires on a busy machine.
-    async function intercept({ path }, forward) {
-      const { status, text } = await forward();
-      return { status, text: path === "/v1/leases" ? text.replace(/"remainingMs":\d+/g, `"remainingMs":${leaseMs}`) : text };
-    }
-    const run = await start(t, [...quick(1), ...quick(1, blockedMs), ...quick(2)], { intercept });
+    const run = await start(t, [...quick(1), ...quick(1, blockedMs), ...quick(2)], { intercept: reportLease(leaseMs) });
     await run.succeeded();
     const { attempt, attempts } = await client.getJob(run.ids[3]);
     assert.deepEqual([attempt, attempts[0].reason, run.asked()[2]], [1, BUSY, 1]);
   });
 }
+
+test("the time that a job has waited counts toward its lease", async (t) => {
+  // The extension is due after half of the remaining 320 ms. For a full lease, it would be due after 200 ms.
+  const isExtension = ({ path }) => path.endsWith("/extend");
+  const handlers = { slow: () => ((now += 170), until(() => run.proxy.requests.some(isExtension))) };
+  const run = await start(t, [...quick(1), ...quick(1, 80), { type: "slow" }], { intercept: reportLease(400), handlers });
+  await run.succeeded();
+});
 
 test("a stopping worker releases its waiting jobs while a handler is still running", async (t) => {
   const held = gate();

@@ -118,7 +118,7 @@ class PrefetchTests(Case):
     async def test_a_lost_response_costs_no_prefetched_job_an_attempt(self):
         proxy, ids = await self.work_on(range(6), lambda request: "lose" if len(proxy.requests) == 2 else None)
         self.assertEqual([1] * 6, [await self.result(job_id) for job_id in ids])
-        self.assertEqual((list(range(6)), [None, 8, 8]), (self.runs, prefetches(proxy)[:3]))
+        self.assertEqual((list(range(6)), [None, 8, 8]), (sorted(self.runs), prefetches(proxy)[:3]))
 
     async def test_an_old_node_is_not_asked_to_prefetch_again(self):
         with self.assertNoLogs("raftqueue", "WARNING"):

@@ -16,10 +16,11 @@ export interface WorkerOptions<Jobs = AnyJobs> {
   concurrency?: number;
   /**
    * The maximum number of leased jobs that wait for a slot. The worker prefetches only as many as it expects to start within
-   * 50 ms, and releases those that wait for 100 ms. A crash costs each waiting job an attempt. 0 turns prefetch off. Default: 200.
+   * 50 ms, and releases those that wait for 100 ms. A crash costs each waiting job an attempt. 0 turns prefetch off.
+   * Default: 200.
    */
   maxPrefetch?: number;
-  /** If no job is due, the worker runs jobs that are scheduled within this time, so they run up to that much early. Default: 0. */
+  /** If no job is due, the worker runs jobs that are scheduled within this time, up to that much early. Default: 0. */
   pullAheadMs?: number;
   /** The lease duration. The worker extends a lease after a third of it. Default: the queue's setting. */
   leaseMs?: number;

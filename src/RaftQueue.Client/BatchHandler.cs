@@ -10,36 +10,3 @@ namespace RaftQueue.Client;
 /// <see cref="JobRun.IsCancelRequested"/> and <see cref="JobRun.IsLeaseLost"/>.
 /// </param>
 public delegate Task<IReadOnlyList<JobOutcome>> BatchHandler(IReadOnlyList<JobRun> runs, CancellationToken cancellationToken);
-
-/// <summary>Determines when a batch handler is called. A worker that stops calls it at once with the jobs that it has.</summary>
-public sealed record BatchHandlerOptions
-{
-    /// <summary>
-    /// The maximum number of jobs in one call. The default is 100. <see cref="WorkerOptions.Concurrency"/> counts jobs, so it
-    /// must be at least this size, and twice this size allows two full batches at a time.
-    /// </summary>
-    public int MaxSize
-    {
-        get;
-        init
-        {
-            ArgumentOutOfRangeException.ThrowIfLessThan(value, 1, nameof(MaxSize));
-            field = value;
-        }
-    } = 100;
-
-    /// <summary>
-    /// How long the first job of a batch waits for further jobs, at most one day. The default is one second. The wait counts
-    /// toward the job's timeout.
-    /// </summary>
-    public TimeSpan MaxWait
-    {
-        get;
-        init
-        {
-            ArgumentOutOfRangeException.ThrowIfLessThan(value, TimeSpan.Zero, nameof(MaxWait));
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(value, TimeSpan.FromDays(1), nameof(MaxWait));
-            field = value;
-        }
-    } = TimeSpan.FromSeconds(1);
-}

@@ -16,25 +16,3 @@ public interface IBatchJobHandler<TJob>
     /// <param name="cancellationToken">Signaled when the tokens of all these jobs are.</param>
     Task HandleAsync(IReadOnlyList<BatchJob<TJob>> jobs, CancellationToken cancellationToken);
 }
-
-/// <summary>One of the jobs that an <see cref="IBatchJobHandler{TJob}"/> receives.</summary>
-public sealed class BatchJob<TJob>
-{
-    internal BatchJob(TJob payload, JobContext context, CancellationToken cancellationToken) =>
-        (Payload, Context, CancellationToken) = (payload, context, cancellationToken);
-
-    public TJob Payload { get; }
-
-    /// <summary>Gets the attempt and its outcome.</summary>
-    public JobContext Context { get; }
-
-    /// <summary>
-    /// Gets a token that is signaled when this job's lease is lost, the job is cancelled, or the host's shutdown timeout is about
-    /// to elapse.
-    /// </summary>
-    public CancellationToken CancellationToken { get; }
-
-    /// <summary>Adds a line to this job's log. What a batch handler writes to an <c>ILogger</c> belongs to no single job.</summary>
-    /// <inheritdoc cref="JobRun.Log"/>
-    public void Log(string message, string? level = null) => Context.Run.Log(message, level);
-}

@@ -64,8 +64,8 @@ public static class RaftQueueServiceCollectionExtensions
 
     /// <summary>
     /// Registers <typeparamref name="THandler"/> to process the jobs of a queue in batches. The concurrency of the queue's worker
-    /// counts jobs, and defaults to the size of a batch if that is more than ten. Middleware runs for each job, around its wait for
-    /// the batch, so ambient state that it sets does not reach the handler.
+    /// counts jobs, and defaults to the size of a batch if that is more than ten. Middleware runs for each job, around its wait
+    /// for the batch, so ambient state that it sets does not reach the handler.
     /// </summary>
     /// <param name="services">The service collection, in which a client must also be registered.</param>
     /// <param name="queue">The queue name. The default is the queue that <typeparamref name="TJob"/> declares.</param>

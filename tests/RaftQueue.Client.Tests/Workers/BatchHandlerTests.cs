@@ -95,7 +95,9 @@ public sealed class BatchHandlerTests
     {
         using RaftQueueClient client = new FakeQueue().Servers.Client();
         Assert.Throws<ArgumentException>(() =>
-            new Worker(client, Draining with { Concurrency = 2 }, OnlyWhenFull, (_, _) => null!)
+            new Worker(client, Draining with { Concurrency = 2 }, OnlyWhenFull, (_, _) =>
+                Task.FromResult<IReadOnlyList<JobOutcome>>([])
+            )
         );
         using IHost host = CreateHost(new FakeQueue(), OnlyWhenFull, worker => worker with { Concurrency = 2 });
         await Assert.ThrowsAsync<ArgumentException>(() => host.StartAsync());

@@ -1,0 +1,25 @@
+using RaftQueue.Client;
+
+namespace RaftQueue.Extensions.Hosting;
+
+/// <summary>One of the jobs that an <see cref="IBatchJobHandler{TJob}"/> receives.</summary>
+public sealed class BatchJob<TJob>
+{
+    internal BatchJob(TJob payload, JobContext context, CancellationToken cancellationToken) =>
+        (Payload, Context, CancellationToken) = (payload, context, cancellationToken);
+
+    public TJob Payload { get; }
+
+    /// <summary>Gets the attempt and its outcome.</summary>
+    public JobContext Context { get; }
+
+    /// <summary>
+    /// Gets a token that is signaled when this job's lease is lost, the job is cancelled, or the host's shutdown timeout is about
+    /// to elapse.
+    /// </summary>
+    public CancellationToken CancellationToken { get; }
+
+    /// <summary>Adds a line to this job's log. The <c>ILogger</c> of a batch handler belongs to no single job.</summary>
+    /// <inheritdoc cref="JobRun.Log"/>
+    public void Log(string message, string? level = null) => Context.Run.Log(message, level);
+}

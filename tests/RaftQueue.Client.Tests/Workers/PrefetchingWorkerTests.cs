@@ -115,7 +115,7 @@ public sealed class PrefetchingWorkerTests
         Assert.Equal([60_000, 60_000, 60_000], LeaseRequests().Select(request => request.GetProperty("pullAheadMs").GetInt32()));
     }
 
-    /// <summary>Returns a handler for a concurrency of 1 that awaits <paramref name="block"/> while a later job is leased.</summary>
+    /// <summary>Returns a handler for one slot that awaits <paramref name="block"/> while a later job is leased.</summary>
     private JobHandler BlockOnceWithJobsWaiting(Func<Task> block)
     {
         bool hasBlocked = false;

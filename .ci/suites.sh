@@ -19,7 +19,7 @@ independent=(
 )
 
 core=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
-http=(src/RaftQueue.Server/{Contracts,Endpoints,Http})
+http=(src/RaftQueue.Server/{Contracts,Endpoints,Http} src/RaftQueue.{JobService,Runtime/Leases})
 client=(src/RaftQueue.{Client,Extensions.Hosting})
 deployment=(src/RaftQueue.{Transport,Server/Hosting} src/RaftQueue/{Commands,Init})
 integration=tests/integration
@@ -37,20 +37,21 @@ suite dashboard   program  test_dashboard                    $integration/dashbo
                                                              tests/RaftQueue.TestKit*
 suite aot         program  $integration/aot/run.sh           "${client[@]}"
 suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
-suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService}
+suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
 suite guides      program  $integration/guides/run.sh        "${core[@]}" docs/README.md docs/guides
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \
                                                              docs/guides/migrating-*
 suite outbox      program  $integration/outbox/run.sh        src/RaftQueue.{Outbox*,Testing} src/RaftQueue/{,Commands/}Relay* \
                                                              "${client[@]}"
 suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{prometheus,grafana} docs/operations/runbooks.md \
-                                                             src/RaftQueue.Server/{Hosting,Observability}
+                                                             src/RaftQueue.Server/{Hosting,Observability} \
+                                                             src/RaftQueue.Runtime/Apply/JobTimes.cs src/RaftQueue/{Commands,Help}
 suite python      program  $integration/python/run.sh        {clients,samples}/python docs/README.md docs/guides/python.md \
                                                              "${http[@]}"
 suite recovery    program  $integration/recovery/run.sh      "${core[@]}" docs/operations
 suite release     both     $integration/release/run.sh       packaging README.md LICENSE docs/operations/installing.md \
-                                                             src/RaftQueue/Dev src/RaftQueue.Server/Dashboard/lib
-suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/Work
+                                                             src/RaftQueue/{Commands,Dev,Work} src/RaftQueue.Server/Dashboard/lib
+suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Commands,Work}
 suite tour        program  $integration/tour/run.sh          "${core[@]}"
 suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}"
 

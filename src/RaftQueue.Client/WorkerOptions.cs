@@ -26,7 +26,10 @@ public sealed record WorkerOptions
     /// </summary>
     public int MaxPrefetch { get; init; } = 200;
 
-    /// <summary>If no job is due, runs the jobs that are scheduled within this time early, earliest first.</summary>
+    /// <summary>
+    /// If no job is due, runs the jobs that are scheduled within this time early, earliest first. A job that reschedules itself
+    /// within this time runs again at once, so keep it well below the shortest such period.
+    /// </summary>
     public TimeSpan? PullAhead { get; init; }
 
     /// <summary>

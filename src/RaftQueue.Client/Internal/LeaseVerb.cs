@@ -29,7 +29,10 @@ internal sealed class LeaseVerb<TItem>(
             SizeOf,
             (items, _) => SendAsync(items, canBeSplit: items.Count > 1, CancellationToken.None),
             result => result.IsForbidden
-        );
+        )
+        {
+            ShouldSplit = static exception => exception.ShouldSplitIdempotentItems,
+        };
 
     /// <summary>Sends an item, batched with those of concurrent callers.</summary>
     public Task<LeaseResult> SendAsync(TItem item, CancellationToken cancellationToken) =>
@@ -99,10 +102,10 @@ internal sealed class LeaseVerb<TItem>(
     /// <summary>
     /// Returns whether log lines or the details of a release may have caused a rejection, because an older node does not know
     /// them or they made the request too large. Neither may keep a job from finishing. A batch that is too large keeps them if
-    /// the caller will split it, which it does only when the outcome is known.
+    /// the caller will split it.
     /// </summary>
     private static bool ShouldOmitDiagnostics(RaftQueueException exception, bool canBeSplit) =>
-        (exception.Status == 413 && (!canBeSplit || exception.IsOutcomeUnknown))
+        (exception.Status == 413 && !canBeSplit)
         || exception.Errors.Any(error => error.Pointer.Split('/') is [.., "logs" or "reason" or "started"]);
 
     private int SizeOf(TItem item) => 100 + length(item);

@@ -28,6 +28,9 @@ internal sealed class RequestBatcher<TItem, TResult>(
     private readonly Queue<Caller> _callers = new();
     private bool _isSending;
 
+    /// <summary>Returns whether a rejected batch is sent again in halves.</summary>
+    public Func<RaftQueueException, bool> ShouldSplit { get; init; } = static exception => exception.MayDependOnContent;
+
     /// <summary>Sends an item. Cancellation ends the wait, and drops the item if it has not been sent yet.</summary>
     public Task<TResult> SendAsync(TItem item, CancellationToken cancellationToken)
     {
@@ -103,7 +106,7 @@ internal sealed class RequestBatcher<TItem, TResult>(
                     callers[i].Complete(results[i]);
             }
         }
-        catch (RaftQueueException exception) when (callers.Count > 1 && exception.MayDependOnContent)
+        catch (RaftQueueException exception) when (callers.Count > 1 && ShouldSplit(exception))
         {
             rejected = callers;
         }

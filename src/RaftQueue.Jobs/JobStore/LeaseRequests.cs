@@ -153,7 +153,7 @@ internal sealed class LeaseRequests(
         JobRecord job = _jobs.Load(slot);
         if (IsExpired(job) || current.IsClaimed(queue, slot, job))
             return TryEnd(queue, slot, ref job, ref budget);
-        if (Granted.Count >= command.MaxJobs && !MayPrefetch(queue, job))
+        if (Granted.Count >= command.MaxJobs && (budget.HasLastAttempt || !MayPrefetch(queue, job)))
         {
             // Later jobs must not overtake this one, so the request ends here.
             budget.Jobs = 0;
@@ -165,6 +165,7 @@ internal sealed class LeaseRequests(
         long leaseMs = command.LeaseMs ?? queue.Settings.Defaults.LeaseMs ?? _state.Settings.DefaultLeaseMs;
         lifecycle.Grant(queue, slot, ref job, leaseMs, command.Worker, Key);
         Granted.Add(new LeaseReference(slot, job.Sequence, job.Fence));
+        budget.HasLastAttempt |= job.Attempt >= job.MaxAttempts;
         return true;
     }
 
@@ -304,6 +305,10 @@ internal sealed class LeaseRequests(
         public long Bytes;
         public int Promotions;
         public int Claims;
+
+        // Nothing is prefetched behind a last attempt, because a later job could crash the worker before that attempt's ack is
+        // sent, and the finished job would be dead.
+        public bool HasLastAttempt;
 
         /// <summary>How many permits the request could use. Prefetched jobs use none.</summary>
         public readonly int Permits => Math.Max(1, Jobs - Prefetch);

@@ -43,7 +43,8 @@ internal static class WorkCommand
     private static readonly Option<TimeSpan?> PullAhead = Durations.Option(
         "--pull-ahead",
         "5m",
-        "If no job is due, run the jobs that are scheduled within this duration early, earliest first."
+        "If no job is due, run the jobs that are scheduled within this duration early, earliest first. "
+            + "Keep it well below the period of any job that reschedules itself, which would otherwise run continuously."
     );
 
     private static readonly Option<int> MaxPrefetch = new("--max-prefetch")

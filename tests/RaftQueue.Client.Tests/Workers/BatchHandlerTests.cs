@@ -13,6 +13,14 @@ public sealed class BatchHandlerTests
     private static readonly WorkerOptions Draining = new() { Queues = ["q"], StopWhenEmpty = true };
     private static readonly BatchHandlerOptions OnlyWhenFull = new() { MaxSize = 3, MaxWait = TimeSpan.FromDays(1) };
 
+    private static readonly Job FirstAttempt = new()
+    {
+        Id = "job",
+        Queue = "q",
+        Attempt = 1,
+        MaxAttempts = 25,
+    };
+
     private readonly ConcurrentQueue<int> _sizes = new();
 
     [Fact]
@@ -33,6 +41,17 @@ public sealed class BatchHandlerTests
         Assert.Equal([1, 1, 1, 1], queue.Calls("ack").Select(ack => ack.GetProperty("then").GetArrayLength()));
         Assert.Equal("t2", Assert.Single(queue.Calls("nack")).GetProperty("token").GetString());
         Assert.Equal("t3", Assert.Single(queue.Calls("release")).GetProperty("token").GetString());
+    }
+
+    [Theory]
+    [InlineData(1, 1, 0)]
+    [InlineData(2, 3, 0)]
+    [InlineData(3, 3, 2)]
+    public async Task TheLastRetryOfAJobRunsAlone(int attempt, int maxAttempts, int succeeded)
+    {
+        var queue = new FakeQueue("1", "2", "3") { Attempt = attempt, MaxAttempts = maxAttempts };
+        await RunAsync(queue, OnlyWhenFull, run => run.Job.Payload?.Text == "2" ? throw new IOException() : JobOutcome.Done());
+        Assert.Equal(succeeded, queue.Calls("ack").Count);
     }
 
     [Fact]
@@ -60,7 +79,7 @@ public sealed class BatchHandlerTests
         using var cancel = new CancellationTokenSource();
         IReadOnlyList<int> handled = [];
         var batcher = new JobBatcher<int>(OnlyWhenFull, (items, _) => Task.FromResult(handled = items));
-        var run = new JobRun(null!, "token") { FlushBatch = stop.Token };
+        var run = new JobRun(FirstAttempt, "token") { FlushBatch = stop.Token };
         Task[] runs = [batcher.RunAsync(1, run, cancel.Token), batcher.RunAsync(2, run, CancellationToken.None)];
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => runs[0]);
@@ -81,7 +100,7 @@ public sealed class BatchHandlerTests
             called.SetResult(cancellationToken);
             return Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         });
-        var run = new JobRun(null!, "token");
+        var run = new JobRun(FirstAttempt, "token");
         Task both = Task.WhenAll(batcher.RunAsync(1, run, first.Token), batcher.RunAsync(2, run, second.Token));
         CancellationToken token = await called.Task.WaitAsync(TestTimeout);
         await first.CancelAsync();

@@ -115,6 +115,29 @@ public sealed class PrefetchingWorkerTests
         Assert.Equal([60_000, 60_000, 60_000], LeaseRequests().Select(request => request.GetProperty("pullAheadMs").GetInt32()));
     }
 
+    [Fact]
+    public async Task AWorkerDoesNotPullAheadAJobThatItHasJustPostponed()
+    {
+        WorkerOptions options = Draining with { PullAhead = TimeSpan.FromMinutes(1), MaxJobs = 5 };
+        await RunAsync(options, (_, _) => Task.FromResult(JobOutcome.Release(TimeSpan.FromSeconds(10))));
+        Assert.Contains(LeaseRequests(), request => !request.TryGetProperty("pullAheadMs", out _));
+    }
+
+    [Fact]
+    public async Task OutcomesAreSplitUntilTheyFitTheBodyLimitOfAProxy()
+    {
+        int errors = 0;
+        _queue.Before = request =>
+            request.Body.Length > 1000 && request.Body.Contains("\"acks\":[{", StringComparison.Ordinal)
+                ? FakeServers.Json(413, "<html>Too large</html>")
+                : null;
+        await RunAsync(Draining with { Concurrency = 200, OnError = _ => Interlocked.Increment(ref errors) }, (_, _) =>
+            Task.FromResult(JobOutcome.Done())
+        );
+        AssertEveryJobWasAckedOrReleased();
+        Assert.Equal(0, errors);
+    }
+
     /// <summary>Returns a handler for one slot that awaits <paramref name="block"/> while a later job is leased.</summary>
     private JobHandler BlockOnceWithJobsWaiting(Func<Task> block)
     {

@@ -19,7 +19,6 @@ public sealed class LeasePrefetchTests : IDisposable
     }
 
     [Theory]
-    [InlineData("last attempt")]
     [InlineData("timeout")]
     [InlineData("expiry")]
     [InlineData("group")]
@@ -29,7 +28,6 @@ public sealed class LeasePrefetchTests : IDisposable
         _shard.SetLimit("api", concurrency: 100);
         PlainJob urgent = reason switch
         {
-            "last attempt" => new() { MaxAttempts = 1 },
             "timeout" => new() { TimeoutMs = 60_000 },
             "expiry" => new() { ExpireAfterMs = 60_000 },
             "group" => new() { Group = "g" },
@@ -38,6 +36,14 @@ public sealed class LeasePrefetchTests : IDisposable
         List<JobId> ids = _shard.Enqueue("q", Plain, Plain, urgent, Plain);
         Assert.Equal(ids[..2], Lease());
         Assert.Equal(ids[2..], Lease());
+    }
+
+    [Fact]
+    public void ALastAttemptIsNeitherPrefetchedNorFollowedByPrefetchedJobs()
+    {
+        List<JobId> ids = _shard.Enqueue("q", Plain, Plain, new PlainJob { MaxAttempts = 1 }, Plain, Plain);
+        Assert.Equal(ids[..2], Lease());
+        Assert.Equal(ids[2..4], Lease(maxJobs: 2));
     }
 
     [Fact]

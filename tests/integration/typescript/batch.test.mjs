@@ -29,6 +29,16 @@ describe("a batch handler", { concurrency: true }, () => {
     assert.deepEqual([run.calls.map(({ length }) => length), run.calls.flat().sort()], [[20, 20, 20], run.ids]);
   });
 
+  test("gets the last retry of a job alone, so that a bad job does not make the others dead", async (t) => {
+    const specs = [0, 1, 2].map((payload) => ({ payload, maxAttempts: 2 }));
+    function handle(batch) {
+      if (batch.some(({ payload }) => payload === 0)) throw new RetryAfterError("A job is bad.", 1);
+    }
+    const run = await runBatches(t, specs, handle, { maxSize: 3, maxWaitMs: Infinity });
+    await jobWhere(run.ids[0], ({ state }) => state === "dead");
+    await Promise.all(run.ids.slice(1).map((id) => client.waitForResult(id)));
+  });
+
   test("is called with fewer jobs after maxWaitMs", async (t) => {
     const run = await runBatches(t, jobs(3), (batch) => batch.map(({ id }) => id), { maxWaitMs: 50 });
     assert.deepEqual([await run.results(), run.calls], [run.ids, [run.ids]]);

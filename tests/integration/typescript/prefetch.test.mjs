@@ -185,3 +185,42 @@ test("the worker does not prefetch for a minute after a node of an older release
   await run.succeeded();
   assert.deepEqual(run.asked().filter(Boolean), [8, 8]);
 });
+
+test("a gateway's 429 after a lost response does not lose the grant", async (t) => {
+  let count = 0;
+  async function intercept({ path }, forward) {
+    if (path !== "/v1/leases") return undefined;
+    if (++count === 2) return (await forward(), "drop");
+    return count === 3 ? { status: 429, text: "Slow down" } : undefined;
+  }
+  const run = await start(t, quick(6), { intercept });
+  await until(() => leaseRequests(run.proxy).length > 3);
+  assert.equal(new Set(run.proxy.requests.flatMap(({ key }) => key ?? []).slice(1, 4)).size, 1);
+  await run.succeeded();
+});
+
+test("outcomes are split until they fit the body limit of a proxy", async (t) => {
+  const intercept = ({ body }) => (body.length > 1_000 ? { status: 413, text: "Too large" } : undefined);
+  const run = await start(t, Array(8).fill({ type: "large" }), {
+    intercept,
+    concurrency: 8,
+    handlers: { large: () => "x".repeat(600) },
+  });
+  await run.succeeded();
+  const sizes = run.proxy.requests.filter(({ path }) => path.endsWith("/ack")).map(({ body }) => JSON.parse(body).acks.length);
+  assert.deepEqual(sizes, [8, 4, 2, 1, 1, 2, 1, 1, 4, 2, 1, 1, 2, 1, 1]);
+});
+
+test("the worker does not pull ahead for a second after it has postponed a job of an unknown type", async (t) => {
+  const run = await start(t, [{ type: "other" }], { pullAheadMs: 60_000 });
+  await until(() => leaseRequests(run.proxy).length > 1);
+  now += 1_000;
+  await client.enqueueMany(run.queue, quick(1));
+  await until(() => leaseRequests(run.proxy).length > 2);
+  assert.deepEqual(
+    leaseRequests(run.proxy)
+      .map(({ pullAheadMs }) => pullAheadMs)
+      .slice(0, 3),
+    [60_000, undefined, 60_000],
+  );
+});

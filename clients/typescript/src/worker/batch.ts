@@ -59,6 +59,8 @@ export class OpenBatch {
   /** Acts as the handler of one job. The job leaves the batch if its signal is aborted before the call. */
   readonly join = (job: RunningJob): Promise<unknown> =>
     new Promise((resolve, reject) => {
+      // Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
+      if (job.attempt > 1 && job.attempt >= job.maxAttempts) return void this.#run([{ job, resolve, reject }]);
       const unsubscribe = onAbort(job.signal, () => {
         this.#members.delete(member);
         if (this.#members.size === 0) this.#cancelTimer?.();
@@ -76,6 +78,10 @@ export class OpenBatch {
     this.#members.clear();
     this.#cancelTimer?.();
     for (const member of members) member.unsubscribe();
+    await this.#run(members);
+  }
+
+  async #run(members: Omit<Member, "unsubscribe">[]): Promise<void> {
     try {
       const outcomes = await this.#handler.run(members.map(({ job }) => job));
       members.forEach(({ resolve, reject }, i) => (isError(outcomes[i]) ? reject : resolve)(outcomes[i]));

@@ -1,4 +1,5 @@
 import { Batcher } from "../batcher.js";
+import type { RequestError } from "../errors.js";
 import { isRejection, type Transport } from "../transport.js";
 import type { Job } from "../types/jobs.js";
 
@@ -53,7 +54,8 @@ export class LeaseOperations {
         const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
         return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, timeoutMs, signal })).results;
       },
-      canSplit: (error) => isRejection(error) && error.status !== 401,
+      // A proxy's 413 has an unknown outcome, which does not matter for idempotent items.
+      canSplit: (error) => (isRejection(error) && error.status !== 401) || (error as RequestError).status === 413,
     });
   }
 }

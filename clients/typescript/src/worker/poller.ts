@@ -18,7 +18,7 @@ const PREFETCH_PAUSE_MS = 60_000;
 interface PollerOptions {
   transport: Transport;
   logger: Logger;
-  request: Pick<WorkerOptions, "queues" | "leaseMs" | "pullAheadMs"> & { worker: string };
+  request: Pick<WorkerOptions, "queues" | "leaseMs"> & { worker: string };
   /** Aborted when the worker stops leasing. */
   stopping: AbortSignal;
   /** Aborted when a stopping worker gives up its last requests. */
@@ -29,6 +29,7 @@ interface PollerOptions {
 export interface Demand {
   maxJobs: number;
   prefetch?: number;
+  pullAheadMs?: number;
   finish?: Finish;
 }
 
@@ -78,10 +79,11 @@ export class Poller {
         if (!(error instanceof RequestError)) throw error;
         const rejects = (field: string) => error.errors.some(({ pointer }) => pointer === field);
         if (rejects("/prefetch")) this.#prefetchResumesAt = performance.now() + PREFETCH_PAUSE_MS;
-        // One outcome can cause any final response, including a 429 for a follow-up job and a proxy's 413.
+        // One outcome can cause any final response, including a proxy's 413. A 429 must not lose an earlier grant.
         const { status = 0 } = error;
-        const isFinal = (status >= 400 && status < 500) || status === 501;
-        if (isFinal && (demand.finish || demand.prefetch)) return this.lease({ maxJobs: demand.maxJobs });
+        const isFinal = (status >= 400 && status < 500 && !(status === 429 && mayHaveGrant)) || status === 501;
+        if (isFinal && (demand.finish || demand.prefetch))
+          return this.lease({ maxJobs: demand.maxJobs, pullAheadMs: demand.pullAheadMs });
         if (!this.#spansShards && request.queues.length > 1 && rejects("/queues")) {
           // The server rejects an idempotency key if the queues belong to different shards.
           this.#spansShards = true;
@@ -118,9 +120,12 @@ export class Poller {
     }
   }
 
-  #send({ maxJobs, prefetch, finish }: Demand, options: Omit<ApiRequest, "method" | "path">): Promise<LeaseResponse> {
+  #send(
+    { maxJobs, prefetch, pullAheadMs, finish }: Demand,
+    options: Omit<ApiRequest, "method" | "path">,
+  ): Promise<LeaseResponse> {
     const { transport, request } = this.#options;
-    const json = JSON.stringify({ ...request, maxJobs, prefetch: prefetch || undefined, waitMs: options.waitMs });
+    const json = JSON.stringify({ ...request, maxJobs, prefetch: prefetch || undefined, pullAheadMs, waitMs: options.waitMs });
     const body = finish ? `${json.slice(0, -1)},"finish":${finish.json}}` : json;
     return transport.send({ method: "POST", path: "v1/leases", body, ...options });
   }

@@ -18,6 +18,9 @@ const DEADLINE_AFTER_MS = 9_000;
 /** How long the worker keeps starting waiting jobs before it lets the event loop run timers and I/O. */
 const TIME_SLICE_MS = 2;
 
+/** How long the worker does not pull ahead after it has postponed a job, which it would lease again at once. */
+const PULL_AHEAD_PAUSE_MS = 1_000;
+
 const BUSY_REASON = "The worker prefetched the job, but its handlers were busy.";
 
 /** Leases jobs while it has free slots, and runs them. Every event that may allow a next step calls `#wake`. */
@@ -46,6 +49,7 @@ export class Worker {
   #grantedAt = 0;
   #hasPrefetched = false;
   #sliceEndsAt = 0;
+  #pullAheadResumesAt = 0;
   #isAwake = false;
   #failure: { error: unknown } | undefined;
 
@@ -73,7 +77,7 @@ export class Worker {
         this.#stopLeasing();
       },
     };
-    this.#poller = new Poller({ ...this.#context, request: { queues, leaseMs, pullAheadMs, worker: name } });
+    this.#poller = new Poller({ ...this.#context, request: { queues, leaseMs, worker: name } });
     this.#prefetch = new Prefetch({
       concurrency: this.#concurrency,
       maxPrefetch: this.#maxPrefetch,
@@ -118,7 +122,8 @@ export class Worker {
     const free = this.#concurrency - this.#running - Math.max(0, unconfirmed - (limit > 0 ? this.#maxPrefetch : 0));
     if (free <= 0) return;
     const maxJobs = Math.min(free, MAX_JOBS);
-    this.#demand = { maxJobs, prefetch: Math.min(limit, MAX_JOBS - maxJobs), finish: this.#outbox.take() };
+    const pullAheadMs = performance.now() >= this.#pullAheadResumesAt ? this.#options.pullAheadMs : undefined;
+    this.#demand = { maxJobs, prefetch: Math.min(limit, MAX_JOBS - maxJobs), pullAheadMs, finish: this.#outbox.take() };
     void this.#poller
       .lease(this.#demand)
       .then((jobs) => this.#accept(jobs, maxJobs))
@@ -151,7 +156,10 @@ export class Worker {
   #start(job: LeasedJob): void {
     if (this.#stopping.signal.aborted) return this.#track(job, (run) => run.release());
     const handler = this.#handlers.find(job);
-    if (!handler) return this.#track(job, (run) => run.release(this.#handlers.decline(job)));
+    if (!handler) {
+      this.#pullAheadResumesAt = performance.now() + PULL_AHEAD_PAUSE_MS;
+      return this.#track(job, (run) => run.release(this.#handlers.decline(job)));
+    }
     const startedAt = performance.now();
     this.#running++;
     this.#track(job, (run) =>

@@ -12,7 +12,8 @@ internal sealed record ModelLease(int MaxJobs, int Prefetch, long? LeaseMs, stri
     /// <summary>Adds the job, or ends the request if the job would have to wait in the worker and must not.</summary>
     public bool TryAdd(ModelJob job)
     {
-        _hasEnded = Granted.Count >= MaxJobs && MustStartAtOnce(job);
+        _hasEnded =
+            Granted.Count >= MaxJobs && (MustStartAtOnce(job) || Granted.Exists(each => each.Attempt >= each.MaxAttempts));
         if (!_hasEnded)
             Granted.Add(job);
         return !_hasEnded;

@@ -17,6 +17,14 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
     public async Task RunAsync(TItem item, JobRun run, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+
+        // Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
+        if (run.Job.Attempt > 1 && run.Job.Attempt >= run.Job.MaxAttempts)
+        {
+            await handle([item], cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         var member = new Member(item);
         Batch batch;
         lock (_lock)

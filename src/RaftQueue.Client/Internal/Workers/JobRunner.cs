@@ -20,12 +20,18 @@ internal sealed class JobRunner(
     CancellationToken abortToken
 ) : IDisposable
 {
+    private const long PullAheadPauseMs = 1000;
+
     /// <summary>The timeout for all outcomes that are already being reported when the worker is aborted.</summary>
     private readonly ShutdownTimeout _abortTimeout = new(abortToken);
 
     private readonly Dictionary<string, LeaseKeeper> _keepers = new(StringComparer.Ordinal);
 
     private ExceptionDispatchInfo? _failure;
+    private long _pullAheadFrom;
+
+    /// <summary>False shortly after a release with a delay, because the worker would pull that job ahead again at once.</summary>
+    public bool MayPullAhead => Environment.TickCount64 >= Volatile.Read(ref _pullAheadFrom);
 
     /// <summary>The first exception that a callback or a disposed client threw. It has stopped the worker.</summary>
     public ExceptionDispatchInfo? Failure => _failure;
@@ -124,6 +130,8 @@ internal sealed class JobRunner(
 
     private void FreeSlot(RunningJob job, PendingOutcome? outcome, long startedAt)
     {
+        if (job.Outcome is JobOutcome.Return { Delay.Ticks: > 0 })
+            Volatile.Write(ref _pullAheadFrom, Environment.TickCount64 + PullAheadPauseMs);
         TimeSpan? duration = job.Outcome is JobOutcome.Return { Started: false } ? null : Stopwatch.GetElapsedTime(startedAt);
         if (slots?.OnHandled(outcome, duration) is { } next)
             Start(next);

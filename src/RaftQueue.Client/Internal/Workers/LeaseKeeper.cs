@@ -115,7 +115,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
             foreach ((RunningJob job, LeaseResult result) in jobs.Zip(results))
                 job.OnExtended(result, sentAt);
         }
-        catch (RaftQueueException exception) when (jobs.Length > 1 && exception.MayDependOnContent)
+        catch (RaftQueueException exception) when (jobs.Length > 1 && exception.ShouldSplitIdempotentItems)
         {
             int half = jobs.Length / 2;
             Send(jobs[..half], extends[..half]);

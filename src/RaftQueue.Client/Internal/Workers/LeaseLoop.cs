@@ -170,7 +170,7 @@ internal sealed class LeaseLoop(
             // request after a failure, which checks whether the cluster has recovered.
             Wait = step.Outcomes.Count > 0 || _backoff is not null ? TimeSpan.Zero : _wait,
             Worker = options.Name,
-            PullAhead = options.PullAhead,
+            PullAhead = runner.MayPullAhead ? options.PullAhead : null,
             Finish =
                 step.Outcomes.Count == 0
                     ? null
@@ -206,7 +206,7 @@ internal sealed class LeaseLoop(
         {
             _prefetchFrom = Environment.TickCount64 + PrefetchPauseMs;
         }
-        catch (RaftQueueException exception) when (outcomes.Count > 0 && !exception.IsOutcomeUnknown)
+        catch (RaftQueueException exception) when (outcomes.Count > 0 && (!exception.IsOutcomeUnknown || exception.Status == 413))
         {
             // The lease request had no effect, so the job outcomes that it carried are sent in separate requests instead. If the
             // error persists, the next lease request reports it.

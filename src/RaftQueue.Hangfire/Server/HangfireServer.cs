@@ -113,6 +113,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
     {
         _stop.Dispose();
         _abort.Dispose();
+        _executor.Dispose();
     }
 
     private static string[] OptionsWithoutEffect(BackgroundJobServerOptions options)

@@ -16,7 +16,7 @@ namespace RaftQueue.Hangfire;
 /// Runs a leased job through Hangfire's own worker, so that activation, filters and retries behave as they do with any storage,
 /// and translates the state that the job ends in to the outcome of the lease.
 /// </summary>
-internal sealed class JobExecutor
+internal sealed class JobExecutor : IDisposable
 {
     /// <summary>
     /// How long a run of a recurring job waits for a worker that can load it. A recurring job whose method was removed keeps
@@ -36,7 +36,7 @@ internal sealed class JobExecutor
     private readonly Guid _executionId = Guid.NewGuid();
 
     private readonly RaftQueueStorage _storage;
-    private readonly BackgroundJobServerOptions _options;
+    private readonly JobThreads _threads;
     private readonly IJobFilterProvider _filters;
     private readonly HangfireWorker _worker;
     private readonly ILogger _logger;
@@ -44,7 +44,7 @@ internal sealed class JobExecutor
     public JobExecutor(RaftQueueStorage storage, BackgroundJobServerOptions options, IServiceProvider services, ILogger logger)
     {
         _storage = storage;
-        _options = options;
+        _threads = new JobThreads(options.WorkerThreadConfigurationAction);
         _logger = logger;
         _filters = options.FilterProvider ?? services.GetService<IJobFilterProvider>() ?? JobFilterProviders.Providers;
         JobActivator activator = options.Activator ?? services.GetService<JobActivator>() ?? JobActivator.Current;
@@ -77,7 +77,7 @@ internal sealed class JobExecutor
         _storage.Running[leased.JobId] = leased;
         try
         {
-            await ExecuteOnOwnThreadAsync(leased, cancellationToken).ConfigureAwait(false);
+            await _threads.RunAsync(() => Execute(leased, cancellationToken)).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && !leased.IsAborted)
         {
@@ -96,6 +96,8 @@ internal sealed class JobExecutor
         // A failure turns the cancellation request of a deleted job into its final state.
         return leased.IsAborted ? JobOutcome.Failed("cancelled") : await OutcomeOfAsync(run, leased).ConfigureAwait(false);
     }
+
+    public void Dispose() => _threads.Dispose();
 
     /// <summary>Returns the outcome of a continuation that must not run, or null if the job may run.</summary>
     private async Task<JobOutcome?> CheckParentAsync(LeasedJob leased, HangfireJob call)
@@ -138,30 +140,18 @@ internal sealed class JobExecutor
     }
 
     /// <summary>Hangfire blocks a thread until the job has finished, even if the method is asynchronous.</summary>
-    private Task ExecuteOnOwnThreadAsync(LeasedJob leased, CancellationToken cancellationToken)
+    private void Execute(LeasedJob leased, CancellationToken cancellationToken)
     {
-        var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var thread = new Thread(Execute) { IsBackground = true, Name = "Hangfire job" };
-        _options.WorkerThreadConfigurationAction?.Invoke(thread);
-        thread.Start();
-        return finished.Task;
-
-        void Execute()
+        LeasedJob.OfThread = leased;
+        try
         {
-            try
-            {
-                LeasedJob.OfThread = leased;
-                var properties = new Dictionary<string, object>(StringComparer.Ordinal);
-                if (leased.RunMissedFilters(_storage, _filters))
-                    _worker.Execute(
-                        new(ServerId, _storage, properties, _executionId, cancellationToken, cancellationToken, default)
-                    );
-                finished.SetResult();
-            }
-            catch (Exception exception)
-            {
-                finished.SetException(exception);
-            }
+            var properties = new Dictionary<string, object>(StringComparer.Ordinal);
+            if (leased.RunMissedFilters(_storage, _filters))
+                _worker.Execute(new(ServerId, _storage, properties, _executionId, cancellationToken, cancellationToken, default));
+        }
+        finally
+        {
+            LeasedJob.OfThread = null;
         }
     }
 

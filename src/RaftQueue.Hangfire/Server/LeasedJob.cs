@@ -23,7 +23,7 @@ internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) 
     private volatile StateChange? _change;
     private volatile bool _isDeleted;
 
-    /// <summary>The job that the current thread was started for.</summary>
+    /// <summary>The job that the current thread is running.</summary>
     public static LeasedJob? OfThread
     {
         get => s_ofThread;

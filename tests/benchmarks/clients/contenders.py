@@ -1,0 +1,123 @@
+"""The programs that the driver measures, and the servers that they use."""
+
+import contextlib
+import http.client
+import itertools
+import json
+import os
+import select
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import redis
+from python.workloads import payload_of
+
+PYTHON_PROGRAMS = Path(__file__).resolve().parent / "python"
+TIMEOUT_SECONDS = 120
+_queue_numbers = itertools.count()
+
+
+class Nodes:
+    """The cluster, seen through its first node, which is kept a follower."""
+
+    def __init__(self, port):
+        self._port = port
+        self.url = f"http://127.0.0.1:{port}"
+
+    def _call(self, method, path, body=None):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._port, timeout=TIMEOUT_SECONDS)) as connection:
+            connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
+            response = connection.getresponse()
+            content = json.load(response)
+        assert response.status < 400, f"{method} {path}: {content}"
+        return content
+
+    def _is_leader(self):
+        return any(shard["leader"] == 1 for shard in self._call("GET", "/v1/cluster")["shards"])
+
+    def prepare(self, workload, count, job_options):
+        if self._is_leader():
+            self._call("POST", "/v1/cluster/leader", {"to": 2})
+        queue = f"bench{next(_queue_numbers)}"
+        if workload == "drain":
+            for numbers in itertools.batched(range(count), 1000):
+                jobs = [{"type": "bench", "payload": payload_of(number)} | job_options for number in numbers]
+                self._call("POST", f"/v1/queues/{queue}/jobs", {"jobs": jobs})
+        return queue
+
+    def conclude(self, workload, count, queue):
+        found = self._call("GET", f"/v1/queues/{queue}")
+        totals = found["enqueuedTotal"], found["succeededTotal"]
+        assert totals == (count, 0 if workload == "enqueue" else count), f"{count} jobs were expected: {found}"
+        if self._is_leader():
+            print("The client's node was elected during a measurement, which distorts this round.", flush=True)
+
+
+class Redis:
+    """A peer's program fills and verifies its own queue, because only its library knows the format."""
+
+    def __init__(self, port):
+        self.port = port
+
+    def prepare(self, workload, count, job_options):
+        return f"bench{next(_queue_numbers)}"
+
+    def conclude(self, workload, count, queue):
+        with redis.Redis("127.0.0.1", self.port) as connection:
+            connection.flushall()
+
+
+class Contender:
+    """A program that stays alive for all rounds, so that its JIT compiler is warm. It is idle between its commands."""
+
+    def __init__(self, server, command, **environment):
+        self._server = server
+        self._command = [str(argument) for argument in command]
+        self._environment = os.environ | {name: str(value) for name, value in environment.items()}
+        self._process = None
+
+    def run(self, workload, count, arguments, job_options):
+        self._process = self._process or subprocess.Popen(
+            self._command, env=self._environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, process_group=0
+        )
+        queue = self._server.prepare(workload, count, job_options)
+        print(
+            json.dumps({"workload": workload, "queue": queue, "count": count} | arguments), file=self._process.stdin, flush=True
+        )
+        has_answered = select.select([self._process.stdout], [], [], TIMEOUT_SECONDS)[0]
+        line = has_answered and self._process.stdout.readline()
+        assert line, f"{self._command} has not completed {workload}."
+        self._server.conclude(workload, count, queue)
+        return json.loads(line)
+
+    def stop(self):
+        """Kills the program together with the Celery worker that it may have started."""
+        if self._process:
+            os.killpg(self._process.pid, signal.SIGKILL)
+            self._process.wait()
+
+
+def clients(nodes, build):
+    """Returns the contenders for the clients that compare.sh has built in this directory."""
+    python = [sys.executable, "-B", PYTHON_PROGRAMS / "with_raftqueue.py", nodes.url]
+    return {
+        "TypeScript": Contender(nodes, ["node", build / "raftqueue.mjs", nodes.url]),
+        "Python threads": Contender(nodes, [*python, "threads"], PYTHONPATH=build / "python"),
+        "Python asyncio": Contender(nodes, [*python, "asyncio"], PYTHONPATH=build / "python"),
+        ".NET": Contender(nodes, ["dotnet", build / "dotnet/RaftQueue.Drain.dll", nodes.url]),
+    }
+
+
+def peers(server, scratch):
+    """Returns the peer of each client that has one."""
+    celery = {
+        "BROKER_URL": f"redis://127.0.0.1:{server.port}",
+        "STARTS_FILE": scratch / f"starts-{server.port}",
+        "PYTHONDONTWRITEBYTECODE": 1,
+    }
+    return {
+        "TypeScript": Contender(server, ["node", scratch / "peers/bullmq.mjs", server.port]),
+        "Python threads": Contender(server, [sys.executable, PYTHON_PROGRAMS / "with_celery.py"], **celery),
+    }

@@ -1,0 +1,61 @@
+"""Usage: with_raftqueue.py URL threads|asyncio"""
+
+import logging
+import sys
+import threading
+import time
+from queue import SimpleQueue
+
+from workloads import IDLE_SECONDS, payload_of, serve, time_enqueues
+
+import raftqueue
+
+URL, STYLE = sys.argv[1:]
+
+
+def worker_for(queue, concurrency, handle):
+    async def handle_async(job):
+        handle(job)
+
+    worker = raftqueue.Worker(queue, servers=URL, concurrency=concurrency)
+    worker.handler("bench")({"threads": handle, "asyncio": handle_async}[STYLE])
+    return worker
+
+
+def drain(queue, count, concurrency):
+    starts = []
+
+    def handle(job):
+        starts.append((time.monotonic(), job.payload["number"]))
+        if len(starts) >= count:
+            worker.stop()
+
+    worker = worker_for(queue, concurrency, handle)
+    worker.run()
+    seconds = time.monotonic() - starts[0][0]
+    assert sorted(number for _, number in starts) == list(range(count)), "Not every job ran exactly once."
+    return {"seconds": seconds}
+
+
+def enqueue(queue, count):
+    return time_enqueues(count, lambda payload: client.enqueue(queue, payload, type="bench"))
+
+
+def latency(queue, count, concurrency):
+    starts, latencies = SimpleQueue(), []
+    worker = worker_for(queue, concurrency, lambda job: starts.put(time.monotonic()))
+    working = threading.Thread(target=worker.run, daemon=True)
+    working.start()
+    for number in range(count):
+        sent_at = time.monotonic()
+        client.enqueue(queue, payload_of(number), type="bench")
+        latencies.append(starts.get() - sent_at)
+        time.sleep(IDLE_SECONDS)
+    worker.stop()
+    working.join()
+    return {"latencies": latencies}
+
+
+logging.basicConfig(level=logging.WARNING)
+with raftqueue.Client(servers=URL) as client:
+    serve(drain=drain, enqueue=enqueue, latency=latency)

@@ -79,8 +79,9 @@ class Cluster:
             raise Failure(f"{method} {path} returned {response.status}: {content.decode()}")
         return json.loads(content) if content else None
 
-    def enqueue(self, queue, job):
-        return self.call("POST", f"/v1/queues/{queue}/jobs", job, key=uuid.uuid4().hex)["id"]
+    def enqueue(self, queue, jobs):
+        response = self.call("POST", f"/v1/queues/{queue}/jobs", {"jobs": jobs}, key=uuid.uuid4().hex)
+        return [job["id"] for job in response["jobs"]]
 
     def job(self, job_id):
         return self.call("GET", f"/v1/jobs/{job_id}")

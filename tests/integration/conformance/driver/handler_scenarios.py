@@ -55,7 +55,7 @@ def progress_and_logs(t):
     expect("the log of a short job", logs(short), ["sent with the outcome"])
 
 
-def outcomes(t):
+def outcomes(t, **worker_options):
     def hours_until_due(job):
         return (milliseconds(job["runAt"]) - milliseconds(job["createdAt"])) // HOUR_MS
 
@@ -65,7 +65,7 @@ def outcomes(t):
     retried = t.enqueue(outcome="retry", delayMs=5 * HOUR_MS, then=[follow_ups])
     rescheduled = t.enqueue(outcome="reschedule", delayMs=7 * HOUR_MS, then=[follow_ups])
     rejected = t.enqueue(then=[follow_ups, "another-team"])
-    t.worker(concurrency=5)
+    worker = t.worker(concurrency=5, **worker_options)
 
     job = t.await_outcome(thrown, "failed")
     expect("a handler that throws", (job["state"], hours_until_due(job), "on purpose" in job["error"]), ("scheduled", 1, True))
@@ -78,6 +78,7 @@ def outcomes(t):
     job = t.await_outcome(rejected, "failed")
     require(f"the error names the forbidden follow-up ({job['error']})", "another-team" in job["error"])
     expect("the parents of the follow-ups", [job["parent"] for job in t.cluster.jobs(follow_ups)], [rescheduled])
+    return worker
 
 
 def two_shards(t):
@@ -88,4 +89,14 @@ def two_shards(t):
     worker.stop()
 
 
-SCENARIOS = [unknown_type, cancel, progress_and_logs, outcomes, two_shards]
+def pull_ahead(t):
+    distant, near = (t.enqueue(options={"delayMs": hours * HOUR_MS}) for hours in (3, 1))
+    worker = t.worker(concurrency=2, options={"pullAheadMs": 2 * HOUR_MS})
+    t.expect_one_attempt(near)
+    t.expect_one_attempt(t.enqueue(options={"delayMs": HOUR_MS}))
+    worker.stop()
+    job = t.cluster.job(distant)
+    expect("the state and history of a job that is due later", (job["state"], t.outcomes(job)), ("scheduled", []))
+
+
+SCENARIOS = [unknown_type, cancel, progress_and_logs, outcomes, two_shards, pull_ahead]

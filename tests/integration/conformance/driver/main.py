@@ -9,8 +9,11 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
+import batch_scenarios
 import handler_scenarios
+import prefetch_scenarios
 import producer_scenarios
+import timing_scenarios
 import worker_scenarios
 from cluster import Cluster
 from failover_scenario import LeaderKiller, leader_killed
@@ -19,7 +22,13 @@ from trial import Trial
 from waiting import Failure
 
 SUITE = Path(__file__).resolve().parent.parent
-SCENARIOS = producer_scenarios.SCENARIOS + worker_scenarios.SCENARIOS + handler_scenarios.SCENARIOS
+SCENARIOS = [
+    *producer_scenarios.SCENARIOS,
+    *worker_scenarios.SCENARIOS,
+    *prefetch_scenarios.SCENARIOS,
+    *batch_scenarios.SCENARIOS,
+    *handler_scenarios.SCENARIOS,
+]
 
 # Scenarios mostly wait, but each starts processes, so a higher number would overload two cores.
 CONCURRENT_TRIALS = 8
@@ -40,7 +49,8 @@ def parse_arguments():
     parser.add_argument("--scratch", type=Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--port", type=int, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--language", action="append", choices=list(commands(Path())))
-    parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in [*SCENARIOS, leader_killed]])
+    names = [scenario.__name__ for scenario in [*SCENARIOS, *timing_scenarios.SCENARIOS, leader_killed]]
+    parser.add_argument("--scenario", action="append", choices=names)
     return parser.parse_args()
 
 
@@ -69,6 +79,7 @@ def run_all(arguments):
             print(report.result(), flush=True)
 
     run_concurrently(SCENARIOS, CONCURRENT_TRIALS)
+    run_concurrently(timing_scenarios.SCENARIOS, 1)
     run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))
 
 

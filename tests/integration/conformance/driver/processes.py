@@ -27,10 +27,14 @@ def kill_all():
 
 
 class Program:
-    """A running worker or producer, and the events that it has printed."""
+    """A running worker or producer, and the events that it has printed.
+
+    `on_event` is called as soon as an event has been read, for scenarios that cannot wait for the next poll.
+    """
 
     def __init__(self, command, servers, token, log_path):
         self.log_path = log_path
+        self.on_event = lambda event: None
         self._events = []
         environment = os.environ | {"RAFTQUEUE_SERVER": ",".join(servers), "RAFTQUEUE_TOKEN": token}
         self._log = open(log_path, "a", buffering=1)  # noqa: SIM115 (the reader thread closes it)
@@ -44,7 +48,8 @@ class Program:
         with self._log:
             for line in self._process.stdout:
                 self._log.write(line)
-                self._events.append(json.loads(line))
+                self._events.append(event := json.loads(line))
+                self.on_event(event)
 
     def events(self, kind, **fields):
         """Returns the events of this kind that have the given field values."""

@@ -7,7 +7,8 @@ import json
 import select
 import socket
 import threading
-from dataclasses import dataclass
+import time
+from dataclasses import dataclass, field
 
 # What a rule can return. It can also return None to let the exchange proceed, and `before` can return a (status, body) response.
 DROP = "close the connection"
@@ -20,6 +21,12 @@ class Exchange:
     request: dict
     status: int = 0
     response: dict | None = None
+    requested_at: float = field(default_factory=time.time)
+    answered_at: float = 0
+
+    @property
+    def is_lease(self):
+        return self.path == "/v1/leases"
 
     @property
     def acks(self):
@@ -29,7 +36,12 @@ class Exchange:
     @property
     def granted(self):
         """The ids of the jobs that the response leases to the worker."""
-        return [job["id"] for job in self.response.get("jobs", [])] if self.path == "/v1/leases" else []
+        return [job["id"] for job in self.response.get("jobs", [])] if self.is_lease else []
+
+    @property
+    def prefetched(self):
+        """The ids of the granted jobs for which the worker has no free slot."""
+        return self.granted[self.request.get("maxJobs", 1) :]
 
 
 class Once:
@@ -51,6 +63,7 @@ class Proxy:
     """Refuses connections until it is opened. The rules run one at a time.
 
     The rule `before` sees a request before the node does, and the rule `after` sees the node's response before the client does.
+    `requests` has every exchange from its arrival, and `exchanges` has those that the node has answered.
     """
 
     def __init__(self, port, node_port):
@@ -58,6 +71,7 @@ class Proxy:
         self.port = port
         self.node_port = node_port
         self.before = self.after = lambda exchange: None
+        self.requests = []
         self.exchanges = []
         self.lock = threading.Lock()
         self._listener = None
@@ -81,6 +95,19 @@ class Proxy:
         """Returns the values that the field `started` had in the releases so far."""
         with self.lock:
             return {item.get("started", False) for exchange in self.exchanges for item in exchange.request.get("releases", [])}
+
+    def prefetch_limits(self):
+        """Returns the field `prefetch` of each lease request so far."""
+        return [exchange.request.get("prefetch", 0) for exchange in self.requests if exchange.is_lease]
+
+    def prefetched(self):
+        """Returns the ids of the jobs that have been prefetched so far."""
+        return [job_id for exchange in self.exchanges for job_id in exchange.prefetched]
+
+    def long_poll(self):
+        """Returns the worker's latest lease request if it is waiting for jobs, or else None."""
+        latest = next((exchange for exchange in reversed(self.requests) if exchange.is_lease), None)
+        return latest if latest and latest.request.get("waitMs") and latest.response is None else None
 
     def _accept(self, listener):
         with listener:
@@ -116,6 +143,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             raise ConnectionAbortedError
         exchange = Exchange(self.path.partition("?")[0], json.loads(body or "{}"))
         with proxy.lock:
+            proxy.requests.append(exchange)
             action = proxy.before(exchange)
         if action is None:
             self._forward(exchange, body)
@@ -139,6 +167,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             if node.sock not in select.select([node.sock, self.connection], [], [])[0]:
                 raise ConnectionAbortedError
             response = node.getresponse()
+            exchange.answered_at = time.time()
             exchange.status, exchange.response = response.status, json.loads(response.read())
         finally:
             node.close()

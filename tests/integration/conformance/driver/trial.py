@@ -1,5 +1,6 @@
 """One scenario in one language, with its own queues, token, programs and proxies."""
 
+import itertools
 import json
 import uuid
 from datetime import datetime
@@ -31,6 +32,7 @@ class Trial:
         self._programs = []
         self._proxies = []
         self._jobs = []
+        self._numbers = itertools.count()
         self.queue = self.new_queue("jobs", shard=0)
         self.token = self.new_token()
 
@@ -48,9 +50,16 @@ class Trial:
         self._proxies.append(Proxy(next(self._ports), self.cluster.ports[node]))
         return self._proxies[-1]
 
-    def worker(self, *, queues=None, types=("task",), concurrency=1, lease_ms=LONG_MS, grace_ms=LONG_MS, **connection):
+    def worker(
+        self, *, queues=None, types=("task",), concurrency=1, lease_ms=LONG_MS, grace_ms=LONG_MS, options=None, **connection
+    ):
         arguments = ["work", ",".join(queues or [self.queue]), ",".join(types), concurrency, lease_ms, grace_ms]
-        return self._start(Program, arguments, **connection)
+        return self._start(Program, arguments + ([json.dumps(options)] if options else []), **connection)
+
+    def observed_worker(self, **options):
+        """Returns a worker, and the proxy through which it sends all requests."""
+        proxy = self.proxy().open()
+        return self.worker(servers=[proxy.url], **options), proxy
 
     def producer(self, *, retry_ms=LONG_MS, **connection):
         return self._start(Producer, ["produce", retry_ms], **connection)
@@ -65,12 +74,42 @@ class Trial:
         """Returns the description of an enqueue call for a producer."""
         return {"name": name, "queue": self.queue, "payload": {"name": name} | (payload or {})} | options
 
-    def enqueue(self, *, queue=None, job_type="task", gated=False, options=None, **payload):
-        """Enqueues a job without the client under test. The handler of a gated job runs until `open_gate` is called."""
-        payload |= {"name": f"job{len(self._jobs)}"} | ({"gate": str(self._directory / "gate")} if gated else {})
-        job = {"payload": payload} | ({"type": job_type} if job_type else {}) | (options or {})
-        self._jobs.append(self.cluster.enqueue(queue or self.queue, job))
-        return self._jobs[-1]
+    def job(self, *, job_type="task", gated=False, options=None, **payload):
+        """Returns the description of a job. The handler of a gated job runs until `open_gate` is called."""
+        payload |= {"name": f"job{next(self._numbers)}"} | ({"gate": str(self._directory / "gate")} if gated else {})
+        return {"payload": payload} | ({"type": job_type} if job_type else {}) | (options or {})
+
+    def enqueue(self, *, queue=None, **job):
+        """Enqueues a job without the client under test, and returns its id."""
+        return self.enqueue_all([self.job(**job)], queue)[0]
+
+    def enqueue_all(self, jobs, queue=None):
+        """Enqueues the jobs atomically, so that a long poll finds all of them at once."""
+        ids = self.cluster.enqueue(queue or self.queue, jobs)
+        self._jobs += ids
+        return ids
+
+    def run_all(self, jobs):
+        """Enqueues the jobs atomically, waits until they have succeeded, and returns their ids."""
+        before = self.count(self.queue, "succeeded")
+        ids = self.enqueue_all(jobs)
+        until("the jobs succeed", lambda: self.count(self.queue, "succeeded") >= before + len(ids))
+        return ids
+
+    def warm_up(self, *proxies):
+        """Runs fast jobs until the worker behind each proxy waits in a long poll that asks for prefetched jobs."""
+
+        def polls():
+            found = [proxy.long_poll() for proxy in proxies]
+            return all(found) and found
+
+        def all_prefetch():
+            if all(poll.request.get("prefetch") for poll in until("the workers are idle", polls)):
+                return True
+            self.run_all([self.job() for _ in range(10)])
+            return False
+
+        until("workers with fast handlers ask for prefetched jobs", all_prefetch)
 
     def open_gate(self):
         (self._directory / "gate").touch()
@@ -119,7 +158,7 @@ class Trial:
         return [attempt["outcome"] for attempt in job.get("attempts", [])]
 
     def diagnostics(self):
-        lines = [json.dumps(self.cluster.job(job_id)) for job_id in self._jobs]
+        lines = [json.dumps(self.cluster.job(job_id)) for job_id in self._jobs[-10:]]
         for program in self._programs:
             lines += [f"{program.log_path}:", *program.log_path.read_text().splitlines()[-10:]]
         return lines

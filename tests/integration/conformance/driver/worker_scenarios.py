@@ -5,43 +5,64 @@ import time
 
 from proxy import DROP, HOLD, Once
 from trial import SHORT_LEASE_MS, milliseconds
-from waiting import expect, require, until
+from waiting import Failure, expect, require, until
 
 
-def lease_and_ack_lost(t):
-    def not_applied(exchange):
-        results = {"results": [{"token": ack["token"], "status": "not_applied"} for ack in exchange.acks]}
-        return 200, results | ({"jobs": []} if exchange.path == "/v1/leases" else {})
+def not_applied(exchange):
+    results = {"results": [{"token": ack["token"], "status": "not_applied"} for ack in exchange.acks]}
+    return 200, results | ({"jobs": []} if exchange.is_lease else {})
 
-    faults = [
-        ("the response to a lease request is lost", "after", Once(lambda exchange: exchange.granted, DROP)),
-        ("the response to an ack is lost", "after", Once(lambda exchange: exchange.acks, DROP)),
-        ("an ack is lost", "before", Once(lambda exchange: exchange.acks, DROP)),
-        ("an ack is not applied", "before", Once(lambda exchange: exchange.acks, not_applied)),
+
+def ack_faults(matches):
+    return [
+        ("the response to an ack is lost", "after", Once(matches, DROP)),
+        ("an ack is lost", "before", Once(matches, DROP)),
+        ("an ack is not applied", "before", Once(matches, not_applied)),
     ]
+
+
+def expect_no_effect(t, faults, concurrency, **payload):
+    """Runs jobs until each fault has occurred, and checks that every job has run once and has one follow-up job."""
     follow_ups = t.new_queue("then", shard=0)
-    proxy = t.proxy().open()
-    worker = t.worker(servers=[proxy.url])
+    worker, proxy = t.observed_worker(concurrency=concurrency)
     jobs = []
     for fault, stage, rule in faults:
+
+        def has_occurred(rule=rule):
+            # A job may be leased together with the ack of another one, and must not be lost with it.
+            jobs.extend(t.run_all([t.job(then=[follow_ups], **payload) for _ in range(3)]))
+            return rule.exchange
+
         setattr(proxy, stage, rule)
-        # The second job may be leased together with the ack of the first, and must not be lost with it.
-        jobs += [t.enqueue(then=[follow_ups]), t.enqueue(then=[follow_ups])]
-        until(
-            f"the jobs succeed although {fault}",
-            lambda rule=rule, jobs=jobs: rule.exchange and t.count(t.queue, "succeeded") == len(jobs),
-        )
+        try:
+            until("the fault occurs", has_occurred)
+        except Failure as failure:
+            raise Failure(f"{fault}: {failure}") from None
     worker.stop()
     expect("the attempts that the jobs used", [job["attempt"] for job in t.cluster.jobs(t.queue)], [1] * len(jobs))
     expect("the runs", sorted(event["id"] for event in worker.events("started")), jobs)
     expect("the follow-up jobs", t.names(follow_ups), t.names(t.queue))
 
 
+def lease_and_ack_lost(t):
+    """A worker with one slot sends its acks with its lease requests."""
+    faults = [
+        ("the response to a lease request is lost", "after", Once(lambda exchange: exchange.granted, DROP)),
+        ("a response with prefetched jobs is lost", "after", Once(lambda exchange: exchange.prefetched, DROP)),
+        *ack_faults(lambda exchange: exchange.acks and exchange.is_lease),
+    ]
+    expect_no_effect(t, faults, concurrency=1)
+
+
+def separate_ack_lost(t):
+    """The worker has a free slot, so it is waiting in a long poll when its handlers end."""
+    expect_no_effect(t, ack_faults(lambda exchange: exchange.acks and not exchange.is_lease), concurrency=4, sleepMs=100)
+
+
 def sigterm_finishes_short_job(t):
     """The worker also has a long poll in flight, whose grant the proxy withholds."""
     short = t.enqueue(gated=True)
-    proxy = t.proxy().open()
-    worker = t.worker(servers=[proxy.url], concurrency=2)
+    worker, proxy = t.observed_worker(concurrency=2)
     worker.await_event("started", id=short)
     proxy.after = Once(lambda exchange: exchange.granted, HOLD)
     granted = t.enqueue()
@@ -60,8 +81,7 @@ def sigterm_finishes_short_job(t):
 
 def sigterm_releases_long_job(t):
     long = t.enqueue(gated=True)
-    proxy = t.proxy().open()
-    worker = t.worker(servers=[proxy.url], concurrency=2, grace_ms=3000)
+    worker, proxy = t.observed_worker(concurrency=2, grace_ms=3000)
     worker.await_event("started", id=long)
     worker.stop()
     expect("the cancellations", [event["id"] for event in worker.events("cancelled")], [long])
@@ -191,4 +211,5 @@ SCENARIOS = [
     sigterm_releases_long_job,
     sigterm_finishes_short_job,
     lease_and_ack_lost,
+    separate_ack_lost,
 ]

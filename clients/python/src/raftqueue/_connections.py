@@ -54,7 +54,7 @@ class Sender(Protocol):
 
 
 class _Connection(aiohttp.TCPConnector):
-    """A connector that serves one request at a time, so that it can tell whether that request may have been sent."""
+    """A connector that serves one request at a time, so that it can record whether that request may have been sent."""
 
     def __init__(self, tls: ssl.SSLContext) -> None:
         super().__init__(ssl=tls, resolver=aiohttp.ThreadedResolver(), use_dns_cache=False, keepalive_timeout=KEEP_ALIVE_SECONDS)

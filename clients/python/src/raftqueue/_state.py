@@ -7,7 +7,7 @@ from ._logs import logger
 
 
 class WorkerState:
-    """Shared by the parts of a worker. Whoever changes something that another part waits for calls `notify`."""
+    """Shared by the parts of a worker. Call `notify` after any change that another part waits for."""
 
     def __init__(self) -> None:
         self.stopping = False

@@ -18,32 +18,40 @@ public static class RaftQueueHangfireServerExtensions
     /// <param name="lease">
     /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
     /// </param>
-    public static IServiceCollection AddRaftQueueHangfireServer(this IServiceCollection services, TimeSpan? lease = null) =>
-        Add(services, provider => provider.GetService<BackgroundJobServerOptions>() ?? new(), storage: null, lease);
+    /// <param name="maxPrefetch">See <see cref="RaftQueue.Client.WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
+    public static IServiceCollection AddRaftQueueHangfireServer(
+        this IServiceCollection services,
+        TimeSpan? lease = null,
+        int? maxPrefetch = null
+    ) => Add(services, provider => provider.GetService<BackgroundJobServerOptions>() ?? new(), storage: null, lease, maxPrefetch);
 
     /// <summary>Adds a server with custom options, such as its queues and worker count.</summary>
     /// <param name="lease">
     /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
     /// </param>
+    /// <param name="maxPrefetch">See <see cref="RaftQueue.Client.WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
         Action<BackgroundJobServerOptions> configure,
-        TimeSpan? lease = null
-    ) => services.AddRaftQueueHangfireServer((_, options) => configure(options), lease: lease);
+        TimeSpan? lease = null,
+        int? maxPrefetch = null
+    ) => services.AddRaftQueueHangfireServer((_, options) => configure(options), lease: lease, maxPrefetch: maxPrefetch);
 
     /// <summary>Adds a server whose options depend on other services.</summary>
     /// <param name="storage">The storage whose jobs the server runs, or null for the one that <c>AddHangfire</c> sets.</param>
     /// <param name="lease">
     /// How long a job stays leased if its server crashes, from 100 ms to 12 hours. The default is the queue's setting.
     /// </param>
+    /// <param name="maxPrefetch">See <see cref="RaftQueue.Client.WorkerOptions.MaxPrefetch"/>. 0 turns prefetching off.</param>
     public static IServiceCollection AddRaftQueueHangfireServer(
         this IServiceCollection services,
         Action<IServiceProvider, BackgroundJobServerOptions> configure,
         RaftQueueStorage? storage = null,
-        TimeSpan? lease = null
+        TimeSpan? lease = null,
+        int? maxPrefetch = null
     )
     {
-        return Add(services, CreateOptions, storage, lease);
+        return Add(services, CreateOptions, storage, lease, maxPrefetch);
 
         BackgroundJobServerOptions CreateOptions(IServiceProvider provider)
         {
@@ -57,11 +65,13 @@ public static class RaftQueueHangfireServerExtensions
         IServiceCollection services,
         Func<IServiceProvider, BackgroundJobServerOptions> options,
         RaftQueueStorage? storage,
-        TimeSpan? lease
+        TimeSpan? lease,
+        int? maxPrefetch
     )
     {
         if (lease < TimeSpan.FromMilliseconds(100) || lease > TimeSpan.FromHours(12))
             throw new ArgumentOutOfRangeException(nameof(lease), lease, "A lease must last from 100 ms to 12 hours.");
+        ArgumentOutOfRangeException.ThrowIfNegative(maxPrefetch ?? 0, nameof(maxPrefetch));
         object key = new();
         services.AddLogging();
         services.TryAddSingleton<FailingQueues>();
@@ -71,7 +81,11 @@ public static class RaftQueueHangfireServerExtensions
         {
             // Resolving the storage runs the callback of AddHangfire, which also registers the filters and the activator.
             JobStorage current = provider.GetService<JobStorage>() ?? JobStorage.Current;
-            return new HangfireServer(storage ?? AsRaftQueue(current), options(provider), provider) { Lease = lease };
+            return new HangfireServer(storage ?? AsRaftQueue(current), options(provider), provider)
+            {
+                Lease = lease,
+                MaxPrefetch = maxPrefetch,
+            };
         });
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HangfireServer>(key));
         services.AddSingleton<IFrameworkWorker>(provider => provider.GetRequiredKeyedService<HangfireServer>(key));

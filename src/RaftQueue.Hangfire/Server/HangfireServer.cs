@@ -56,6 +56,9 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
     /// <summary>The lease duration, or null to use each queue's setting.</summary>
     public TimeSpan? Lease { get; init; }
 
+    /// <summary>The limit of prefetched jobs, or null for the worker's default.</summary>
+    public int? MaxPrefetch { get; init; }
+
     private string QueueNames => string.Join(", ", _options.Queues);
 
     public bool Accepts(QueueJob job) =>
@@ -148,6 +151,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             OnFinished = LogUnconfirmed,
             OnLeaseRequest = TrackHealth,
         };
+        options = options with { MaxPrefetch = MaxPrefetch ?? options.MaxPrefetch };
         _logger.LogInformation("Processing queues {Queues} with {Workers} workers", QueueNames, options.Concurrency);
         while (!stop.IsCancellationRequested)
         {

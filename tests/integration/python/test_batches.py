@@ -29,6 +29,16 @@ class BatchTests(Case):
         self.assertEqual(list(range(120)), sorted(payload for payloads, _ in calls for payload in payloads))
         self.assertLess(max(threads for _, threads in calls), before + 10)
 
+    async def test_the_last_retry_of_a_job_runs_alone(self):
+        def handle(jobs):
+            if any(job.payload == "bad" for job in jobs):
+                raise raftqueue.RetryError("A job is bad.", 0.001)
+
+        bad, *others = await self.enqueue_all(["bad", 1, 2], max_attempts=2)
+        self.start_batches(handle, 3)
+        await self.death(bad)
+        self.assertEqual([None, None], [await self.result(job_id) for job_id in others])
+
     async def test_each_job_of_a_partial_batch_has_its_own_outcome(self):
         follow_ups = new_name()
 

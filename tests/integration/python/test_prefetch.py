@@ -158,6 +158,23 @@ class PrefetchTests(Case):
         if prefetches(proxy)[1] == 8 and not releases(proxy):  # On a very busy machine, the jobs do not wait.
             self.assertIn("other task", self.runs[self.runs.index(8) : self.runs.index(9)])
 
+    async def test_a_proxy_with_a_body_limit_does_not_stall_the_worker(self):
+        def limit(request):
+            return (413, "Too large") if len(request.body.get("acks", []) + carried(request)) > 1 else None
+
+        with self.assertNoLogs("raftqueue", "WARNING"):
+            proxy, _ = await self.work_on(range(24), limit, concurrency=8)
+            await self.drained(24)
+        self.assertTrue(any(limit(request) for request in proxy.sent_to("/leases")))
+        self.assertTrue(any(limit(request) for request in proxy.sent_to("/ack")))
+
+    async def test_a_postponed_job_of_an_unknown_type_is_not_pulled_ahead_again_at_once(self):
+        proxy = await self.proxy()
+        await self.enqueue(type="unknown")
+        with self.assertLogs("raftqueue", "WARNING"):
+            self.start(self.handle, job_type="known", servers=proxy.url, concurrency=1, pull_ahead=600)
+            await until(lambda: not all("pullAheadMs" in request.body for request in proxy.sent_to("/leases")))
+
 
 class OptionTests(Case):
     async def test_pull_ahead_runs_a_scheduled_job_early(self):

@@ -14,8 +14,7 @@ BatchFunction = Callable[[Sequence[RunningJob]], Any]
 class _Batch:
     """The jobs of one call. Each is keyed by its lease token."""
 
-    def __init__(self, timer: asyncio.TimerHandle) -> None:
-        self.timer = timer
+    def __init__(self) -> None:
         self.jobs: dict[str, RunningJob] = {}
         self.entries: dict[str, tuple[object, TracebackType | None]] = {}
         self.ended = asyncio.Event()
@@ -42,6 +41,7 @@ class BatchHandler:
     """Adapts a function for several jobs to `handle`, an ordinary handler. Each job therefore keeps its slot and its lease."""
 
     _invoker: Invoker
+    _timer: asyncio.TimerHandle
 
     def __init__(self, function: BatchFunction, max_size: int, max_wait_seconds: float) -> None:
         self.max_size = max_size
@@ -58,10 +58,14 @@ class BatchHandler:
         self._call()
 
     async def handle(self, job: RunningJob) -> Any:
-        batch = self._open = self._open or _Batch(self._invoker.loop.call_later(self._max_wait_seconds, self._call))
+        # Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
+        is_alone = job.attempt > 1 and job.attempt >= job.max_attempts
+        batch = _Batch() if is_alone else self._open or self._open_batch()
         token = job.raw["lease"]["token"]
         batch.jobs[token] = job
-        if len(batch.jobs) >= self.max_size:
+        if is_alone:
+            self._run(batch)
+        elif len(batch.jobs) >= self.max_size:
             self._call()
         try:
             await batch.ended.wait()
@@ -78,17 +82,24 @@ class BatchHandler:
             raise entry.with_traceback(traceback)  # Jobs can share an exception, whose traceback would grow with each of them.
         return entry
 
+    def _open_batch(self) -> _Batch:
+        self._open = _Batch()
+        self._timer = self._invoker.loop.call_later(self._max_wait_seconds, self._call)
+        return self._open
+
     def _leave(self, batch: _Batch, token: str) -> None:
         del batch.jobs[token]
         if not batch.jobs:
-            batch.timer.cancel()
+            self._timer.cancel()
             self._open = None
 
     def _call(self) -> None:
         batch, self._open = self._open, None
-        if batch is None:
-            return
-        batch.timer.cancel()
+        if batch is not None:
+            self._timer.cancel()
+            self._run(batch)
+
+    def _run(self, batch: _Batch) -> None:
         # A job's task learns of a cancellation a moment after the job does.
         batch.jobs = {token: job for token, job in batch.jobs.items() if not job.cancelled}
         if batch.jobs:

@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
-from ._errors import RequestFailedError
+from ._errors import RaftQueueError, RequestFailedError
 from ._models import Json
 
 _MAX_ITEMS = 1000
@@ -22,10 +22,12 @@ class Batcher:
     """Sends a call at once if its lane is idle. Otherwise the call joins the next request, so batches grow with the load.
 
     `send` receives the lane, the items, and the seconds since they were first sent. It returns one result per item.
+    Items that are `idempotent` are also sent again in smaller requests after a proxy's 413, whose outcome is unknown.
     """
 
-    def __init__(self, send: Callable[[str, list[bytes], float], Awaitable[list[Json]]]) -> None:
+    def __init__(self, send: Callable[[str, list[bytes], float], Awaitable[list[Json]]], *, idempotent: bool = False) -> None:
         self._send = send
+        self._idempotent = idempotent
         self._lanes: dict[str, deque[_Call]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -75,7 +77,8 @@ class Batcher:
                     future.set_result(result)
             return
         except Exception as error:
-            if len(calls) == 1 or not _depends_on_content(error):
+            is_too_large = self._idempotent and isinstance(error, RaftQueueError) and error.status == 413
+            if len(calls) == 1 or not (is_too_large or _depends_on_content(error)):
                 for _, future in calls:
                     if not future.done():
                         future.set_exception(error if len(calls) == 1 else copy.copy(error))

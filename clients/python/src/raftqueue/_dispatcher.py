@@ -18,6 +18,7 @@ Handlers = dict[str, dict[str | None, Handler]]
 """The handlers by queue and job type."""
 
 _MAX_WAIT_SECONDS = 0.1
+_PULL_AHEAD_PAUSE_SECONDS = 1.0
 _BUSY_REASON = "The worker prefetched the job, but its handlers were busy."
 
 
@@ -49,6 +50,12 @@ class Dispatcher:
         self._deadline: asyncio.TimerHandle | None = None
         self._started_since_response = 0
         self._started_in_turn = 0
+        self._pull_ahead_from = 0.0
+
+    @property
+    def may_pull_ahead(self) -> bool:
+        """False shortly after a release with a delay, because the worker would pull that job ahead again at once."""
+        return time.monotonic() >= self._pull_ahead_from
 
     @property
     def free_slots(self) -> int:
@@ -161,6 +168,7 @@ class Dispatcher:
                 logger.warning(
                     "Queue %s has jobs %s, which have no handler here and are left for other workers.", job.queue, kind
                 )
+            self._pull_ahead_from = time.monotonic() + _PULL_AHEAD_PAUSE_SECONDS
             run.release({"reason": f"The worker has no handler for jobs {kind}.", "delayMs": release_delay_ms(job)})
         else:
             context = self._invoker.context.copy()

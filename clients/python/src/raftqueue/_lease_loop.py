@@ -31,7 +31,7 @@ class _Request:
 
 
 class LeaseLoop:
-    """Sends one lease request at a time, with the outcomes that are ready. `fields` are the same in every request."""
+    """Sends one lease request at a time, with the outcomes that are ready. `fields` are the worker's settings."""
 
     def __init__(self, dispatcher: Dispatcher, state: WorkerState, fields: Json) -> None:
         self._api = dispatcher.api
@@ -57,7 +57,8 @@ class LeaseLoop:
                 pause_seconds, failures = await self._lease(request, outcomes), 0
             except RaftQueueError as error:
                 self._api.outbox.close()
-                if is_rejection(error):
+                # A proxy can reject a request for its outcomes, for example for their size, and would reject every repetition.
+                if is_rejection(error) or (request.finish and 400 <= error.status < 500 and error.status != 429):
                     self._adapt_to(request, error)
                     continue
                 self._api.warn(error)
@@ -92,6 +93,8 @@ class LeaseLoop:
     def _new_request(self) -> tuple[_Request, list[Outcome]]:
         max_jobs = min(self._dispatcher.free_slots, _MAX_JOBS)
         fields = {**self._fields, "maxJobs": max_jobs}
+        if not self._dispatcher.may_pull_ahead:
+            fields.pop("pullAheadMs", None)
         if not self._was_rejected and (prefetch := min(self._dispatcher.prefetch.limit, _MAX_JOBS - max_jobs)):
             fields["prefetch"] = prefetch
         outcomes = self._api.outbox.take()

@@ -28,7 +28,7 @@ class LeaseApi:
     def __init__(self, transport: Transport, outbox: Outbox) -> None:
         self.transport = transport
         self.outbox = outbox
-        self._batcher = Batcher(self._send_batch)
+        self._batcher = Batcher(self._send_batch, idempotent=True)
         self._warned_at = -math.inf
 
     async def aclose(self) -> None:

@@ -39,6 +39,6 @@ public sealed class RaftQueueException(string code, string message, Exception? i
     internal bool MayDependOnContent =>
         !IsOutcomeUnknown && (Code == "queue_full" || Status is (>= 400 and < 500 and not (401 or 429)) or 501);
 
-    /// <summary>Whether a batch of idempotent items, such as acks, should be split. A proxy's 413 has an unknown outcome.</summary>
+    /// <summary>Whether to split a batch of idempotent items, such as acks. A proxy's 413 has an unknown outcome.</summary>
     internal bool ShouldSplitIdempotentItems => MayDependOnContent || Status == 413;
 }

@@ -50,21 +50,27 @@ internal sealed class JobThreads(Action<Thread>? configure) : IDisposable
         ExecutionContext initial = ExecutionContext.Capture()!;
         while (!_items.IsCompleted)
         {
-            try
-            {
-                RunNext(initial, cultures);
-            }
-            catch (ThreadInterruptedException)
-            {
-                // The interrupt was meant for a job that has ended, and would terminate the process if it escaped.
-            }
+            if (WaitForItem() is { } item)
+                RunItem(item, initial, cultures);
         }
     }
 
-    private void RunNext(ExecutionContext initial, (CultureInfo, CultureInfo)? cultures)
+    /// <summary>Returns null if the pool was disposed or the wait was interrupted.</summary>
+    private WorkItem? WaitForItem()
     {
-        if (!_items.TryTake(out WorkItem? item, Timeout.Infinite))
-            return;
+        try
+        {
+            return _items.TryTake(out WorkItem? item, Timeout.Infinite) ? item : null;
+        }
+        catch (ThreadInterruptedException)
+        {
+            // The interrupt was meant for a job that has ended, and would terminate the process if it escaped.
+            return null;
+        }
+    }
+
+    private void RunItem(WorkItem item, ExecutionContext initial, (CultureInfo, CultureInfo)? cultures)
+    {
         Exception? error = null;
         try
         {

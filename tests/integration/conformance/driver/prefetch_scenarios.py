@@ -9,10 +9,10 @@ from trial import HOUR_MS, SHORT_LEASE_MS
 from waiting import expect, require, until
 
 
-def block_with_waiting_jobs(t, proxy, **job):
+def block_with_waiting_jobs(t, proxy, starve=False, **job):
     """Makes a worker with one slot prefetch jobs behind a gated one. Returns the gated job's id and the prefetched ids."""
     t.warm_up(proxy)
-    gated, *_ = t.enqueue_all([t.job(gated=True), *(t.job(**job) for _ in range(3))])
+    gated, *_ = t.enqueue_all([t.job(gated=True, starve=starve), *(t.job(**job) for _ in range(3))])
     grant = until("the jobs are granted", lambda: [exchange for exchange in proxy.exchanges if gated in exchange.granted])[0]
     require("jobs are prefetched behind the gated job", grant.prefetched)
     return gated, grant.prefetched
@@ -92,7 +92,7 @@ def prefetch_exclusions(t):
 
 def handler_turns_slow(t):
     worker, proxy = t.observed_worker()
-    gated, waiting = block_with_waiting_jobs(t, proxy)
+    gated, waiting = block_with_waiting_jobs(t, proxy, starve=True)
     for job_id in waiting:
         t.await_outcome(job_id, "released")
         t.expect_released(job_id)

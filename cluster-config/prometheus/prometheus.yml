@@ -14,7 +14,7 @@ scrape_configs:
     tls_config:
       ca_file: ca.crt
     authorization:
-      # raftqueue tokens create prometheus --role read --queue '*' > raftqueue.token
+      # raftqueue tokens create prometheus --role metrics > raftqueue.token
       credentials_file: raftqueue.token
     static_configs:
       # List every node, not a load balancer.

@@ -50,6 +50,27 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
     }
 
     [Fact]
+    public async Task ABackupNeedsOnlyTheBackupRole()
+    {
+        string secret = (await AsAdminAsync("tokens create nightly --role backup")).Ok();
+        DirectoryInfo directory = Directory.CreateTempSubdirectory();
+        try
+        {
+            Assert.Contains(
+                " bytes, as of ",
+                (await RunAsync(secret, $"backup {directory}/a.rq")).Ok(),
+                StringComparison.Ordinal
+            );
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+
+        AssertFails("requires the role read", await RunAsync(secret, "queues"));
+    }
+
+    [Fact]
     public async Task AProducerAndAWorkerNeedOneRoleEach()
     {
         string producer = await CreateAsync("producer", "mail", TokenRole.Enqueue);

@@ -28,7 +28,7 @@ update_waits_for_learner() {
 prometheus_scrapes() {
   blocks "Monitor the cluster" yaml >"$scratch/work/raftqueue-tls/prometheus.yml"
   echo 'global: { scrape_interval: 2s }' >>"$scratch/work/raftqueue-tls/prometheus.yml"
-  session 'raftqueue tokens create prometheus --role read --queue "*" >raftqueue-tls/raftqueue.token
+  session 'raftqueue tokens create prometheus --role metrics >raftqueue-tls/raftqueue.token
     prometheus --config.file raftqueue-tls/prometheus.yml --storage.tsdb.path prometheus --web.listen-address 127.0.0.1:9099 &
     trap "kill $!; wait" EXIT
     until curl -s 127.0.0.1:9099/api/v1/query --data-urlencode "query=sum(raftqueue_ready{raftqueue_cluster=\"production\"})" |

@@ -28,4 +28,9 @@ public sealed record AccessPolicy(Roles Roles, RevocationCheck Check = Revocatio
     public static AccessPolicy Operate { get; } = new(Roles.Operate, IsAudited: true);
 
     public static AccessPolicy Admin { get; } = new(Roles.Admin, IsAudited: true);
+
+    public static AccessPolicy Backup { get; } = new(Roles.Backup, IsAudited: true);
+
+    /// <summary>A read of the node's metrics, which never waits for a leader.</summary>
+    public static AccessPolicy Metrics { get; } = new(Roles.Read | Roles.Metrics, RevocationCheck.Local);
 }

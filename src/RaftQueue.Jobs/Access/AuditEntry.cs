@@ -52,7 +52,7 @@ public sealed record AuditEntry(
         && reader.TryReadInt64(out long atMs)
         && ReadText(ref reader) is { } token
         && reader.TryReadInt32(out int role)
-        && (Roles)role is Roles.Operate or Roles.Admin
+        && (Roles)role is Roles.Operate or Roles.Admin or Roles.Backup
         && ReadText(ref reader) is { } address
         && ReadText(ref reader) is { } protocol
         && ReadText(ref reader) is { } action

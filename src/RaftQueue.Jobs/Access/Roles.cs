@@ -10,5 +10,7 @@ public enum Roles
     Work = 4,
     Operate = 8,
     Admin = 16,
-    Any = Read | Enqueue | Work | Operate | Admin,
+    Backup = 32,
+    Metrics = 64,
+    Any = Read | Enqueue | Work | Operate | Admin | Backup | Metrics,
 }

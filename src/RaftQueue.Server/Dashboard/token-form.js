@@ -8,6 +8,8 @@ const roles = {
   enqueue: 'Enqueue jobs, and read the jobs that it enqueued.',
   work: 'Lease and finish jobs.',
   operate: 'Retry, cancel and delete jobs, and manage queues, schedules and limits.',
+  backup: 'Take backups, which contain all payloads. Requires all queues.',
+  metrics: 'Read /metrics, for example with Prometheus.',
   admin: 'Everything, on all queues, including tokens and cluster changes.',
 };
 

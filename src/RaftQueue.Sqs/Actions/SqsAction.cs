@@ -18,7 +18,10 @@ internal sealed record SqsAction(
 )
 {
     /// <summary>Producers and consumers look up their queues at startup, and some exit if that fails during an outage.</summary>
-    private static readonly AccessPolicy Discover = new(Roles.Any, RevocationCheck.LeaderIfAvailable);
+    private static readonly AccessPolicy Discover = new(
+        Roles.Read | Roles.Enqueue | Roles.Work | Roles.Operate,
+        RevocationCheck.LeaderIfAvailable
+    );
 
     private static readonly AccessPolicy Inspect = new(Roles.Read | Roles.Operate);
 

@@ -9,12 +9,14 @@ internal static class RoleMatrix
     /// <summary>No token is required.</summary>
     public const string Public = "public";
 
-    private const string Any = "read enqueue work operate";
+    private const string Any = "read enqueue work operate backup metrics";
+    private const string AnyForQueues = "read enqueue work operate";
     private const string Read = "read";
     private const string Enqueue = "enqueue";
     private const string Work = "work";
     private const string Operate = "operate";
     private const string Admin = "admin";
+    private const string Backup = "backup";
 
     private const string Applied = "\"status\":\"ok\"";
     private const string NoFailedEntry = "\"Successful\":[{";
@@ -73,13 +75,13 @@ internal static class RoleMatrix
         new("DELETE /v1/limits/{name}", Operate, null, "$limit"),
         new("GET /v1/events", Read),
         new("GET /v1/throughput", Read),
-        new("GET /metrics", Read),
+        new("GET /metrics", "read metrics"),
         new("GET /v1/audit", Read) { NeedsAllQueues = true },
         new("GET /v1/tokens", Admin) { IsAudited = false },
         new("POST /v1/tokens", Admin, """{"name":"created","roles":["read"],"queues":["*"]}"""),
         new("DELETE /v1/tokens/{name}", Admin, null, "$token"),
         new("GET /v1/cluster", Read),
-        new("GET /v1/cluster/backup", Admin),
+        new("GET /v1/cluster/backup", Backup),
         new("POST /v1/cluster/checkpoint", Admin),
         new("POST /v1/cluster/upgrade", Admin),
         new("POST /v1/cluster/leader", Admin, """{"to":1}"""),
@@ -106,9 +108,9 @@ internal static class RoleMatrix
         {
             Shows = NoFailedEntry,
         },
-        new("GetQueueUrl", Any, """{"QueueName":"$queue"}"""),
-        new("GetQueueAttributes", Any, """{"QueueUrl":"$queue","AttributeNames":["All"]}"""),
-        new("ListQueues", Any, """{"QueueNamePrefix":"$queue"}""") { Shows = "/q-" },
+        new("GetQueueUrl", AnyForQueues, """{"QueueName":"$queue"}"""),
+        new("GetQueueAttributes", AnyForQueues, """{"QueueUrl":"$queue","AttributeNames":["All"]}"""),
+        new("ListQueues", AnyForQueues, """{"QueueNamePrefix":"$queue"}""") { Shows = "/q-" },
         new("ListQueueTags", "read operate", """{"QueueUrl":"$queue"}"""),
         new("ListDeadLetterSourceQueues", "read operate", """{"QueueUrl":"$queue"}"""),
         new("ListMessageMoveTasks", "read operate", $$"""{"SourceArn":"{{Arn}}$queue"}"""),
@@ -159,7 +161,7 @@ internal static class RoleMatrix
 
         public bool NeedsAllQueues { get; init; }
 
-        public bool IsAudited { get; init; } = Roles is Operate or Admin;
+        public bool IsAudited { get; init; } = Roles is Operate or Admin or Backup;
 
         public bool Allows(string? role) => Roles == Public || role == Admin || Roles.Split(' ').Contains(role);
     }

@@ -10,7 +10,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
 {
     private const string SqsRoute = "POST /";
 
-    private static readonly string[] Roles = ["read", "enqueue", "work", "operate", "admin"];
+    private static readonly string[] Roles = ["read", "enqueue", "work", "operate", "backup", "metrics", "admin"];
 
     private readonly Dictionary<string, ApiClient> _clients = [];
     private readonly List<string> _violations = [];
@@ -49,7 +49,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
 
         foreach (string role in Roles)
         {
-            _clients[role] = await cluster.Admin.CreateTokenAsync(role, role, role == "admin" ? "*" : "q-*");
+            _clients[role] = await cluster.Admin.CreateTokenAsync(role, role, role is "admin" or "backup" ? "*" : "q-*");
             _clients[$"{role}-all"] = await cluster.Admin.CreateTokenAsync($"{role}-all", role);
         }
 

@@ -28,6 +28,7 @@ public sealed class TokenTests(SecuredCluster cluster) : IClassFixture<SecuredCl
 
     [Theory]
     [InlineData("root", """ "roles":["admin"] """, """["admin"] ["*"] true""")]
+    [InlineData("tools", """ "roles":["metrics","backup"] """, """["backup","metrics"] ["*"] false""")]
     [InlineData("wide", """ "roles":["read"],"queues":["a","*"],"payloads":true """, """["read"] ["*"] true""")]
     public async Task PermissionsAreReportedInTheirEffectiveForm(string name, string members, string expected) =>
         Assert.Equal(expected, PermissionsOf(await _admin.OkAsync("POST /v1/tokens", $$"""{"name":"{{name}}",{{members}}}""")));
@@ -43,6 +44,8 @@ public sealed class TokenTests(SecuredCluster cluster) : IClassFixture<SecuredCl
     [InlineData("""{"name":"bad","roles":["read"],"queues":["a*b","a,b",""]}""", "/queues/0", "/queues/1", "/queues/2")]
     [InlineData("""{"name":"bad","roles":["read"],"queues":["**",1]}""", "/queues/0", "/queues/1")]
     [InlineData("""{"name":"bad","roles":["admin"],"queues":["a"]}""", "/queues")]
+    [InlineData("""{"name":"bad","roles":["backup"],"queues":["a"]}""", "/queues")]
+    [InlineData("""{"name":"bad","roles":["metrics","read"]}""", "/queues")]
     [InlineData("""{"name":"bad","roles":["admin"],"payloads":false}""", "/payloads")]
     [InlineData("""{"name":"bad","roles":["admin"],"expiresAt":"2020-01-01T00:00:00Z"}""", "/expiresAt")]
     [InlineData("""{"name":"bad","roles":["admin"],"expiresAt":"9000-01-01T00:00:00Z"}""", "/expiresAt")]

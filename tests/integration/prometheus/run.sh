@@ -72,7 +72,7 @@ start_prometheus() {
   pids[prometheus]=$!
 }
 
-create_token() { raftqueue tokens create prometheus --role read --queue '*' >"$scratch/raftqueue.token"; }
+create_token() { raftqueue tokens create prometheus --role metrics >"$scratch/raftqueue.token"; }
 
 # Leaves a full queue whose jobs keep waiting, a dead job, a schedule that is blocked by its first job, as many queues as
 # MaxQueues allows, and a backup.

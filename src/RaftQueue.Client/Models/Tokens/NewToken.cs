@@ -7,7 +7,7 @@ namespace RaftQueue.Client;
 /// <param name="Roles">What the token may do.</param>
 /// <param name="Queues">
 /// The queues that the roles apply to: 1 to 32 names, or prefixes that end in <c>*</c>. Use <c>["*"]</c> for all queues, which
-/// is the only choice for <see cref="TokenRole.Admin"/>.
+/// is the only choice for <see cref="TokenRole.Admin"/> and <see cref="TokenRole.Backup"/>.
 /// </param>
 public sealed record NewToken(string Name, IReadOnlyList<TokenRole> Roles, IReadOnlyList<string> Queues)
 {

@@ -20,4 +20,10 @@ public enum TokenRole
 
     /// <summary>Performs all operations on all queues, and manages tokens, members and backups.</summary>
     Admin,
+
+    /// <summary>Takes backups, which contain the payloads of all queues.</summary>
+    Backup,
+
+    /// <summary>Reads <c>/metrics</c>.</summary>
+    Metrics,
 }

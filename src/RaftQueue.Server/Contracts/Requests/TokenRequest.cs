@@ -22,12 +22,15 @@ public sealed class TokenRequest(RequestErrors errors, long nowMs) : BodyRequest
 
     private bool IsAdmin => _roles.HasFlag(Roles.Admin);
 
+    /// <summary>Whether the roles are meant for the whole cluster, so that the patterns default to all queues.</summary>
+    private bool IsForCluster => IsAdmin || (_roles != Roles.None && (_roles & ~(Roles.Backup | Roles.Metrics)) == Roles.None);
+
     /// <summary>Returns the parsed token. The body must be valid.</summary>
     public TokenDefinition ToDefinition() =>
         new(
             _name,
             _roles,
-            IsAdmin || _queues.Contains(AllQueues) ? [AllQueues] : _queues,
+            _queues.Count == 0 || _queues.Contains(AllQueues) ? [AllQueues] : _queues,
             _readsPayloads ?? IsAdmin,
             _expiresAtMs
         );
@@ -68,13 +71,16 @@ public sealed class TokenRequest(RequestErrors errors, long nowMs) : BodyRequest
             errors.Add("name", "This field is required.");
         if (_roles == Roles.None)
             errors.Add("roles", $"This field is required. Specify one or more of {RoleWords}.");
-        if (!IsAdmin && _queues.Count == 0)
+        if (!IsForCluster && _queues.Count == 0)
             errors.Add(
                 "queues",
                 "This field is required. Specify names, prefixes such as \"billing-*\", or \"*\" for all queues."
             );
-        if (IsAdmin && _queues.Count > 0 && !_queues.Contains(AllQueues))
+        bool isRestricted = _queues.Count > 0 && !_queues.Contains(AllQueues);
+        if (isRestricted && IsAdmin)
             errors.Add("queues", "The admin role cannot be restricted to queues, because it can create tokens and take backups.");
+        else if (isRestricted && _roles.HasFlag(Roles.Backup))
+            errors.Add("queues", "The backup role cannot be restricted to queues, because a backup contains all of them.");
         if (IsAdmin && _readsPayloads == false)
             errors.Add("payloads", "The admin role can always read payloads.");
         if (_expiresAtMs <= nowMs || _expiresAtMs - nowMs > RequestLimits.MaxDurationMs)

@@ -23,7 +23,7 @@ internal static class MetricsEndpoint
         var queues = new QueueMetrics(server, scope);
         app.Lifetime.ApplicationStopped.Register(queues.Dispose);
         RequestDelegate scrape = ((IApplicationBuilder)app).New().UseOpenTelemetryPrometheusScrapingEndpoint(_ => true).Build();
-        app.MapGetAndHead("/metrics", server.Handle(AccessPolicy.ReadLocal, WorkLane.Status, async context =>
+        app.MapGetAndHead("/metrics", server.Handle(AccessPolicy.Metrics, WorkLane.Status, async context =>
             {
                 context.Http.Response.Headers.CacheControl = "no-store";
                 await (context.Caller.IsRestricted ? ScrapeRestrictedAsync(context, scrape) : scrape(context.Http));

@@ -12,7 +12,7 @@ internal static class TokenCreateCommand
     private static readonly Option<string[]> Roles = new("--role")
     {
         Description = "What the token may do. Can be repeated, because only admin includes the other roles.",
-        HelpName = "read|enqueue|work|operate|admin",
+        HelpName = "read|enqueue|work|operate|backup|metrics|admin",
         Required = true,
     };
 
@@ -20,7 +20,7 @@ internal static class TokenCreateCommand
     {
         Description =
             "A queue that the roles apply to, a prefix such as 'billing-*', or '*' for all queues. Can be repeated. "
-            + "Required unless the role is admin.",
+            + "Required unless the role is admin, backup or metrics.",
         HelpName = "PATTERN",
     };
 
@@ -40,7 +40,7 @@ internal static class TokenCreateCommand
         "Make the secret expire at this time (RFC 3339; UTC if there is no offset)."
     );
 
-    static TokenCreateCommand() => Roles.AcceptOnlyFromAmong("read", "enqueue", "work", "operate", "admin");
+    static TokenCreateCommand() => Roles.AcceptOnlyFromAmong("read", "enqueue", "work", "operate", "backup", "metrics", "admin");
 
     public static Command BuildCreate() =>
         ClientCommand.Build(
@@ -64,7 +64,7 @@ internal static class TokenCreateCommand
         TokenRole[] roles = [.. parsed.GetValue(Roles)!.Select(SnakeCaseEnumConverter<TokenRole>.Parse).Distinct()];
         string[] queues =
             parsed.GetValue(Queues) is { Length: > 0 } given ? given
-            : roles.Contains(TokenRole.Admin) ? ["*"]
+            : roles.Contains(TokenRole.Admin) || roles.All(static role => role is TokenRole.Backup or TokenRole.Metrics) ? ["*"]
             : throw new UsageException("--queue is missing; pass the token's queues, or --queue '*' for all queues.");
         var token = new NewToken(parsed.GetValue(TokensCommand.Name)!, roles, queues)
         {

@@ -32,12 +32,14 @@ public sealed class RaftQueueException(string code, string message, Exception? i
     internal bool IsAccessDenied => Code is "unauthorized" or "forbidden";
 
     /// <summary>
-    /// Whether the server may accept part of a batch that it rejected. This includes a full queue, which accepts the jobs that
-    /// still fit and any duplicates of unique jobs, and a missing permission, which one job's dependency or follow-up can cause.
+    /// Whether the server may accept part of a batch that it rejected. This includes a full queue or quota, which accepts the
+    /// jobs that still fit and any duplicates of unique jobs, and a missing permission, which one job's dependency or follow-up
+    /// can cause.
     /// A batch that may have been applied is never split, because its parts would be sent with new idempotency keys.
     /// </summary>
     internal bool MayDependOnContent =>
-        !IsOutcomeUnknown && (Code == "queue_full" || Status is (>= 400 and < 500 and not (401 or 429)) or 501);
+        !IsOutcomeUnknown
+        && (Code is "queue_full" or "quota_exceeded" || Status is (>= 400 and < 500 and not (401 or 429)) or 501);
 
     /// <summary>Whether to split a batch of idempotent items, such as acks. A proxy's 413 has an unknown outcome.</summary>
     internal bool ShouldSplitIdempotentItems => MayDependOnContent || Status == 413;

@@ -40,7 +40,8 @@ public sealed class Worker
 
     /// <summary>
     /// Processes jobs until <paramref name="stoppingToken"/> is signaled, then waits for running jobs and releases those that
-    /// have not started. Signaling <paramref name="abortToken"/> also cancels and releases the running jobs.
+    /// have not started. Signaling <paramref name="abortToken"/> also cancels and releases the running jobs. A job whose
+    /// follow-up jobs wait for a quota counts as running.
     /// </summary>
     /// <exception cref="RaftQueueException">
     /// The server rejected the lease request with an error that a retry cannot fix, for example because the token was revoked
@@ -51,7 +52,7 @@ public sealed class Worker
         await _client.PrepareBlockingCallsAsync().ConfigureAwait(false);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, abortToken);
         bool mayPrefetch = _options.MaxJobs is null && _options.Queues.All(queue => QueuesConverter.NameOf(queue) == queue);
-        var slots = new WorkerSlots(_options.Concurrency, mayPrefetch ? _options.MaxPrefetch : 0);
+        var slots = new WorkerSlots(_options.Queues, _options.Concurrency, mayPrefetch ? _options.MaxPrefetch : 0);
         using var runner = new JobRunner(_client, _options, _handler, slots, ended.Token, abortToken);
         var loop = new LeaseLoop(_client, _options, slots, runner, ended.Token);
         const TaskCreationOptions OwnThread =

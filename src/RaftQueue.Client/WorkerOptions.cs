@@ -60,8 +60,8 @@ public sealed record WorkerOptions
     public Action<JobRun, JobOutcome, LeaseResult>? OnFinished { get; init; }
 
     /// <summary>
-    /// Called when a request fails after all retries. The worker keeps running. Must not throw, and must not block, because it
-    /// may run on the thread that extends leases.
+    /// Called when a request fails after all retries, and when a queue's finished jobs start to wait for a quota. The worker
+    /// keeps running. Must not throw, and must not block, because it may run on the thread that extends leases.
     /// </summary>
     public Action<RaftQueueException>? OnError { get; init; }
 

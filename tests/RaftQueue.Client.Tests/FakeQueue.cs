@@ -53,6 +53,12 @@ internal sealed class FakeQueue
     /// <summary>Whether acks with a result are rejected as invalid.</summary>
     public bool RejectsResults { get; init; }
 
+    /// <summary>Whether outcomes with follow-up jobs are postponed, as if these exceeded a quota.</summary>
+    public bool PostponesFollowUps { get; set; }
+
+    /// <summary>How often an outcome has been postponed.</summary>
+    public int Postponed { get; private set; }
+
     /// <summary>Called before each request is handled. A non-null return value replaces the response.</summary>
     public Func<FakeRequest, HttpResponseMessage?>? Before { get; set; }
 
@@ -89,6 +95,14 @@ internal sealed class FakeQueue
                 if (RejectsResults && item.TryGetProperty("result", out _))
                 {
                     results.Add($$"""{"token":"{{token}}","status":"invalid","code":"payload_too_large","detail":"too long"}""");
+                    continue;
+                }
+
+                if (PostponesFollowUps && item.TryGetProperty("then", out _))
+                {
+                    Postponed++;
+                    const string Refusal = """ "retryAfterMs":60,"code":"quota_exceeded","detail":"The quota is full." """;
+                    results.Add($$"""{"token":"{{token}}","status":"not_applied",{{Refusal}}}""");
                     continue;
                 }
 

@@ -229,11 +229,13 @@ public sealed class SharedRequestTests
         Assert.Equal(2, gate.Requests.Select(request => request.Key).Distinct().Count()); // the first call, and the batch
     }
 
-    [Fact]
-    public async Task ADuplicateOfAUniqueJobSucceedsAlthoughTheQueueIsFull()
+    [Theory]
+    [InlineData("queue_full")]
+    [InlineData("quota_exceeded")]
+    public async Task ADuplicateOfAUniqueJobSucceedsAlthoughTheQueueIsFull(string code)
     {
         var gate = new Gate(request =>
-            request.Body.Contains("\"new\"", StringComparison.Ordinal) ? FakeServers.Problem(429, "queue_full") : null
+            request.Body.Contains("\"new\"", StringComparison.Ordinal) ? FakeServers.Problem(429, code) : null
         );
         using RaftQueueClient client = gate.Client;
         Task<EnqueuedJob>[] others = [.. Enumerable.Range(0, 10).Select(_ => client.EnqueueAsync("q", "new"))];

@@ -8,6 +8,9 @@ import { encodeJob, segment } from "./wire.js";
 /** How long the server waits by default for room in a full queue that has `onFull: "wait"`. */
 const DEFAULT_WAIT_MS = 10_000;
 
+/** A full queue or quota still accepts the jobs that fit, and duplicates of unique jobs. */
+const FULL_CODES = ["queue_full", "quota_exceeded"];
+
 type UntypedJob = JobOptions & { payload?: unknown };
 
 /** Sends new jobs, and batches concurrent calls for the same queue. */
@@ -44,7 +47,7 @@ export class Enqueuer {
       },
       // A batch that may have been applied is never split, because its parts would have new idempotency keys.
       canSplit: (error) =>
-        error instanceof RequestFailedError && (error.code === "queue_full" || (error.status !== 401 && isRejection(error))),
+        error instanceof RequestFailedError && (FULL_CODES.includes(error.code) || (error.status !== 401 && isRejection(error))),
       onIdle: () => this.#batchers.delete(queue),
     });
     this.#batchers.set(queue, batcher);

@@ -40,6 +40,7 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(OperationInfo))]
 [JsonSerializable(typeof(NewSchedule))]
 [JsonSerializable(typeof(LimitRequest))]
+[JsonSerializable(typeof(QuotaRequest))]
 [JsonSerializable(typeof(Flow))]
 [JsonSerializable(typeof(ClusterInfo))]
 [JsonSerializable(typeof(LeaderRequest))]
@@ -134,6 +135,7 @@ internal sealed record Page(
     IReadOnlyList<QueueInfo>? Queues = null,
     IReadOnlyList<ScheduleInfo>? Schedules = null,
     IReadOnlyList<LimitInfo>? Limits = null,
+    IReadOnlyList<QuotaInfo>? Quotas = null,
     IReadOnlyList<JobDependency>? Dependencies = null,
     IReadOnlyList<TokenInfo>? Tokens = null,
     IReadOnlyList<AuditEntry>? Entries = null,
@@ -143,6 +145,8 @@ internal sealed record Page(
 internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To = null);
 
 internal sealed record LimitRequest(long? Concurrency, QueueRate? Rate, LimitScope Scope);
+
+internal sealed record QuotaRequest(long? MaxQueues, long? MaxBytes);
 
 internal sealed record OperationReply(string Operation);
 

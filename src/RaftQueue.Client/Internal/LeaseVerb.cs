@@ -40,7 +40,8 @@ internal sealed class LeaseVerb<TItem>(
 
     /// <summary>
     /// Sends items and retries those whose result is <c>not_applied</c> or <c>unknown</c>. Retrying is safe because each
-    /// operation is idempotent until the job is leased again.
+    /// operation is idempotent until the job is leased again. A postponed item is left to the caller, because waiting for it
+    /// would delay the results of the other items.
     /// </summary>
     public Task<IReadOnlyList<LeaseResult>> SendAsync(IReadOnlyList<TItem> items, CancellationToken cancellationToken) =>
         SendAsync(items, canBeSplit: false, cancellationToken);
@@ -88,7 +89,9 @@ internal sealed class LeaseVerb<TItem>(
                 };
             for (int i = 0; i < pending.Count; i++)
                 results[pending[i]] = received[i];
-            pending.RemoveAll(i => results[i].Status is not (LeaseStatus.NotApplied or LeaseStatus.Unknown));
+            pending.RemoveAll(i =>
+                results[i].IsPostponed || results[i].Status is not (LeaseStatus.NotApplied or LeaseStatus.Unknown)
+            );
             if (pending.Count == 0 || Environment.TickCount64 + delay.TotalMilliseconds >= deadline)
                 break;
             await BlockingCalls

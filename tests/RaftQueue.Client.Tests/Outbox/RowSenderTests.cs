@@ -50,18 +50,20 @@ public sealed class RowSenderTests
         Assert.Equal(9, _rows.Count(row => row.IsEnqueued));
     }
 
-    [Fact]
-    public async Task AQueueIsFilledInOrder()
+    [Theory]
+    [InlineData("queue_full")]
+    [InlineData("quota_exceeded")]
+    public async Task AQueueIsFilledInOrder(string code)
     {
         int capacity = 3;
         RaftQueueException? failure = await SendAsync(jobs =>
         {
             if (jobs.Count > capacity)
-                return (429, "queue_full");
+                return (429, code);
             capacity -= jobs.Count;
             return (201, "");
         });
-        Assert.Equal("queue_full", failure?.Code);
+        Assert.Equal(code, failure?.Code);
         Assert.Equal([1, 2, 3], _rows.Where(row => row.IsEnqueued).Select(row => row.Id));
         Assert.All(_rows, row => Assert.Null(row.RejectionReason));
     }

@@ -106,4 +106,5 @@ def _depends_on_content(error: Exception) -> bool:
     """
     if not isinstance(error, RequestFailedError):
         return False
-    return error.code == "queue_full" or error.status == 501 or (400 <= error.status < 500 and error.status not in (401, 429))
+    is_full = error.code in ("queue_full", "quota_exceeded")
+    return is_full or error.status == 501 or (400 <= error.status < 500 and error.status not in (401, 429))

@@ -37,6 +37,7 @@ class Dispatcher:
     ) -> None:
         self.api = LeaseApi(transport, Outbox(self._notify))
         self.prefetch = Prefetch(max_prefetch, concurrency)
+        self.aborting = asyncio.Event()
         self._invoker = invoker
         self._state = state
         self._handlers = handlers
@@ -44,6 +45,7 @@ class Dispatcher:
         self._concurrency = concurrency
         self._unknown_types: set[tuple[str, str | None]] = set()
         self._runs: set[JobRun] = set()
+        self._postponed: dict[str, set[JobRun]] = {}  # By queue. These runs occupy no slots, so other queues are not affected.
         self._running = 0
         self._waiting: deque[Json] = deque()
         self._received_at = 0.0
@@ -58,12 +60,17 @@ class Dispatcher:
         return time.monotonic() >= self._pull_ahead_from
 
     @property
+    def blocked_queues(self) -> set[str]:
+        """The queues with as many postponed outcomes as there are slots. The worker could not finish their further jobs."""
+        return {queue for queue, runs in self._postponed.items() if len(runs) >= self._concurrency}
+
+    @property
     def free_slots(self) -> int:
         """How many jobs a lease request may ask for if it is sent now, with the outcomes in the outbox."""
-        if self._waiting:
+        if self._waiting or (self._postponed and self.blocked_queues.issuperset(self._handlers)):
             return 0
         # Unconfirmed outcomes occupy slots, so that a worker cannot take ever more jobs while their acks fail.
-        unconfirmed = len(self._runs) - self._running - len(self.api.outbox)
+        unconfirmed = len(self._runs) - self._running - len(self.api.outbox) - sum(map(len, self._postponed.values()))
         allowance = self.prefetch.maximum if self.prefetch.limit else 0
         return self._concurrency - self._running - max(0, unconfirmed - allowance)
 
@@ -89,6 +96,7 @@ class Dispatcher:
 
     async def abort(self, timeout_seconds: float) -> None:
         """Cancels the handlers that are still running, and waits until the outcomes of all jobs are confirmed."""
+        self.aborting.set()
         for run in self._runs:
             run.abort()
         try:
@@ -109,8 +117,24 @@ class Dispatcher:
     def on_lost(self, lease: Lease) -> None:
         self._state.record_error(lease.denied)
 
+    def on_postponed(self, run: JobRun, result: Json) -> None:
+        if run.job.queue not in self._postponed:
+            logger.warning(
+                "Job %s in queue %s has run, but cannot finish until there is room for its follow-up jobs. "
+                "The worker keeps its lease and retries. %s",
+                run.job.id,
+                run.job.queue,
+                result.get("detail", ""),
+            )
+        self._postponed.setdefault(run.job.queue, set()).add(run)
+        self._notify()
+
     def on_finished(self, run: JobRun, error: Exception | None) -> None:
         self._runs.remove(run)
+        if postponed := self._postponed.get(run.job.queue):
+            postponed.discard(run)
+            if not postponed:
+                del self._postponed[run.job.queue]
         if error is not None:
             self._state.record_error(error)
         self._notify()

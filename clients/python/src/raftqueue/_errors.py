@@ -41,6 +41,10 @@ class QueueFullError(RequestFailedError):
     """The queue has reached its `maxJobs` setting."""
 
 
+class QuotaExceededError(RequestFailedError):
+    """The request would exceed a quota of its queue."""
+
+
 class UniqueConflictError(RequestFailedError):
     """The job `job_id` holds the unique key, and `on_conflict` was `reject`."""
 

@@ -1,6 +1,7 @@
 """Runs one leased job and reports its outcome."""
 
 import asyncio
+import contextlib
 import contextvars
 import logging
 import traceback
@@ -14,6 +15,7 @@ from ._leases import Lease, LeaseApi
 from ._logs import logger, valid_text
 from ._models import Json, parse_dependency
 from ._options import encode
+from ._outbox import is_postponed
 from ._running_job import PermanentError, Reschedule, RetryError, RunningJob
 
 Handler = Callable[[RunningJob], Any]
@@ -24,13 +26,20 @@ CLEANUP_SECONDS = 1.0
 STOPPED_REASON = "The worker stopped."
 
 _MAX_ERROR_BYTES = 4096
+_MIN_POSTPONEMENT_SECONDS = 0.05
 
 
 class RunObserver(Protocol):
+    aborting: asyncio.Event
+    """Set when the grace period of a stopping worker is over."""
+
     def on_handler_ended(self, seconds: float | None) -> None:
         """The run no longer needs its slot. `seconds` is the handler's duration, or None if it was not called."""
 
     def on_lost(self, lease: Lease) -> None: ...
+
+    def on_postponed(self, run: "JobRun", result: Json) -> None:
+        """The run's follow-up jobs wait for a quota."""
 
     def on_finished(self, run: "JobRun", error: Exception | None) -> None:
         """The run has nothing more to report. `error` is an unexpected failure of the worker itself."""
@@ -147,7 +156,7 @@ class JobRun:
         self._cancel_handler()
         self._observer.on_lost(self._lease)
 
-    async def _succeed(self, value: object) -> Exception | None:
+    async def _succeed(self, value: object) -> BaseException | None:
         """Acks or reschedules the job. Returns the error that fails the attempt if the outcome is invalid."""
         if isinstance(value, Reschedule):
             verb, fields = "reschedule", dict(value._fields)
@@ -161,10 +170,33 @@ class JobRun:
         if self.job._follow_ups:
             fields["then"] = self.job._follow_ups
         result = await self._lease.finish(verb, fields)
-        if result["status"] == "invalid":
+        if is_postponed(result):
+            result = await self._repeat_postponed(verb, fields, result)
+        if is_postponed(result):
+            if self.job.cancel_requested:
+                return asyncio.CancelledError()
+            await self._release({"reason": "The worker stopped while the job's follow-up jobs waited for a quota."})
+        elif result["status"] == "invalid":
             return ValueError(f"The handler's result or follow-up jobs were rejected: {result.get('detail')}")
-        self._check(result)
+        else:
+            self._check(result)
         return None
+
+    async def _repeat_postponed(self, verb: str, fields: Json, result: Json) -> Json:
+        """Keeps the lease and repeats the outcome. The result is still postponed if the job is cancelled or the worker stops."""
+        self._observer.on_postponed(self, result)
+        keeper = self._invoker.loop.create_task(self._lease.hold())
+        try:
+            while is_postponed(result):
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(max(result["retryAfterMs"] / 1000, _MIN_POSTPONEMENT_SECONDS)):
+                        await self._observer.aborting.wait()
+                if self.job.cancel_requested or self._observer.aborting.is_set():
+                    break
+                result = await self._lease.finish(verb, fields, may_travel=False)
+            return result
+        finally:
+            keeper.cancel()
 
     async def _fail(self, error: BaseException) -> None:
         job = self.job

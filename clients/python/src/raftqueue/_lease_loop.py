@@ -14,7 +14,7 @@ from ._transport import backoff_seconds, new_key
 
 _MAX_JOBS = 1000
 _POLL_MS = 20_000
-_UNKEYED_POLL_MS = 1_000
+_SHORT_POLL_MS = 1_000
 
 
 @dataclass
@@ -92,7 +92,11 @@ class LeaseLoop:
 
     def _new_request(self) -> tuple[_Request, list[Outcome]]:
         max_jobs = min(self._dispatcher.free_slots, _MAX_JOBS)
-        fields = {**self._fields, "maxJobs": max_jobs}
+        fields: Json = {**self._fields, "maxJobs": max_jobs}
+        if blocked := self._dispatcher.blocked_queues:
+            fields["queues"] = [
+                each for each in fields["queues"] if (each if isinstance(each, str) else each["name"]) not in blocked
+            ]
         if not self._dispatcher.may_pull_ahead:
             fields.pop("pullAheadMs", None)
         if not self._was_rejected and (prefetch := min(self._dispatcher.prefetch.limit, _MAX_JOBS - max_jobs)):
@@ -104,7 +108,9 @@ class LeaseLoop:
         """Sends a request, and returns how long the node wants the worker to wait before the next one."""
         self._unanswered = request if request.key else None
         # The results of `finish` arrive with the response, so such a request does not wait for jobs.
-        wait_ms = 0 if request.finish else _POLL_MS if request.key else _UNKEYED_POLL_MS
+        # A request that leaves out a queue is short, because that queue's postponed outcomes may succeed meanwhile.
+        has_all_queues = len(request.fields["queues"]) == len(self._fields["queues"])
+        wait_ms = 0 if request.finish else _POLL_MS if request.key and has_all_queues else _SHORT_POLL_MS
         if wait_ms or not self._has_prefetched:
             self._api.outbox.close()
         reply: Json = {}

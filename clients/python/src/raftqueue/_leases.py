@@ -10,7 +10,7 @@ from ._errors import OutcomeUnknownError, RaftQueueError, is_rejection
 from ._logs import logger
 from ._models import Json
 from ._options import encode, encode_list
-from ._outbox import Outbox
+from ._outbox import Outbox, is_definite
 from ._running_job import RunningJob
 from ._transport import Transport, backoff_seconds
 
@@ -94,12 +94,20 @@ class Lease:
         self._schedule_extension(time.monotonic())
         return held
 
-    async def extend(self, *, final: bool = False) -> bool:
+    async def hold(self) -> None:
+        """Extends the lease until it is lost. The log lines are left to the outcome, which already contains them."""
+        while True:
+            await asyncio.sleep(self._extend_at - time.monotonic())
+            if not await self.extend(with_logs=False):
+                return
+            self._schedule_extension(time.monotonic())
+
+    async def extend(self, *, final: bool = False, with_logs: bool = True) -> bool:
         """Extends the lease, and sends the job's progress and log lines. Returns False if the lease is lost."""
         job, progress, sent_at = self._job, self._job._progress, time.monotonic()
         item = {"token": self._token, "leaseMs": round(self._duration_seconds * 1000)}
         report = dict(progress) if self.has_unsent_progress else {}
-        if logs := job._logs.batch(final=final):
+        if with_logs and (logs := job._logs.batch(final=final)):
             report["logs"] = logs
         try:
             async with asyncio.timeout(max(1.5 * URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3)):
@@ -117,19 +125,23 @@ class Lease:
                 self.denied = error
             return self.denied is None
         if result["status"] == "ok":
-            job._logs.confirm()
+            if with_logs:
+                job._logs.confirm()
             job.cancel_requested = result.get("cancelRequested", False)
             self._sent_progress = progress
             self._expires_at = sent_at + result["remainingMs"] / 1000
         # A job that died because its last lease expired runs nowhere else, and an ack still counts.
         return result["status"] != "lease_lost" or result.get("mayFinish") is True
 
-    async def finish(self, verb: str, fields: Json) -> Json:
-        """Ends the lease, and returns the last result. Giving up wastes finished work, so it is retried until it is abandoned."""
+    async def finish(self, verb: str, fields: Json, *, may_travel: bool = True) -> Json:
+        """Ends the lease, and returns the last result. Giving up wastes finished work, so it is retried until it is abandoned.
+
+        The caller repeats a call whose result is postponed. With `may_travel`, a lease request may carry the outcome.
+        """
         item: Json = {"token": self._token, **fields}
         if verb != "release" and (logs := self._job._logs.batch(final=True)):
             item["logs"] = logs
-        if result := await self._api.outbox.carry(verb, self._token, encode(item)):
+        if may_travel and (result := await self._api.outbox.carry(verb, self._token, encode(item))):
             return result
         failures = 0
         while True:
@@ -141,7 +153,7 @@ class Lease:
                     return {"status": "invalid" if is_follow_up else error.code, "detail": str(error)}
                 self._api.warn(error)
                 result = {"status": "unknown", "detail": str(error)}
-            if result["status"] not in ("not_applied", "unknown") or self._is_abandoned:
+            if is_definite(result) or self._is_abandoned:
                 return result
             failures += 1
             await asyncio.sleep(backoff_seconds(failures))

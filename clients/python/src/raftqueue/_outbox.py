@@ -40,7 +40,7 @@ class Outbox:
         self._flush()
 
     async def carry(self, verb: str, token: str, item: bytes) -> Json | None:
-        """Returns the outcome's final result, or None if the caller has to send it in a request of its own."""
+        """Returns the outcome's definite result, or None if the caller has to send it in a request of its own."""
         if not self._is_open or verb not in _VERBS or len(self._outcomes) >= _MAX_ITEMS or self._bytes + len(item) > _MAX_BYTES:
             return None
         loop = asyncio.get_running_loop()
@@ -68,13 +68,19 @@ def encode_finish(outcomes: list[Outcome]) -> bytes:
     return b"{%b}" % b",".join(b'"%bs":[%b]' % (verb.encode(), items) for verb, items in lists.items() if items)
 
 
+def is_postponed(result: Json) -> bool:
+    """Returns whether the outcome's follow-up jobs wait for a quota, which may take indefinitely."""
+    return result["status"] == "not_applied" and "retryAfterMs" in result
+
+
+def is_definite(result: Json) -> bool:
+    """Returns whether repeating the call at once would be pointless."""
+    return result["status"] not in ("not_applied", "unknown") or is_postponed(result)
+
+
 def settle(outcomes: list[Outcome], results: list[Json]) -> None:
-    """Gives each outcome its result if that is final. The cause of `forbidden` may be another outcome of the request."""
-    final = {
-        result["token"]: result
-        for result in results
-        if result["status"] not in ("not_applied", "unknown") and result.get("code") != "forbidden"
-    }
+    """Gives each outcome its result if that is definite. The cause of `forbidden` may be another outcome of the request."""
+    definite = {result["token"]: result for result in results if is_definite(result) and result.get("code") != "forbidden"}
     for outcome in outcomes:
         if not outcome.result.done():
-            outcome.result.set_result(final.get(outcome.token))
+            outcome.result.set_result(definite.get(outcome.token))

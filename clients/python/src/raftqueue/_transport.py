@@ -22,6 +22,7 @@ from ._errors import (
     NotFoundError,
     OutcomeUnknownError,
     QueueFullError,
+    QuotaExceededError,
     RaftQueueError,
     RequestFailedError,
     UniqueConflictError,
@@ -37,6 +38,7 @@ _ERROR_TYPES = {
     "job_not_found": NotFoundError,
     "schedule_not_found": NotFoundError,
     "queue_full": QueueFullError,
+    "quota_exceeded": QuotaExceededError,
     "unique_conflict": UniqueConflictError,
 }
 

@@ -2,12 +2,14 @@ import type { Transport } from "../transport.js";
 import type { Logger } from "../types/worker.js";
 import type { LeaseOperations } from "./leases.js";
 import type { Outbox } from "./outbox.js";
+import type { PostponedJobs } from "./postponed.js";
 
 /** What the jobs of a worker share. The signals are the stages of a shutdown, in their order. */
 export interface WorkerContext {
   transport: Transport;
   leases: LeaseOperations;
   outbox: Outbox;
+  postponed: PostponedJobs;
   logger: Logger;
   leaseMs: number | undefined;
   /** The worker leases no more jobs. */

@@ -17,10 +17,14 @@ interface Outcome {
   fields: Record<string, unknown>;
 }
 
+const MIN_POSTPONEMENT_MS = 50;
+const POSTPONED_REASON = "The worker shut down while the job's follow-up jobs waited for a quota.";
 const SHUTDOWN_REASON = "The worker shut down.";
 
 /** The outcome of a handler that a shutdown has interrupted. Its job no longer expires, because part of the work may be done. */
 const SHUTDOWN: Outcome = { verb: "release", fields: { reason: SHUTDOWN_REASON, started: true } };
+
+const CANCELLED: Outcome = { verb: "nack", fields: { error: "cancelled" } };
 
 /** One lease of a job, from the grant until its outcome has been reported. */
 export class JobRun {
@@ -87,7 +91,7 @@ export class JobRun {
       if (result !== undefined) this.#worker.logger.warn(`${this.#name} was rescheduled, so its result is discarded.`);
       return { verb: "reschedule", fields: { ...this.#nextRun, then } };
     } catch (error) {
-      if (this.#isCancelRequested) return { verb: "nack", fields: { error: "cancelled" } };
+      if (this.#isCancelRequested) return CANCELLED;
       // Libraries wrap the reason of an aborted signal in their own errors, so any error may be the result of the shutdown.
       const isDeliberate = error instanceof PermanentError || error instanceof RetryAfterError;
       if (this.#worker.aborting.aborted && !isDeliberate) return SHUTDOWN;
@@ -123,6 +127,12 @@ export class JobRun {
   /** Reports the outcome. If the cluster rejects its content, the attempt fails with that reason instead of expiring. */
   async #report(outcome: Outcome): Promise<void> {
     let result = await this.#send(outcome);
+    if (isPostponed(result)) result = await this.#repeatPostponed(outcome, result);
+    if (isPostponed(result) && outcome.fields.then) {
+      if (this.#isCancelRequested) return this.#report(CANCELLED);
+      await this.#keeper.stop(true);
+      return this.#report({ verb: "release", fields: { reason: POSTPONED_REASON, started: true } });
+    }
     if (result.status === "invalid" && result.code !== "unauthorized" && outcome.verb !== "release") {
       result = await this.#send(this.#failure(`The cluster rejected the job's ${outcome.verb}: ${result.detail ?? result.code}`));
     }
@@ -132,26 +142,51 @@ export class JobRun {
     this.#worker.logger.warn(`${this.#name} may run again, because its ${outcome.verb} was not confirmed: ${reason}`);
   }
 
+  /** Keeps the lease and repeats the outcome. The result is still postponed if the job is cancelled or the worker stops. */
+  async #repeatPostponed(outcome: Outcome, result: LeaseResult): Promise<LeaseResult> {
+    const { postponed, aborting, fail } = this.#worker;
+    const ended = new AbortController();
+    this.#keeper.hold(ended.signal).catch(fail);
+    try {
+      postponed.add(this.#job, result.detail);
+      while (isPostponed(result)) {
+        await sleep(Math.max(result.retryAfterMs!, MIN_POSTPONEMENT_MS), aborting);
+        if (aborting.aborted || this.#isCancelRequested) break;
+        result = await this.#send(outcome, false);
+      }
+      return result;
+    } finally {
+      ended.abort();
+      postponed.remove(this.#job);
+    }
+  }
+
   /** Giving up would waste completed work, so an outcome is repeated for as long as it can still count. */
-  async #send({ verb, fields }: Outcome): Promise<LeaseResult> {
+  async #send({ verb, fields }: Outcome, mayTravel = true): Promise<LeaseResult> {
     const { leases, outbox, deadline } = this.#worker;
     const item = {
       token: this.#job.lease.token,
       logs: verb === "release" ? undefined : this.#keeper.logs.finalBatch(),
       ...fields,
     };
-    const carried = verb === "release" ? undefined : await outbox.add(verb, JSON.stringify(item));
-    if (carried && isFinal(carried)) return carried;
+    const carried = mayTravel && verb !== "release" ? await outbox.add(verb, JSON.stringify(item)) : undefined;
+    if (carried && isDefinite(carried)) return carried;
     for (let round = 0; ; round++) {
       const result = await leases.send(verb, item, deadline);
-      if (isFinal(result) || deadline.aborted || this.#keeper.isAbandoned) return result;
+      if (isDefinite(result) || deadline.aborted || this.#keeper.isAbandoned) return result;
       await sleep(backoffMs(round, 100, 2_000), deadline);
     }
   }
 }
 
-function isFinal({ status }: LeaseResult): boolean {
-  return status !== "unknown" && status !== "not_applied";
+/** Whether the outcome's follow-up jobs wait for a quota, which may take indefinitely. */
+function isPostponed({ status, retryAfterMs }: LeaseResult): boolean {
+  return status === "not_applied" && retryAfterMs !== undefined;
+}
+
+/** Whether repeating the call at once would be pointless. */
+function isDefinite(result: LeaseResult): boolean {
+  return (result.status !== "unknown" && result.status !== "not_applied") || isPostponed(result);
 }
 
 function snapshotResult(result: unknown): unknown {

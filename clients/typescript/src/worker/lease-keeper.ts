@@ -1,4 +1,4 @@
-import { after, withTimeout } from "../async.js";
+import { after, sleep, withTimeout } from "../async.js";
 import type { WorkerContext } from "./context.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
 import { LogBuffer } from "./log-buffer.js";
@@ -65,6 +65,14 @@ export class LeaseKeeper {
     if (this.progress || (withLogs && !this.logs.isEmpty)) await this.#extend();
   }
 
+  /** Extends a stopped keeper's lease until `until` is aborted or the lease is lost. The outcome carries the log lines. */
+  async hold(until: AbortSignal): Promise<void> {
+    for (; ; this.#planExtension()) {
+      await sleep(this.#extendAt - performance.now(), until);
+      if (until.aborted || !(await this.#extend(false))) return;
+    }
+  }
+
   #planExtension(): void {
     const remainingMs = this.#expiresAt - performance.now();
     const intervalMs = this.#leaseMs / 3;
@@ -94,15 +102,16 @@ export class LeaseKeeper {
   }
 
   /** Returns false if the lease is lost. The request is sent however late it is, because the process may have been suspended. */
-  async #extend(): Promise<boolean> {
+  async #extend(withLogs = true): Promise<boolean> {
     const { leases, logger, deadline } = this.#worker;
     const { progress } = this;
-    const item = { token: this.#job.lease.token, leaseMs: this.#leaseMs, progress: progress?.value, logs: this.logs.nextBatch() };
+    const logs = withLogs ? this.logs.nextBatch() : undefined;
+    const item = { token: this.#job.lease.token, leaseMs: this.#leaseMs, progress: progress?.value, logs };
     const sentAt = performance.now();
     const result = await withTimeout(CALL_TIMEOUT_MS, deadline, (signal) => leases.send("extend", item, signal));
     // A job that died because its last lease expired runs nowhere else, and an ack still counts.
     if (result.status === "lease_lost") return result.mayFinish === true;
-    if (result.status === "invalid") return this.#onRejected(result, progress);
+    if (result.status === "invalid") return this.#onRejected(result, progress, withLogs);
     if (result.status !== "ok") {
       logger.warn(`The lease of job ${this.#job.id} was not extended: ${result.detail ?? result.status}`);
       return !this.isAbandoned;
@@ -110,18 +119,18 @@ export class LeaseKeeper {
 
     this.#isDenied = false;
     this.#expiresAt = sentAt + (result.remainingMs ?? this.#leaseMs);
-    this.logs.confirm();
+    if (withLogs) this.logs.confirm();
     if (this.progress === progress) this.progress = undefined;
     if (result.cancelRequested) this.#abortHandler("cancelled");
     return true;
   }
 
-  async #onRejected({ code, detail }: LeaseResult, progress: LeaseKeeper["progress"]): Promise<boolean> {
+  async #onRejected({ code, detail }: LeaseResult, progress: LeaseKeeper["progress"], withLogs: boolean): Promise<boolean> {
     if (progress && code !== "unauthorized" && code !== "forbidden") {
       // Invalid progress must not cost the lease. Newer progress is dropped too, so that the next request succeeds.
       this.#worker.logger.warn(`The progress of job ${this.#job.id} was discarded: ${detail}`);
       this.progress = undefined;
-      return this.#extend();
+      return this.#extend(withLogs);
     }
     // A cluster that refuses this worker still serves others, which can lease the job as soon as the lease has expired.
     if (!this.#isDenied) this.#worker.logger.error(`The lease of job ${this.#job.id} cannot be extended: ${detail}`);

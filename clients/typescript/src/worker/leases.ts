@@ -19,6 +19,8 @@ export interface LeaseResult {
   status: "ok" | "lease_lost" | "not_applied" | "unknown" | "invalid";
   code?: string;
   detail?: string;
+  /** With `not_applied`: the follow-up jobs wait for a quota, and the call should be repeated after this delay. */
+  retryAfterMs?: number;
   remainingMs?: number;
   cancelRequested?: boolean;
   mayFinish?: boolean;

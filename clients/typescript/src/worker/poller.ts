@@ -12,6 +12,9 @@ const WAIT_MS = 10_000;
 /** A request without a key cannot be repeated to learn what it was granted, so it is short, and a shutdown waits for it. */
 const UNKEYED_WAIT_MS = 1_000;
 
+/** A request that leaves out a queue is short, because that queue's postponed outcomes may succeed meanwhile. */
+const PARTIAL_WAIT_MS = 1_000;
+
 /** How long the worker does not prefetch after a node of an older release has rejected the option. */
 const PREFETCH_PAUSE_MS = 60_000;
 
@@ -27,6 +30,7 @@ interface PollerOptions {
 
 /** The fields that differ between a worker's lease requests. They must not change under one idempotency key. */
 export interface Demand {
+  queues: WorkerOptions["queues"];
   maxJobs: number;
   prefetch?: number;
   pullAheadMs?: number;
@@ -83,7 +87,7 @@ export class Poller {
         const { status = 0 } = error;
         const isFinal = (status >= 400 && status < 500 && !(status === 429 && mayHaveGrant)) || status === 501;
         if (isFinal && (demand.finish || demand.prefetch))
-          return this.lease({ maxJobs: demand.maxJobs, pullAheadMs: demand.pullAheadMs });
+          return this.lease({ queues: demand.queues, maxJobs: demand.maxJobs, pullAheadMs: demand.pullAheadMs });
         if (!this.#spansShards && request.queues.length > 1 && rejects("/queues")) {
           // The server rejects an idempotency key if the queues belong to different shards.
           this.#spansShards = true;
@@ -98,9 +102,10 @@ export class Poller {
   }
 
   async #poll(demand: Demand, idempotencyKey: string, onFailedAttempt: ApiRequest["onFailedAttempt"]): Promise<LeasedJob[]> {
-    const { stopping, deadline } = this.#options;
+    const { request, stopping, deadline } = this.#options;
+    const keyedWaitMs = demand.queues.length < request.queues.length ? PARTIAL_WAIT_MS : WAIT_MS;
     // The results of the outcomes arrive with the response, so a request that carries any does not wait.
-    const waitMs = demand.finish ? 0 : this.#spansShards ? UNKEYED_WAIT_MS : WAIT_MS;
+    const waitMs = demand.finish ? 0 : this.#spansShards ? UNKEYED_WAIT_MS : keyedWaitMs;
     const options = this.#spansShards ? { signal: deadline } : { signal: stopping, idempotencyKey };
     const { jobs, results, retryAfterMs } = await this.#send(demand, { ...options, waitMs, onFailedAttempt });
     demand.finish?.settle(results);
@@ -121,11 +126,12 @@ export class Poller {
   }
 
   #send(
-    { maxJobs, prefetch, pullAheadMs, finish }: Demand,
+    { queues, maxJobs, prefetch, pullAheadMs, finish }: Demand,
     options: Omit<ApiRequest, "method" | "path">,
   ): Promise<LeaseResponse> {
     const { transport, request } = this.#options;
-    const json = JSON.stringify({ ...request, maxJobs, prefetch: prefetch || undefined, pullAheadMs, waitMs: options.waitMs });
+    const { waitMs } = options;
+    const json = JSON.stringify({ ...request, queues, maxJobs, prefetch: prefetch || undefined, pullAheadMs, waitMs });
     const body = finish ? `${json.slice(0, -1)},"finish":${finish.json}}` : json;
     return transport.send({ method: "POST", path: "v1/leases", body, ...options });
   }

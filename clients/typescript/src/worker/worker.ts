@@ -9,6 +9,7 @@ import { JobRun } from "./job-run.js";
 import { LeaseOperations, type LeasedJob } from "./leases.js";
 import { Outbox } from "./outbox.js";
 import { MAX_JOBS, Poller, type Demand } from "./poller.js";
+import { PostponedJobs } from "./postponed.js";
 import { Prefetch } from "./prefetch.js";
 import { onTermination } from "./signals.js";
 
@@ -67,6 +68,7 @@ export class Worker {
       transport,
       leases: new LeaseOperations(transport),
       outbox: this.#outbox,
+      postponed: new PostponedJobs(logger, () => this.#wake()),
       logger,
       leaseMs,
       stopping: this.#stopping.signal,
@@ -118,12 +120,14 @@ export class Worker {
   /** Unconfirmed outcomes occupy slots, so that the worker does not keep taking jobs while it cannot finish them. */
   #leaseForFreeSlots(): void {
     const limit = this.#poller.mayPrefetch ? this.#prefetch.limit : 0;
-    const unconfirmed = this.#unresolved - this.#running - this.#outbox.size;
+    const { postponed } = this.#context;
+    const unconfirmed = this.#unresolved - this.#running - this.#outbox.size - postponed.size;
     const free = this.#concurrency - this.#running - Math.max(0, unconfirmed - (limit > 0 ? this.#maxPrefetch : 0));
-    if (free <= 0) return;
+    const queues = postponed.openQueues(this.#options.queues, this.#concurrency);
+    if (free <= 0 || queues.length === 0) return;
     const maxJobs = Math.min(free, MAX_JOBS);
     const pullAheadMs = performance.now() >= this.#pullAheadResumesAt ? this.#options.pullAheadMs : undefined;
-    this.#demand = { maxJobs, prefetch: Math.min(limit, MAX_JOBS - maxJobs), pullAheadMs, finish: this.#outbox.take() };
+    this.#demand = { queues, maxJobs, prefetch: Math.min(limit, MAX_JOBS - maxJobs), pullAheadMs, finish: this.#outbox.take() };
     void this.#poller
       .lease(this.#demand)
       .then((jobs) => this.#accept(jobs, maxJobs))

@@ -22,6 +22,8 @@ internal sealed class JobRunner(
 {
     private const long PullAheadPauseMs = 1000;
 
+    private static readonly TimeSpan MinPostponement = TimeSpan.FromMilliseconds(50);
+
     /// <summary>The timeout for all outcomes that are already being reported when the worker is aborted.</summary>
     private readonly ShutdownTimeout _abortTimeout = new(abortToken);
 
@@ -124,7 +126,7 @@ internal sealed class JobRunner(
                 timeout.Dispose();
             if (hasSlot)
                 FreeSlot(job, outcome: null, startedAt);
-            slots?.OnReported();
+            slots?.OnReported(job);
         }
     }
 
@@ -185,6 +187,11 @@ internal sealed class JobRunner(
     {
         prepared = Task.CompletedTask;
         JobOutcome outcome = job.Outcome!;
+        if (result.IsPostponed && !timeout.IsCancellationRequested)
+        {
+            prepared = PostponeAsync(job, result);
+            return true;
+        }
 
         // The server may reject either the job's result or its follow-up jobs. Only an error message about the result starts with
         // "result".
@@ -220,6 +227,38 @@ internal sealed class JobRunner(
         if (result.Code is "unauthorized" or "forbidden")
             pause = Worker.NextBackoff(pause);
         return true;
+    }
+
+    /// <summary>
+    /// Waits before a postponed outcome is reported again, while the keeper extends the lease. The outcome is replaced if the job
+    /// is cancelled or the worker is aborted, because the wait has no other end.
+    /// </summary>
+    private async Task PostponeAsync(RunningJob job, LeaseResult result)
+    {
+        Job waiting = job.Run.Job;
+        bool isFirst = !job.IsPostponed && slots?.OnPostponed(waiting.Queue) != false;
+        job.IsPostponed = true;
+        if (isFirst)
+        {
+            string message =
+                $"Job {waiting.Id} in queue {waiting.Queue} has run, but cannot finish until there is room for its follow-up "
+                + $"jobs. The worker keeps its lease and retries. {result.Detail}";
+            options.OnError?.Invoke(
+                new RaftQueueException(result.Code ?? "not_applied", message) { RetryAfter = result.RetryAfter }
+            );
+        }
+
+        await DelayAsync(result.RetryAfter > MinPostponement ? result.RetryAfter.Value : MinPostponement, abortToken)
+            .ConfigureAwait(false);
+        if (job.Run.IsCancelRequested)
+        {
+            job.Outcome = JobOutcome.Failed("cancelled");
+        }
+        else if (abortToken.IsCancellationRequested)
+        {
+            job.Outcome = JobOutcome.Release(reason: "The worker shut down while the job's follow-up jobs waited for a quota.");
+            await job.ReportFinalStateAsync(_abortTimeout.Token).ConfigureAwait(false);
+        }
     }
 
     private static async Task DelayAsync(TimeSpan length, CancellationToken timeout) =>

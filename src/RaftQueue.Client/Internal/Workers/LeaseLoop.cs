@@ -25,6 +25,9 @@ internal sealed class LeaseLoop(
     /// </summary>
     private static readonly TimeSpan HeldBackWait = TimeSpan.FromSeconds(1);
 
+    /// <summary>A poll that leaves out a queue is short, because its postponed outcomes may succeed meanwhile.</summary>
+    private static readonly TimeSpan MaxPartialWait = TimeSpan.FromSeconds(1);
+
     private long _remaining = options.MaxJobs ?? long.MaxValue;
     private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.Wait;
     private long _prefetchFrom;
@@ -160,7 +163,8 @@ internal sealed class LeaseLoop(
         int maxJobs = (int)Math.Min(Math.Min(step.FreeSlots, _remaining), MaxJobsPerRequest);
         int prefetch = Environment.TickCount64 < _prefetchFrom ? 0 : Math.Min(step.Prefetch, MaxJobsPerRequest - maxJobs);
         IEnumerable<object> items = step.Outcomes.Take(MaxJobsPerRequest).Select(outcome => outcome.Item);
-        return new LeaseRequest(options.Queues)
+        TimeSpan wait = step.Queues.Count < options.Queues.Count && _wait > MaxPartialWait ? MaxPartialWait : _wait;
+        return new LeaseRequest(step.Queues)
         {
             MaxJobs = maxJobs,
             Prefetch = prefetch > 0 ? prefetch : null,
@@ -168,7 +172,7 @@ internal sealed class LeaseLoop(
 
             // A request that reports outcomes does not long-poll, because that would delay their results. Neither does the first
             // request after a failure, which checks whether the cluster has recovered.
-            Wait = step.Outcomes.Count > 0 || _backoff is not null ? TimeSpan.Zero : _wait,
+            Wait = step.Outcomes.Count > 0 || _backoff is not null ? TimeSpan.Zero : wait,
             Worker = options.Name,
             PullAhead = runner.MayPullAhead ? options.PullAhead : null,
             Finish =

@@ -25,6 +25,7 @@ internal sealed class RunningJob : IDisposable
     private readonly CancellationTokenSource _cancelHandler;
     private readonly TimeSpan _duration;
     private volatile bool _isHandled;
+    private volatile bool _isPostponed;
     private Task _cancelling = Task.CompletedTask;
     private Task _extending = Task.CompletedTask;
     private JsonText? _reportedProgress;
@@ -51,6 +52,13 @@ internal sealed class RunningJob : IDisposable
 
     /// <summary>The outcome to report, or null until the handler has finished.</summary>
     public JobOutcome? Outcome { get; set; }
+
+    /// <summary>Whether the server has postponed the outcome at least once.</summary>
+    public bool IsPostponed
+    {
+        get => _isPostponed;
+        set => _isPostponed = value;
+    }
 
     /// <summary>The <see cref="Environment.TickCount64"/> by which the keeper must call <see cref="NeedsExtension"/>.</summary>
     public long CheckAt { get; private set; }
@@ -134,6 +142,8 @@ internal sealed class RunningJob : IDisposable
             }
         }
 
+        if (IsPostponed && result.CancelRequested)
+            Run.RequestCancel();
         ContinueIf(result.Status != LeaseStatus.LeaseLost || result.MayFinish);
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace RaftQueue.Client;
 
@@ -6,7 +7,7 @@ namespace RaftQueue.Client;
 /// Tracks the jobs that a worker holds: those that wait for a slot, those whose handlers run, and those whose outcomes are being
 /// reported. The lease loop waits here for its next step. Thread-safe.
 /// </summary>
-internal sealed class WorkerSlots(int concurrency, int maxPrefetch)
+internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency, int maxPrefetch)
 {
     private static readonly TimeSpan MaxJobWait = TimeSpan.FromMilliseconds(100);
 
@@ -17,6 +18,9 @@ internal sealed class WorkerSlots(int concurrency, int maxPrefetch)
     private readonly Queue<RunningJob> _waiting = new();
     private readonly PrefetchLimit _limit = new(concurrency, maxPrefetch);
 
+    // The number of postponed outcomes by queue. They occupy no slots, so that the worker's other queues are not affected.
+    private readonly Dictionary<string, int> _postponed = new(StringComparer.Ordinal);
+
     // Null while the lease loop is busy, so that no outcome waits for a request in flight.
     private List<PendingOutcome>? _outcomes;
     private long _firstOutcomeAt;
@@ -24,6 +28,7 @@ internal sealed class WorkerSlots(int concurrency, int maxPrefetch)
     private int _prefetched;
     private int _running;
     private int _reporting;
+    private int _postponedCount;
     private bool _isStopped;
 
     // A process whose thread pool is exhausted must not take further jobs, which it could not start.
@@ -35,6 +40,15 @@ internal sealed class WorkerSlots(int concurrency, int maxPrefetch)
     /// </summary>
     private int FreeSlots =>
         concurrency - _running - Math.Max(0, _reporting - _outcomes!.Count - (_limit.Jobs > 0 ? maxPrefetch : 0));
+
+    /// <summary>
+    /// The queues to lease from. One that has as many postponed outcomes as the worker has slots is left out, so that the worker
+    /// does not take ever more jobs that it cannot finish.
+    /// </summary>
+    private IReadOnlyList<string> OpenQueues =>
+        _postponedCount == 0
+            ? queues
+            : [.. queues.Where(queue => _postponed.GetValueOrDefault(QueuesConverter.NameOf(queue)) < concurrency)];
 
     private TimeSpan TimeUntilRelease => MaxJobWait - Stopwatch.GetElapsedTime(_grantedAt);
 
@@ -87,11 +101,32 @@ internal sealed class WorkerSlots(int concurrency, int maxPrefetch)
         }
     }
 
-    public void OnReported()
+    /// <summary>Records that the server has postponed an outcome. Returns whether it is the only such one of its queue.</summary>
+    public bool OnPostponed(string queue)
     {
         lock (_waiting)
         {
             _reporting--;
+            _postponedCount++;
+            Monitor.Pulse(_waiting);
+            return ++CollectionsMarshal.GetValueRefOrAddDefault(_postponed, queue, out _) == 1;
+        }
+    }
+
+    public void OnReported(RunningJob job)
+    {
+        lock (_waiting)
+        {
+            if (job.IsPostponed)
+            {
+                _postponedCount--;
+                _postponed[job.Run.Job.Queue]--;
+            }
+            else
+            {
+                _reporting--;
+            }
+
             if (_waiting.Count == 0)
                 Monitor.Pulse(_waiting);
         }
@@ -116,12 +151,14 @@ internal sealed class WorkerSlots(int concurrency, int maxPrefetch)
             for (_outcomes ??= []; ; )
             {
                 TimeSpan timeout = Timeout.InfiniteTimeSpan;
-                int held = _running + _reporting - _outcomes.Count;
+                int held = _running + _reporting + _postponedCount - _outcomes.Count;
                 if (_isStopped || (_waiting.Count > 0 && (timeout = TimeUntilRelease) <= TimeSpan.Zero))
                     return new WorkerStep(TakeOutcomes()) { ToRelease = TakeWaiting(), IsLast = _isStopped };
-                if (_waiting.Count == 0 && !_awaitsThreadPool && held < heldJobs && FreeSlots is > 0 and int free)
+                bool mayLease = _waiting.Count == 0 && !_awaitsThreadPool && held < heldJobs;
+                if (mayLease && FreeSlots is > 0 and int free && OpenQueues is var open && (open.Count > 0 || queues.Count == 0))
                     return new WorkerStep(TakeOutcomes())
                     {
+                        Queues = open,
                         FreeSlots = free,
                         Prefetch = _limit.Jobs,
                         HeldJobs = held,
@@ -144,7 +181,7 @@ internal sealed class WorkerSlots(int concurrency, int maxPrefetch)
     {
         lock (_waiting)
         {
-            while (_running + _reporting > 0)
+            while (_running + _reporting + _postponedCount > 0)
                 Monitor.Wait(_waiting);
         }
     }
@@ -189,6 +226,8 @@ internal sealed class WorkerSlots(int concurrency, int maxPrefetch)
 internal readonly record struct WorkerStep(IReadOnlyList<PendingOutcome> Outcomes)
 {
     public int FreeSlots { get; init; }
+
+    public IReadOnlyList<string> Queues { get; init; } = [];
 
     public int Prefetch { get; init; }
 

@@ -11,18 +11,29 @@ public sealed record LeaseResult
 
     public LeaseStatus Status { get; init; }
 
-    /// <summary>The stable error code, if the status is <see cref="LeaseStatus.Invalid"/>.</summary>
+    /// <summary>The stable error code, if the operation is invalid or <see cref="RetryAfter"/> is set.</summary>
     public string? Code
     {
         get => _rare.Code;
         init => _rare = (value ?? Code) is null ? _rare : _rare with { Code = value };
     }
 
-    /// <summary>A description of the error, if the status is <see cref="LeaseStatus.Invalid"/>.</summary>
+    /// <summary>A description of the error that <see cref="Code"/> names.</summary>
     public string? Detail
     {
         get => _rare.Detail;
         init => _rare = (value ?? Detail) is null ? _rare : _rare with { Detail = value };
+    }
+
+    /// <summary>
+    /// How long to wait before repeating an operation that was not applied because its follow-up jobs would exceed a quota. The
+    /// lease is still held, and must be extended until the operation succeeds.
+    /// </summary>
+    [JsonPropertyName("retryAfterMs")]
+    public TimeSpan? RetryAfter
+    {
+        get => _rare.RetryAfter;
+        init => _rare = (value ?? RetryAfter) is null ? _rare : _rare with { RetryAfter = value };
     }
 
     /// <summary>
@@ -67,6 +78,9 @@ public sealed record LeaseResult
     /// </summary>
     internal bool IsForbidden => Code == "forbidden";
 
+    /// <summary>Whether the server asks for the operation to be repeated later, which may take indefinitely.</summary>
+    internal bool IsPostponed => Status == LeaseStatus.NotApplied && RetryAfter is not null;
+
     /// <summary>The members that the result of a successful ack does not have. Such results share one instance.</summary>
     private sealed record RareMembers
     {
@@ -77,5 +91,6 @@ public sealed record LeaseResult
         public IReadOnlyList<string?>? Then { get; init; }
         public DateTimeOffset? ExpiresAt { get; init; }
         public TimeSpan? Remaining { get; init; }
+        public TimeSpan? RetryAfter { get; init; }
     }
 }

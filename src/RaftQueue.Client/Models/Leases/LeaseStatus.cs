@@ -17,7 +17,8 @@ public enum LeaseStatus
     LeaseLost,
 
     /// <summary>
-    /// The operation had no effect and can be retried. Only returned after the client has retried for <c>WorkerRetryFor</c>.
+    /// The operation had no effect and can be retried. It is returned at once if <see cref="LeaseResult.RetryAfter"/> is set, and
+    /// otherwise only after the client has retried for <c>WorkerRetryFor</c>.
     /// </summary>
     NotApplied,
 

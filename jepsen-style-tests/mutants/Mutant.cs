@@ -254,6 +254,9 @@ public enum Mutant
     /// <summary>Other jobs of a group run while a failed job of that group waits for its next attempt.</summary>
     FailedJobLeavesItsGroup,
 
+    /// <summary>When a job of a group is leased, the group's next job takes its place instead of going to the back.</summary>
+    GroupKeepsItsTurn,
+
     /// <summary>
     /// From log index 201 on, the root page of the state holds a node-specific byte. No result changes, but the replicas' pages
     /// are no longer identical.

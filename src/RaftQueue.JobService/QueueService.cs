@@ -60,6 +60,13 @@ public sealed class QueueService(Node node)
         return new(await node.SubmitAsync(caller, home, CommandType.PutQueue, body).ConfigureAwait(false));
     }
 
+    /// <summary>
+    /// Returns null if the cluster version of the queue's shard allows a <c>groupConcurrency</c> above
+    /// <see cref="JobLimits.MaxGroupConcurrencyInVersion1"/>, or else the read that found an older version or failed.
+    /// </summary>
+    public Task<ReadOutcome?> FindLargeGroupsUnsupportedAsync(Caller caller, byte[] queue) =>
+        ShardVersions.FindOlderAsync(node, [ShardOf(caller, queue)], ClusterVersions.FairGroups);
+
     /// <summary>Creates a queue unless it exists. Returns null on success, and otherwise the outcome.</summary>
     private async Task<CommandOutcome?> CreateAsync(Caller caller, byte[] queue)
     {

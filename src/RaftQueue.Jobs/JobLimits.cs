@@ -22,7 +22,9 @@ public static class JobLimits
     /// <summary>
     /// The maximum value of a queue's <c>groupConcurrency</c>, the number of jobs in one group that may run concurrently.
     /// </summary>
-    public const int MaxGroupConcurrency = 1_000;
+    public const int MaxGroupConcurrency = 1_000_000;
+
+    public const int MaxGroupConcurrencyInVersion1 = 1_000;
     public const int MaxContentTypeBytes = 512;
     public const int MaxErrorBytes = 4096;
     public const int MaxProgressBytes = 65_536;

@@ -56,6 +56,12 @@ public ref struct JobSpec
     public JobId? Parent;
 
     /// <summary>
+    /// A group that only takes turns with other groups: the job neither waits for its other jobs nor holds them up. It is
+    /// ignored if the job or its queue's defaults have a <see cref="Group"/>, and in cluster version 1.
+    /// </summary>
+    public ReadOnlySpan<byte> UnorderedGroup;
+
+    /// <summary>
     /// Records which settings the producer specified. <see cref="JobDefaults"/> sets it before filling in the queue's defaults.
     /// It is not part of the encoding.
     /// </summary>
@@ -88,6 +94,8 @@ public ref struct JobSpec
         if (record.BeginOptional(IsDead && !Error.IsEmpty))
             writer.WriteString(Error);
         JobIdEncoding.WriteOptional(ref record, writer, Parent);
+        if (record.BeginOptional(!UnorderedGroup.IsEmpty))
+            writer.WriteString(UnorderedGroup);
     }
 
     /// <summary>
@@ -105,6 +113,7 @@ public ref struct JobSpec
             && (reader.TryReadAbsent(ref rest) || reader.TryReadBool(out read.IsDead))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out read.Error))
             && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out read.Parent))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out read.UnorderedGroup))
             && (read.IsDead ? read.DependsOn.IsEmpty : read.Error.IsEmpty)
             && reader.TryEndRecord(rest);
         spec = read;

@@ -57,6 +57,12 @@ public static class ClusterVersions
     /// </summary>
     public const byte Capacity = 2;
 
+    /// <summary>
+    /// The version from which groups take turns job by job, <c>groupConcurrency</c> can exceed 1,000, and a job can have an
+    /// unordered group.
+    /// </summary>
+    public const byte FairGroups = 2;
+
     /// <summary>The version from which a lease request can prefetch jobs.</summary>
     public const byte Prefetch = 2;
 

@@ -45,6 +45,7 @@ public sealed class ShardGroundTruth
         _reads = new Queue<Operation>(reads.OrderBy(read => read.Index.Value));
         _model.LeaseEnded += RecordLeaseEnd;
         GroupWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P7"));
+        FairnessWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P7"));
         UniqueWatch.Attach(_model, violation => truth.ReportDifference($"in shard {shard}, {violation}", "P4"));
         Permits = new PermitRecorder(_model).Permits;
         _model.CameDue += job =>

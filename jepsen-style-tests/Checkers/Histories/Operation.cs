@@ -108,6 +108,9 @@ public sealed class Operation
 
     public bool Dead { get; init; }
 
+    /// <summary>For a cancel: whether it also ends the job's lease.</summary>
+    public bool IsForced { get; set; }
+
     /// <summary>For a call that updates a job's fields: whether it sets a new due time.</summary>
     public bool IsTimed { get; init; }
 
@@ -309,6 +312,7 @@ public sealed class Operation
             ExpireAfterMs = ExpireAfterMs,
             GroupConcurrency = GroupConcurrency,
             Dead = Dead,
+            IsForced = IsForced,
             IsTimed = IsTimed,
             NewPayload = NewPayload,
             FollowUps = FollowUps,

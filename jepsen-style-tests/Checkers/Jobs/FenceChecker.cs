@@ -8,9 +8,9 @@ namespace RaftQueue.Checkers;
 /// <remarks>
 /// Fences (the fencing numbers in lease tokens) increase strictly along the log. A job is granted only when it is ready, or early
 /// to a request with <c>pullAheadMs</c>; a retry is never granted early. No call with fence k takes effect after a grant with a
-/// higher fence, or after the job was manually retried or replaced, except for repeats of the call that ended the lease. If a
-/// lease expires, at least 0.9 times the sum of its duration (as last extended) and the shortest backoff must pass on the harness
-/// clock before the next grant.
+/// higher fence, or after the job was manually retried, replaced or cancelled by force, except for repeats of the call that ended
+/// the lease. If a lease expires, at least 0.9 times the sum of its duration (as last extended) and the shortest backoff must
+/// pass on the harness clock before the next grant.
 /// </remarks>
 public static class FenceChecker
 {
@@ -74,7 +74,9 @@ public static class FenceChecker
         }
     }
 
-    /// <summary>Checks that a lease token has no effect after the job was manually retried or its payload was replaced.</summary>
+    /// <summary>
+    /// Checks that a lease token has no effect after the job was manually retried, cancelled by force, or given a new payload.
+    /// </summary>
     private static void CheckInvalidatedTokens(
         RunRecord record,
         JobId job,
@@ -85,6 +87,7 @@ public static class FenceChecker
         List<Operation> changes =
         [
             .. record.CallsByJob[job].Where(call => call is { Kind: OperationKind.Retry, IsOk: true, Replayed: false }),
+            .. record.CallsByJob[job].Where(call => call is { IsForced: true, IsOk: true, Replayed: false }),
             .. record
                 .CallsByJob[job]
                 .Where(call => call is { Kind: OperationKind.Change, IsOk: true, Replayed: false, NewPayload: not null }),
@@ -141,6 +144,10 @@ public static class FenceChecker
     )
     {
         if (calls.Exists(call => MayEnd(call) && (call.IsOpen || call.Index <= later.Call.Index)))
+            return;
+        bool MayHaveForced(Operation call) =>
+            call.IsForced && (call.IsOpen || (call.IsOk && call.Index >= earlier.Call.Index && call.Index <= later.Call.Index));
+        if (record.CallsByJob[job].Any(MayHaveForced))
             return;
         // The order of several extends within one entry is unknown, so assume the earliest expiry.
         Operation? extend = calls

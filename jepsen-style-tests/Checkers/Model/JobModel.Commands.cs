@@ -230,7 +230,7 @@ public sealed partial class JobModel
         Granting?.Invoke(job);
         Limits.Take(job.AllLimits, starts: true);
         RecordOvertaking(job);
-        RemoveFromLists(job);
+        RemoveFromLists(job, usesTurn: true);
         job.BorrowsGroupSlot = job is { Group: not null, HasGroupSlot: false };
         if (job.BorrowsGroupSlot)
             TakeSlot(job);
@@ -305,6 +305,7 @@ public sealed partial class JobModel
             KeepMs = spec.KeepMs ?? settings.Default("keepMs"),
             Key = unique,
             Group = spec.Group ?? settings.DefaultText("group"),
+            UnorderedGroup = HasFairGroups ? spec.UnorderedGroup : null,
             Limits = spec.Limits,
             LimitUsage = Limits,
             WindowEnd = spec is { Key: not null, Until: UniqueUntil.Window } ? Now + spec.WindowMs : null,

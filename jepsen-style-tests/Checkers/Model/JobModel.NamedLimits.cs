@@ -48,9 +48,12 @@ public sealed partial class JobModel
         IEnumerable<ModelJob> firsts = queue
             .Limited.GroupBy(place => (place.Priority, place.IsNew))
             .Select(places => _jobs[places.MinBy(place => place.Turn).Sequence])
-            .Concat(queue.Ready.Where(line => line.Count > 0).Select(line => line.First!.Value));
+            .Concat(queue.Ready.Where(line => line.Count > 0).Select(line => line.First!.Value))
+            .Concat(queue.Subqueues.Values.SelectMany(subqueue => subqueue).Where(job => job.WasInBacklog));
         IEnumerable<(string Limit, long Jobs)> ofJobs = queue
-            .Limited.SelectMany(place => _jobs[place.Sequence].Limits)
+            .Limited.Select(place => _jobs[place.Sequence])
+            .Concat(queue.Backlogs)
+            .SelectMany(job => job.Limits)
             .CountBy(name => name)
             .OrderBy(limit => (-limit.Value, GroupNumber(limit.Key)))
             .Select(limit => (limit.Key, (long)limit.Value));
@@ -61,9 +64,8 @@ public sealed partial class JobModel
         return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10));
     }
 
-    private void EnterLimited(ModelJob job)
+    private void EnterLimited(ModelJob job, long turn)
     {
-        long turn = job.WasRequeued ? (long)job.Sequence : ++job.Queue.LastLimited;
         job.LimitedEntry = (WaitListNumber(job.Limits), -job.Priority, !job.WasRequeued, turn, job.Sequence);
         job.Queue.Limited.Add(job.LimitedEntry.Value);
         Coverage.Add(Limits.HavePermits(job) ? "jobs whose limits had free permits" : "jobs that a limit held back");
@@ -96,9 +98,6 @@ public sealed partial class JobModel
         ModelJob? other = queue.FirstReady is { } first && Limits.HavePermits(first) ? first : null;
         if (free is null || other is null)
             return free ?? other;
-        return ReadyOrderOf(free).CompareTo(ReadyOrderOf(other)) < 0 ? free : other;
+        return GoesFirst(free, other) ? free : other;
     }
-
-    private static (int Priority, bool IsNew, long RunAt, ulong Sequence) ReadyOrderOf(ModelJob job) =>
-        (-job.Priority, !job.WasRequeued, job.RunAt, job.Sequence);
 }

@@ -14,6 +14,7 @@ public sealed partial class JobModel
             .SelectMany(queue =>
                 queue
                     .Ready.SelectMany(line => line)
+                    .Concat(queue.Backlogs)
                     .Where(job => Limits.HavePermits(job))
                     .Concat(FreeOfLimits(queue))
                     .Concat(

@@ -293,7 +293,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.WasRequeued = true;
         if (job.Limits.Count > 0)
         {
-            EnterLimited(job);
+            EnterLimited(job, turn: (long)job.Sequence);
             return;
         }
 
@@ -312,15 +312,18 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         if (!TryEnterGroup(job))
             return;
         job.State = JobState.Ready;
+        if (TryEnterSubqueue(job))
+            return;
         if (job.Limits.Count > 0)
-            EnterLimited(job);
+            EnterLimited(job, ++job.Queue.LastTurn);
         else
             job.Queue.Ready[job.Priority].AddLast(job.ListNode);
     }
 
     /// <summary>Removes the job from whichever list of ready, finished or waiting jobs contains it.</summary>
-    private void RemoveFromLists(ModelJob job)
+    private void RemoveFromLists(ModelJob job, bool usesTurn = false)
     {
+        LeaveSubqueue(job, usesTurn);
         LeaveGroupWaitList(job);
         job.ListNode.List?.Remove(job.ListNode);
         LeaveLimited(job);

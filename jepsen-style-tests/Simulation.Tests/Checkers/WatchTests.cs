@@ -4,8 +4,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Checkers.Tests;
 
 /// <summary>
-/// Tests the group and unique key rules that <c>GroupWatch</c> and <c>UniqueWatch</c> check for every job while a log is
-/// replayed.
+/// Tests the group and unique key rules that <c>GroupWatch</c>, <c>FairnessWatch</c> and <c>UniqueWatch</c> check for every
+/// job while a log is replayed.
 /// </summary>
 public sealed class WatchTests
 {
@@ -39,6 +39,35 @@ public sealed class WatchTests
         _queue.FormerGroupConcurrency.Add((2, loweredAtMs));
         var job = new ModelJob { Queue = _queue, RunAt = 20 };
         Assert.Equal(mayStart, GroupWatch.FindViolation(job, [new ModelJob { Queue = _queue, Attempt = 1 }, job], NowMs) is null);
+    }
+
+    [Theory]
+    [InlineData("aba", true)]
+    [InlineData("baa", true)]
+    [InlineData("aab", false)]
+    [InlineData("abcabbac", false)]
+    public void NoGroupGetsTwoJobsWhileAnotherWaitsForOne(string deliveredGroups, bool isFair)
+    {
+        var watch = new FairnessWatch();
+        ModelJob[] jobs =
+        [
+            .. deliveredGroups.Select(group => new ModelJob
+            {
+                Queue = _queue,
+                Group = $"{group}",
+                State = JobState.Ready,
+            }),
+        ];
+        Array.ForEach(jobs, job => watch.OnChanged(job, hasFairGroups: true));
+        var violations = new List<string?>();
+        foreach (ModelJob job in jobs)
+        {
+            violations.Add(watch.OnLease(job));
+            job.State = JobState.Leased;
+            watch.OnChanged(job, hasFairGroups: true);
+        }
+
+        Assert.Equal(isFair, violations.TrueForAll(violation => violation is null));
     }
 
     [Theory]

@@ -112,7 +112,13 @@ internal static class ClientCommands
     public static byte[] CancelOrRetry(Operation operation) =>
         Encode(
             (in MessagePackWriter writer) =>
-                CancelOrRetryCommand.Write(writer, Envelope(operation), operation.Job!.Value, operation.IfVersion)
+                CancelOrRetryCommand.Write(
+                    writer,
+                    Envelope(operation),
+                    operation.Job!.Value,
+                    operation.IfVersion,
+                    operation.IsForced
+                )
         );
 
     public static byte[] Change(Operation operation, ChangedFields fields, PlainJob job) =>

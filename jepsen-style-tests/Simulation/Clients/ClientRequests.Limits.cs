@@ -69,7 +69,7 @@ internal sealed partial class ClientRequests
         if (OneIn(2))
             patch.Limits.Add(("concurrency", OneIn(3) ? null : 1 + _random.NextBelow(4)));
         if (OneIn(3))
-            patch.Limits.Add(("groupConcurrency", operation.GroupConcurrency = 1 + _random.NextBelow(3)));
+            patch.Limits.Add(("groupConcurrency", operation.GroupConcurrency = OneIn(3) ? 1_000 : 1 + _random.NextBelow(3)));
         if (OneIn(4))
             patch = patch with { OtherDefaults = [("group", OneIn(2) ? null : Groups[0])] };
         if (workload.HasNamedLimits && OneIn(2))

@@ -48,6 +48,7 @@ internal sealed partial class ClientRequests(
             or StepKind.Extend
             or StepKind.Release
             or StepKind.Reschedule when TakeGrant() is { } grant => UseLease(grant),
+            StepKind.Cancel when OneIn(3) && shared.AnyGrant(random) is { } grant => ForceCancel(grant.Job),
             StepKind.Cancel when shared.AnyJobToCancel(random) is { } job => CancelOrRetry(
                 OperationKind.Cancel,
                 job.Job,
@@ -151,6 +152,7 @@ internal sealed partial class ClientRequests(
             Headers = OneIn(10) ? ["traceparent", "00-1"] : null,
             TimeoutMs = workload.Limits && OneIn(6) ? 300 + _random.NextBelow(5_000) : null,
             Group = OneIn(3) ? Groups[(int)_random.NextBelow(Groups.Length)] : null,
+            UnorderedGroup = OneIn(3) ? Groups[(int)_random.NextBelow(Groups.Length)] : null,
             Limits = workload.HasNamedLimits && OneIn(3) ? SomeLimits() : [],
         };
     }
@@ -333,6 +335,14 @@ internal sealed partial class ClientRequests(
     private ClientCall CancelOrRetry(OperationKind kind, JobId job, long? version)
     {
         Operation operation = New(kind, "", job, key: OneIn(4) ? OwnKey : null, ifVersion: OneIn(2) ? version : null);
+        return Submit(operation, ClientCommands.CancelOrRetry(operation));
+    }
+
+    /// <summary>Ends a job's lease. Like a real server, it sends the flag only to a shard whose version supports it.</summary>
+    private ClientCall ForceCancel(JobId job)
+    {
+        Operation operation = New(OperationKind.Cancel, "", job, key: OneIn(4) ? OwnKey : null);
+        operation.IsForced = _node.Node!.ClusterVersionOf(job.Shard) >= ClusterVersions.ForcedLeaseEnds;
         return Submit(operation, ClientCommands.CancelOrRetry(operation));
     }
 

@@ -116,6 +116,10 @@ internal sealed class ClientShared(TokenClient? tokens = null)
     public Grant? AnyBurstGrant(SplitMix64 random) =>
         _burstGrants.Count == 0 ? null : _burstGrants[(int)random.NextBelow(_burstGrants.Count)];
 
+    /// <summary>Picks one of the latest leases without taking it, so that its token is still used afterwards.</summary>
+    public Grant? AnyGrant(SplitMix64 random) =>
+        _grants.Count == 0 ? null : _grants[_grants.Count - 1 - (int)random.NextBelow(Math.Min(_grants.Count, 5))];
+
     public JobId? AnyBurstJob(SplitMix64 random) =>
         _burstJobs.Count == 0 ? null : _burstJobs[(int)random.NextBelow(_burstJobs.Count)];
 

@@ -41,6 +41,7 @@ internal static class CallText
         Add(call.Jobs.Count > 0, $"{string.Join(", ", call.Jobs.Take(MaxJobs).Select(Job))}{moreJobs}");
         Add(call.Job is not null, $"job {call.Job?.Sequence}");
         Add(call.Rows.Count > 0, $"with {call.Rows.Count} leases, #{call.Id + 1} to #{call.Id + call.Rows.Count}");
+        Add(call.IsForced, $"by force");
         Add(call.Fence > 0, $"lease {call.Fence}");
         Add(call.Worker.Length > 0, $"as {call.Worker}");
         Add(

@@ -33,7 +33,7 @@ internal sealed class OperationScan(ShardState state, ReadAhead readAhead) : Job
         ref OperationRecord record = ref operation.Record;
         if (_queues.InDirectorySlot(record.ScannedQueue) is { } queue)
         {
-            for (; record.Stage <= OperationStage.Leased; record.Stage++, record.HasPosition = false)
+            for (; record.Stage <= OperationStages.Last; record.Stage++, record.HasPosition = false)
             {
                 if (
                     !JobFinder.CanMatch(filter, record.Stage) || !TryAdvance(queue, ref record, filter, pointsLeft, out long slot)

@@ -27,12 +27,18 @@ internal enum OperationStage : byte
     Dead = Ready + QueueState.Priorities,
     Finished,
     Leased,
+
+    /// <summary>Ready jobs that take turns by group. The head of each subqueue is also in an earlier stage.</summary>
+    Subqueues,
 }
 
 internal static class OperationStages
 {
+    public const OperationStage Last = OperationStage.Subqueues;
+
     /// <summary>
     /// Returns whether the jobs that a bulk operation scans in this stage are stored in a tree rather than a list.
     /// </summary>
-    public static bool IsInTree(this OperationStage stage) => stage is >= OperationStage.Scheduled and <= OperationStage.Limited;
+    public static bool IsInTree(this OperationStage stage) =>
+        stage is (>= OperationStage.Scheduled and <= OperationStage.Limited) or OperationStage.Subqueues;
 }

@@ -354,8 +354,7 @@ internal sealed class Enqueues(
             rare.DependsOn = dependents.Link(id, default, dependencies, runsAfterFailure, out end);
         }
 
-        if (!rare.Group.IsEmpty)
-            job.Set(JobFlags.Grouped);
+        states.Groups.Assign(queue, spec, ref job, ref rare);
         if (!rare.Schedule.IsEmpty)
             job.Set(JobFlags.FromSchedule);
         if (!key.IsEmpty)

@@ -30,6 +30,7 @@ internal static class JobCopies
             Content = rare.Content,
             Priority = own.HasFlag(ProducerSettings.Priority) ? job.Priority : null,
             Group = own.HasFlag(ProducerSettings.Group) ? rare.Group : default,
+            UnorderedGroup = job.Has(JobFlags.Grouped) ? default : rare.Group,
             Limits = rare.Limits,
             UniqueKey = rare.UniqueKey,
             MaxAttempts = own.HasFlag(ProducerSettings.MaxAttempts) ? (int)job.MaxAttempts : null,

@@ -180,11 +180,11 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             queue is not null && !filter.UniqueKey.IsEmpty && _keys.TryFindAll(queue.Page.Value, filter.UniqueKey, _ofKey);
         if (_isKeyKnown)
             return true;
-        bool isGroup = queue is not null && !filter.Group.IsEmpty;
+        bool isGroup = CanScanGroup(filter, queue);
         long count = 0;
         for (int i = 0; i < (queue is null ? _queues.Count : 1) && count <= MaxIndexedJobs && !IsSlow(search); i++)
         {
-            for (OperationStage stage = OperationStage.Dependent; stage <= OperationStage.Leased; stage++)
+            for (OperationStage stage = OperationStage.Dependent; stage <= OperationStages.Last; stage++)
                 if (CanMatch(filter, stage) && !(isGroup && IsInGroups(stage)))
                     count += CountOf(queue ?? _queues[i], stage);
         }
@@ -205,12 +205,12 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             return;
         }
 
-        bool isGroup = queue is not null && !search.Filter.Group.IsEmpty;
+        bool isGroup = CanScanGroup(search.Filter, queue);
         if (isGroup)
             ScanGroup(ref search, queue!);
         for (int i = 0; i < (queue is null ? _queues.Count : 1) && !IsOverBudget(search); i++)
         {
-            for (OperationStage stage = OperationStage.Dependent; stage <= OperationStage.Leased; stage++)
+            for (OperationStage stage = OperationStage.Dependent; stage <= OperationStages.Last; stage++)
             {
                 if (!CanMatch(search.Filter, stage) || (isGroup && IsInGroups(stage)))
                     continue;
@@ -218,6 +218,10 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             }
         }
     }
+
+    /// <summary>Returns whether <see cref="ScanGroup"/> applies. A group does not track its unordered jobs.</summary>
+    private static bool CanScanGroup(scoped in JobFilter filter, QueueState? queue) =>
+        queue is { Record.HasUnorderedGroups: false } && !filter.Group.IsEmpty;
 
     /// <summary>
     /// Examines the jobs of the filter's group that are ready, leased, waiting for a retry, or waiting for earlier jobs of the
@@ -253,6 +257,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         while (!IsOverBudget(search) && queue.TryNext(stage, last, out TreeEntry next))
         {
             last = next;
+            if (stage == OperationStage.Subqueues && Subqueues.IsHead(next))
+                continue;
             if (includeSlotHolders || !_jobs.Load(next.Value).Has(JobFlags.HasGroupSlot))
                 Examine(ref search, queue, next.Value);
         }

@@ -116,11 +116,8 @@ internal sealed class LeaseRequests(
             return 0;
         if (limited == 0 || next == 0)
             return limited + next;
-        return OrderKey(_jobs.Load(limited)).CompareTo(OrderKey(_jobs.Load(next))) < 0 ? limited : next;
+        return states.Turns.FirstOf(queue, limited, next);
     }
-
-    private static (int Priority, bool IsNew, long RunAt, ulong Sequence) OrderKey(in JobRecord job) =>
-        (-job.Priority, !job.Has(JobFlags.Returned), job.RunAt, job.Sequence);
 
     /// <summary>
     /// Leases scheduled jobs before their due time, if they are due within the request's <c>pullAheadMs</c>. The earliest go
@@ -178,10 +175,9 @@ internal sealed class LeaseRequests(
         queue is { HasLimits: false, Settings: { Rate: null, Concurrency: null } }
         && job.Attempt + 1L < job.MaxAttempts
         && !job.Has(JobFlags.Expires)
-        && !job.Has(JobFlags.Grouped)
         && !job.Has(JobFlags.Returned)
         && _jobs.LimitsOf(job).IsEmpty
-        && _jobs.Rare(job).TimeoutMs is null;
+        && _jobs.Rare(job) is { TimeoutMs: null, Group.IsEmpty: true };
 
     /// <summary>
     /// Returns whether the job has passed its expiry time without being leased. This can happen before the timer that expires the

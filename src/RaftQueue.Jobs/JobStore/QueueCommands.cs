@@ -1,6 +1,7 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -33,6 +34,8 @@ internal sealed class QueueCommands(
         if (merged.Length > JobLimits.MaxSettingsBytes)
             return ResultCode.InvalidCommand;
         if (!QueueSettings.TryParse(merged.WrittenSpan, out QueueSettings parsed))
+            return ResultCode.InvalidCommand;
+        if (parsed.GroupConcurrency > JobLimits.MaxGroupConcurrencyInVersion1 && !_state.Supports(ClusterVersions.FairGroups))
             return ResultCode.InvalidCommand;
         byte[]? missing = MissingDeadLetterQueue(command);
         if (missing is not null && _queues.Count + (created ? 1 : 0) >= _state.Settings.MaxQueues)

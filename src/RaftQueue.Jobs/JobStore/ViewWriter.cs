@@ -178,11 +178,14 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
     }
 
     /// <summary>
-    /// Returns the earliest due time among the next jobs to be delivered (one per priority), or null if no job is ready.
+    /// Returns the earliest due time among the next jobs to be delivered (one per priority) and the backlogs of groups, or
+    /// null if no job is ready.
     /// </summary>
     private long? OldestReadyAt(QueueState queue)
     {
         long? oldest = limited.OldestRunAt(queue) is { } runAt ? Math.Min(runAt, _state.Now) : null;
+        if (queue.Record.JobsInSubqueues > 0 && queue.Subqueues.OldestRunAt is { } inBacklog)
+            oldest = Math.Min(oldest ?? _state.Now, inBacklog);
         for (int priority = 0; priority < QueueState.Priorities; priority++)
         {
             long next = queue.NextReady(priority);

@@ -1,13 +1,14 @@
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Enforces job groups. The jobs of a group run one at a time, or up to the queue's <c>groupConcurrency</c>, in the order in
 /// which they became due. A job that holds a group slot is ready, leased or postponed; a due job without one is
-/// blocked. A freed group slot goes to the first job in the group's wait list, which is queued after all jobs that are already
-/// ready, so groups take turns.
+/// blocked. A freed group slot goes to the first job in the group's wait list. <see cref="GroupTurns"/> decides in which order
+/// the ready jobs of different groups are delivered.
 /// </summary>
 internal sealed class JobGroups(ShardState state, StateChanges states) : JobStorePart(state)
 {
@@ -23,6 +24,20 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
     public long GroupNumber(ReadOnlySpan<byte> group) => _state.NumberOf(group);
 
     public long GroupOf(in JobRecord job) => GroupNumber(_jobs.Rare(job).Group);
+
+    /// <summary>Records in a new job whether its group is ordered or unordered, if it has one.</summary>
+    public void Assign(QueueState queue, scoped in JobSpec spec, ref JobRecord job, ref RareFields rare)
+    {
+        if (!rare.Group.IsEmpty)
+        {
+            job.Set(JobFlags.Grouped);
+        }
+        else if (!spec.UnorderedGroup.IsEmpty && _state.Supports(ClusterVersions.FairGroups))
+        {
+            rare.Group = spec.UnorderedGroup;
+            queue.Record.HasUnorderedGroups = true;
+        }
+    }
 
     /// <summary>
     /// Counts a due job against its group's concurrency limit, unless it has no group or already counts. If the group is at its
@@ -63,7 +78,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
 
     public static void AcquireGroupSlot(QueueState queue, long group, long slot, ref JobRecord job)
     {
-        queue.Groups.AcquireSlot(group, job.Sequence, slot);
+        queue.Groups.AcquireSlot(group, job.Sequence, slot, queue.Settings.GroupConcurrency);
         job.Set(JobFlags.HasGroupSlot);
     }
 

@@ -33,7 +33,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         long expiresAt = mayExpireAgain && _state.Supports(ClusterVersions.ExpiryAfterRelease) ? job.Time : 0L;
         // Acquire the permits first: removing the job from its wait list checks whether permits remain for the next job.
         _states.Limited.AcquirePermits(job, starts: true);
-        _states.Leave(queue, slot, ref job);
+        _states.Leave(queue, slot, ref job, usesTurn: true);
         _states.DisarmExpiry(slot, ref job);
         job.BorrowsGroupSlot = job.Has(JobFlags.Grouped) && !job.Has(JobFlags.HasGroupSlot);
         if (job.BorrowsGroupSlot)

@@ -15,14 +15,18 @@ internal sealed class StateChanges : JobStorePart
     {
         Groups = new JobGroups(state, this);
         Limited = new LimitedJobs(state);
+        Turns = new GroupTurns(state, Limited);
     }
 
     public JobGroups Groups { get; }
 
     public LimitedJobs Limited { get; }
 
+    public GroupTurns Turns { get; }
+
     /// <summary>Removes the job from the list or tree, timer and counter of its current state.</summary>
-    public void Leave(QueueState queue, long slot, ref JobRecord job)
+    /// <param name="usesTurn">Whether the job is being leased, which uses its group's turn.</param>
+    public void Leave(QueueState queue, long slot, ref JobRecord job, bool usesTurn = false)
     {
         _operations.BeforeChange(slot, job);
         if (job.State == JobState.Ready)
@@ -33,6 +37,8 @@ internal sealed class StateChanges : JobStorePart
                 DueTree tree = job.Has(JobFlags.Retrying) ? queue.Retries : queue.Scheduled;
                 tree.Remove(_timers, job.RunAt, job.Sequence, slot);
                 job.Clear(JobFlags.Retrying);
+                break;
+            case JobState.Ready when queue.Record.JobsInSubqueues > 0 && Turns.TryLeave(queue, slot, ref job, usesTurn):
                 break;
             case JobState.Ready when job.IsLimited:
                 Limited.Leave(queue, slot, ref job);
@@ -187,10 +193,14 @@ internal sealed class StateChanges : JobStorePart
     {
         if (!Groups.TryEnterGroup(queue, slot, ref job))
             return;
-        if (job.IsLimited)
-            Limited.Enter(queue, slot, ref job);
-        else
-            _jobs.PushBack(ref queue.Ready(job.Priority), slot, ref job);
+        if (!Turns.TryEnter(queue, slot, ref job))
+        {
+            if (job.IsLimited)
+                Limited.Enter(queue, slot, ref job);
+            else
+                _jobs.PushBack(ref queue.Ready(job.Priority), slot, ref job);
+        }
+
         CountReady(queue, slot, ref job);
     }
 

@@ -38,11 +38,18 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         if (!job.Has(JobFlags.Returned))
             job.Previous = ++queue.Record.LastTurn;
-        queue.Record.ReadyLimited++;
+        EnterWaitList(queue, slot, job, isCounted: false);
+    }
+
+    /// <summary>Adds a ready job to its wait list, at the turn in <see cref="JobRecord.Previous"/>.</summary>
+    /// <param name="isCounted">Whether the job has already been passed to <see cref="Count"/>.</param>
+    public void EnterWaitList(QueueState queue, long slot, in JobRecord job, bool isCounted)
+    {
         TreeEntry entry = EntryOf(job, slot);
         bool hasFirst = queue.Limited.TryFirst(entry.Major, out TreeEntry first);
         queue.Limited.Add(entry);
-        CountReady(queue, job, 1);
+        if (!isCounted)
+            Count(queue, job, 1);
         if (hasFirst && first.IsBefore(entry))
             return;
         if (hasFirst)
@@ -51,6 +58,17 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         OpenOrHold(queue, entry, job);
         if (wasOpen)
             OpenSuccessors(queue, job);
+    }
+
+    /// <summary>
+    /// Adjusts the numbers of ready jobs that need the job's limits. They include the jobs in the backlogs of subqueues, which
+    /// are in no wait list.
+    /// </summary>
+    public void Count(QueueState queue, in JobRecord job, int jobs)
+    {
+        queue.Record.ReadyLimited += jobs;
+        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
+            queue.Limited.Counts.AddReady(_state.NumberOf(names.Current), names.Current, jobs, _jobs.Blobs);
     }
 
     /// <summary>Removes a job that is no longer ready from its wait list.</summary>
@@ -62,8 +80,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         queue.Limited.Remove(entry);
         if (wasFirst)
             queue.Limited.RemoveHead(entry);
-        CountReady(queue, job, -1);
-        queue.Record.ReadyLimited--;
+        Count(queue, job, -1);
         job.Previous = 0L;
         job.Clear(JobFlags.Returned);
         if (wasFirst && queue.Limited.TryFirst(entry.Major, out TreeEntry next))
@@ -266,12 +283,6 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         }
 
         return default;
-    }
-
-    private void CountReady(QueueState queue, in JobRecord job, int jobs)
-    {
-        for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
-            queue.Limited.Counts.AddReady(_state.NumberOf(names.Current), names.Current, jobs, _jobs.Blobs);
     }
 
     private void CountLeased(QueueState queue, in JobRecord job, int jobs)

@@ -99,6 +99,7 @@ internal sealed class NewMessage
             headers.Add(KeyValuePair.Create(StoredMessageAttributes.Header, stored));
         if (_systemAttributes.TryGetValue(SystemAttributes.TraceHeader, out MessageAttribute? trace) && trace.Text is { } text)
             headers.Add(KeyValuePair.Create(SystemAttributes.TraceHeader, text));
+        // The header keeps the id if the job gets no unordered group (see `JobSpec.UnorderedGroup`).
         if (_tenant is not null)
             headers.Add(KeyValuePair.Create(FifoMetadata.GroupField, _tenant));
         if (_fifo is not null)
@@ -137,6 +138,7 @@ internal sealed class NewMessage
                 ? JobLimits.MaxDurationMs
                 : null,
             Group = Encoding.UTF8.GetBytes(_fifo?.Group ?? ""),
+            UnorderedGroup = Encoding.UTF8.GetBytes(_tenant ?? ""),
             UniqueKey = _fifo?.UniqueKey,
             UniqueUntil = UniqueUntil.Window,
             UniqueWindowMs = FifoMetadata.WindowMs,
@@ -149,7 +151,8 @@ internal sealed class NewMessage
 
     /// <summary>
     /// Returns the <c>MessageGroupId</c> of a message for a standard (non-FIFO) queue, or null if it has none. In such a queue,
-    /// the id only labels the tenant and does not affect ordering. Throws if the message has a deduplication id.
+    /// the id names a tenant, whose messages take turns with those of others but are not ordered. Throws if the message has a
+    /// deduplication id.
     /// </summary>
     private static string? ReadTenant(RequestFields fields)
     {

@@ -32,10 +32,10 @@ internal static class SystemAttributes
         };
         if (QueueState.IsFifoName(job.Queue))
             attributes.Add(Pair(SequenceNumber, SequenceNumberOf(job.Sequence)));
-        if (!job.Group.IsEmpty)
-            attributes.Add(Pair(FifoMetadata.GroupField, Encoding.UTF8.GetString(job.Group)));
-        else if (headers.TryGetValue(FifoMetadata.GroupField, out string? tenant))
+        if (headers.TryGetValue(FifoMetadata.GroupField, out string? tenant))
             attributes.Add(Pair(FifoMetadata.GroupField, tenant));
+        else if (!job.Group.IsEmpty)
+            attributes.Add(Pair(FifoMetadata.GroupField, Encoding.UTF8.GetString(job.Group)));
         if (headers.TryGetValue(FifoMetadata.DeduplicationField, out string? id))
             attributes.Add(Pair(FifoMetadata.DeduplicationField, id));
         if (headers.TryGetValue(TraceHeader, out string? trace))

@@ -48,6 +48,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.UseJobLogs();
         workload.UseClaims();
         workload.ShareResults();
+        workload.TakeTurns();
         workload.ExhaustCapacity();
         workload.UseAccessTokens();
         workload.RunAround(trafficSteps: 700, () =>

@@ -70,6 +70,7 @@ internal static class CommandExamples
                 .Concat(version >= ClusterVersions.ExtendedCron ? OfExtendedCron() : [])
                 .Concat(version >= ClusterVersions.NameClaims ? OfClaims() : [])
                 .Concat(version >= ClusterVersions.LastingSubscriptions ? OfSubscriptions() : [])
+                .Concat(version >= ClusterVersions.FairGroups ? OfUnorderedGroups() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
         ];
@@ -96,6 +97,9 @@ internal static class CommandExamples
             (CommandType.HoldDependencies, [Bodies.HoldDependencies(Id)]),
             (CommandType.Delivered, [Bodies.Delivered(Id, null), Bodies.Delivered(Id, Id)]),
         ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfUnorderedGroups() =>
+        [(CommandType.Enqueue, [Bodies.Enqueue("q", true, [new PlainJob { UnorderedGroup = "group" }])])];
 
     private static (CommandType Type, byte[][] Bodies)[] OfLogs() =>
         [

@@ -37,7 +37,7 @@ public sealed partial class ModelRun
         if (choices.OneIn(3))
             limits.Add(("concurrency", choices.Of<object?>(null, 1L, 2L)));
         if (choices.OneIn(3))
-            limits.Add(("groupConcurrency", choices.Of<object?>(null, 2L, 3L)));
+            limits.Add(("groupConcurrency", choices.Of<object?>(null, 2L, 3L, 1_000L)));
         if (choices.OneIn(3))
             limits.Add(("deadLetterQueue", choices.Of<object?>(null, "b", "c", "c")));
         if (choices.OneIn(4))

@@ -68,6 +68,7 @@ public sealed partial class ModelRun : IDisposable
         _model.GroupNumber = group => _local.Store.GroupNumber(Encoding.UTF8.GetBytes(group));
         _model.WaitListNumber = limits => _local.Store.GroupNumber(PlainJob.Encode(limits));
         GroupWatch.Attach(_model, Assert.Fail);
+        FairnessWatch.Attach(_model, Assert.Fail);
         UniqueWatch.Attach(_model, Assert.Fail);
         Add(CommandType.Settings, Bodies.Settings(Settings), () => ResultText.Head(ResultCode.Ok, false, _index));
         Flush();
@@ -219,6 +220,7 @@ public sealed partial class ModelRun : IDisposable
             Headers = choices.OneIn(6) ? ["traceparent", "00-1"] : null,
             TimeoutMs = choices.OneIn(4) ? choices.Of(1, 200, 1500) : null,
             Group = choices.OneIn(2) ? choices.Of("g", "h") : null,
+            UnorderedGroup = choices.OneIn(2) ? choices.Of("g", "u") : null,
             Limits = _hasLimits && choices.OneIn(2) ? SomeLimits(choices) : [],
         };
         return NormalizeUniqueOptions(job);

@@ -43,6 +43,8 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         {
             "dependency" => new PlainJob { DependsOn = [NewDependency()] },
             "group" => new PlainJob { Group = "g" },
+            "fairness" => JobOfLargeGroup(),
+            "fairness without order" => new PlainJob { UnorderedGroup = "g" },
             "unique key" => new PlainJob { Key = "k" },
             "limit" => new PlainJob { Limits = ["stripe"] },
             "expiry" => new PlainJob { ExpireAfterMs = HourMs },
@@ -50,6 +52,13 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
             "timeout" => new PlainJob { TimeoutMs = TimeoutMs },
             _ => throw new ArgumentException($"The table has an unknown column: {property}"),
         };
+
+    private PlainJob JobOfLargeGroup()
+    {
+        var settings = new SettingsPatch { Limits = [("groupConcurrency", (long)JobLimits.MaxGroupConcurrency)] };
+        _cluster.Run(_queue, CommandType.PutQueue, Bodies.PutQueue(_queue, replaceAll: false, settings.Write));
+        return new PlainJob { Group = "g" };
+    }
 
     private Dependency NewDependency()
     {
@@ -78,6 +87,7 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
                 Bodies.Change(id, ChangedFields.Payload | ChangedFields.Priority, new PlainJob { Payload = "2", Priority = 5 })
             ),
             "retry" => Then(Dead(_queue, job), CommandType.Retry, id => Bodies.CancelOrRetry(id)),
+            "forced cancel, then retry" => Then(ForceCancelled(job), CommandType.Retry, id => Bodies.CancelOrRetry(id)),
             "bulk retry" => Then(Dead(_queue, job), CommandType.Bulk, _ =>
                 Bodies.Bulk(BulkAction.Retry, new ModelFilter { Queue = _queue })
             ),
@@ -141,6 +151,18 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         return id;
     }
 
+    /// <summary>Enqueues the job and ends its lease by force or, if it has a dependency, that dependency's lease.</summary>
+    private JobId ForceCancelled(PlainJob job)
+    {
+        JobId id = _cluster.Enqueue(_queue, job);
+        (string queue, JobId leased) = job.DependsOn.Count > 0 ? (_dependencies, _dependency) : (_queue, id);
+        List<LeaseToken> tokens = _cluster.Lease(queue, pullAheadMs: HourMs);
+        _cluster.Run(queue, CommandType.Cancel, Bodies.ForceCancel(leased));
+        Assert.EndsWith("LeaseLost", _cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens)), StringComparison.Ordinal);
+        Assert.Equal(JobState.Cancelled, _cluster.Read(id).State);
+        return id;
+    }
+
     private JobId Move(PlainJob job)
     {
         _cluster.Enqueue(_source, job);
@@ -198,6 +220,8 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
             case "group":
                 _cluster.Enqueue(queue, new PlainJob { Group = "g" });
                 return _cluster.Lease(queue) is [var only] && only.Job.Sequence == job.Sequence;
+            case "fairness" or "fairness without order":
+                return TakesTurns(job, queue);
             case "unique key":
                 return _cluster.Enqueue(queue, new PlainJob { Key = "k" }) == job;
             case "limit":
@@ -214,6 +238,18 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
                 Assert.Single(_cluster.Lease(queue));
                 return _cluster.Read(job).Lease!.EndsWith($"/{_cluster.Now + TimeoutMs}", StringComparison.Ordinal);
         }
+    }
+
+    /// <summary>Returns whether the job uses its group's turn, so that another group is served before the next job.</summary>
+    private bool TakesTurns(JobId job, string queue)
+    {
+        PlainJob sameGroup = JobWithProperty() with { Priority = _cluster.Read(job).Priority };
+        JobId next = _cluster.Enqueue(queue, sameGroup);
+        JobId other = _cluster.Enqueue(queue, new PlainJob { Group = "other", Priority = sameGroup.Priority });
+        return _cluster
+            .Lease(queue)
+            .Select(token => token.Job.Sequence)
+            .SequenceEqual([job.Sequence, other.Sequence, next.Sequence]);
     }
 
     /// <summary>

@@ -22,7 +22,13 @@ public sealed class PathTableTests
         foreach (string[] row in rows[2..])
         {
             for (int column = 1; column < rows[0].Length; column++)
-                cells.Add(row[0], rows[0][column], row[column].Split(':')[0]);
+            {
+                string outcome = row[column].Split(':')[0];
+                cells.Add(row[0], rows[0][column], outcome);
+                // The column also applies to the message groups of standard SQS queues.
+                if (rows[0][column] == "fairness")
+                    cells.Add(row[0], "fairness without order", outcome);
+            }
         }
 
         return cells;

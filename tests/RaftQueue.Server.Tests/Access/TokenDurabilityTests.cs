@@ -103,6 +103,8 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
         Assert.Equal("upgrade_required", await Admin.OutcomeAsync($"DELETE /v1/jobs/{new JobId(1, default, 1)}?force=true"));
         refused = await Admin.SendAsync("POST /v1/jobs/bulk", """{"action":"delete","filter":{"errorContains":"a"}}""");
         Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
+        refused = await Admin.SendAsync("PUT /v1/queues/large-groups", """{"groupConcurrency":1001}""");
+        Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
         await Admin.OkAsync("GET /v1/jobs?payloadContains=a");
         await Admin.OkAsync($"PUT /v1/queues/{_cluster.NewQueue(shard: 1)}", "{}");
         Assert.Equal(before, await FirstShardIndexAsync());

@@ -155,7 +155,7 @@ public sealed class OtherBodyTests
     [InlineData("""{"keepFinished":-1}""", "/keepFinished")]
     [InlineData("""{"keepFinished":1.5}""", "/keepFinished")]
     [InlineData("""{"onFull":"drop"}""", "/onFull")]
-    [InlineData("""{"groupConcurrency":1001}""", "/groupConcurrency")]
+    [InlineData("""{"groupConcurrency":1000001}""", "/groupConcurrency")]
     [InlineData("""{"rate":{}}""", "/rate")]
     [InlineData("""{"deadLetterQueue":"a b"}""", "/deadLetterQueue")]
     [InlineData("""{"deadLetterQueue":"q"}""", "/deadLetterQueue")]

@@ -35,5 +35,25 @@ public sealed class GroupsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Equal(["all", "all"], jobs.Select(job => job!["group"]!.GetValue<string>()));
     }
 
+    [Fact]
+    public async Task GroupsTakeTurnsAtTheHighestGroupConcurrencyAndTheirJobsAreReady()
+    {
+        Reply put = await node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/queues/fair",
+            """{"groupConcurrency":1000000}"""u8.ToArray(),
+            "application/json"
+        );
+        Assert.Equal(201, put.Status);
+        await node.Http.PostAsync(
+            "/v1/queues/fair/jobs",
+            """{"jobs":[{"group":"a"},{"group":"a"},{"group":"a"},{"group":"b"}]}"""
+        );
+        Assert.Equal(4, (await node.Http.GetReplyAsync("/v1/queues/fair")).Json["counts"]!["ready"]!.GetValue<int>());
+        Assert.Equal(4, Jobs(await node.Http.GetReplyAsync("/v1/jobs?queue=fair&state=ready")).Count);
+        JsonArray jobs = Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["fair"],"maxJobs":10}"""));
+        Assert.Equal(["a", "b", "a", "a"], jobs.Select(job => job!["group"]!.GetValue<string>()));
+    }
+
     private static JsonArray Jobs(Reply reply) => reply.Json["jobs"]!.AsArray();
 }

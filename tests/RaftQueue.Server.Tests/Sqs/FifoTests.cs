@@ -4,7 +4,7 @@ using RaftQueue.Sqs.Tests.Support;
 
 namespace RaftQueue.Sqs.Tests;
 
-/// <summary>Tests FIFO queues, which order and deduplicate messages.</summary>
+/// <summary>Tests FIFO queues, which order and deduplicate messages, and the groups of standard queues.</summary>
 public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
 {
     private readonly HttpClient _http = node.Http;
@@ -131,6 +131,19 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
         JsonNode[] messages = await ReceiveAllAsync("tenants");
         Assert.Equal(["0", "1", "2"], messages.Select(Body));
         Assert.Equal("ada", messages[0]["Attributes"]!["MessageGroupId"]!.GetValue<string>());
+    }
+
+    [Fact]
+    public async Task TheGroupsOfAStandardQueueTakeTurnsAndAnInvisibleMessageHoldsUpNothing()
+    {
+        foreach (string body in new[] { "a1", "a2", "a3", "b1", "b2" })
+            await SendAsync("fair", body, group: body[..1], id: null);
+        Assert.Equal("5", await _http.AttributeAsync("fair", "ApproximateNumberOfMessages"));
+        Assert.Equal(3, (await _http.GetReplyAsync("/v1/jobs?queue=fair&group=a")).Json["jobs"]!.AsArray().Count);
+        Assert.Equal("a1", Body(await _http.NextAsync("fair")));
+        JsonNode[] messages = await ReceiveAllAsync("fair");
+        Assert.Equal(["b1", "a2", "b2", "a3"], messages.Select(Body));
+        Assert.Equal("b", messages[0]["Attributes"]!["MessageGroupId"]!.GetValue<string>());
     }
 
     private static string Body(JsonNode message) => message["Body"]!.GetValue<string>();

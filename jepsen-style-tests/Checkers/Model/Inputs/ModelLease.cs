@@ -24,7 +24,7 @@ internal sealed record ModelLease(int MaxJobs, int Prefetch, long? LeaseMs, stri
         || job.WasRequeued
         || job.DiesAt is not null
         || job.Spec.TimeoutMs is not null
-        || job.Group is not null
+        || job.AnyGroup is not null
         || job.AllLimits.Count > 0
         || job.Queue.Rate is not null
         || job.Queue.Settings.Concurrency is not null;

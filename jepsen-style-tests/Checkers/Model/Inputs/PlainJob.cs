@@ -54,6 +54,9 @@ public sealed record PlainJob
     public long? TimeoutMs { get; init; }
     public string? Group { get; init; }
 
+    /// <inheritdoc cref="JobSpec.UnorderedGroup"/>
+    public string? UnorderedGroup { get; init; }
+
     /// <summary>The names of the limits that must each have a free permit.</summary>
     public IReadOnlyList<string> Limits { get; init; } = [];
 
@@ -100,6 +103,7 @@ public sealed record PlainJob
             KeepDeadMs = KeepDeadMs,
             TimeoutMs = TimeoutMs,
             Group = Utf8(Group),
+            UnorderedGroup = Utf8(UnorderedGroup),
             DependsOn = EncodedDependencies(),
             Limits = Encode(Limits),
             IsDead = IsDead,

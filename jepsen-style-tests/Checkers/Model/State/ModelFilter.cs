@@ -68,7 +68,7 @@ public sealed partial record ModelFilter
     public bool MatchesDetails(ModelJob job) =>
         (Type is null || Type == job.Spec.Type)
         && (Key is null || Key == job.Key)
-        && (Group is null || Group == job.Group)
+        && (Group is null || Group == job.AnyGroup)
         && (Worker is null || Worker == job.Attempts.LastOrDefault()?.Worker)
         && Tags.All(tag => job.Spec.Tags?.Contains(tag) == true)
         && (Ids.Length == 0 || Ids.Any(id => id.Sequence == job.Sequence && id.Shard == job.Shard))

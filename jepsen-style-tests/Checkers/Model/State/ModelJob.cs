@@ -36,6 +36,23 @@ public sealed class ModelJob
 
     public string? Group { get; init; }
 
+    /// <summary>A group that only takes turns with other groups. It applies if the job has no <see cref="Group"/>.</summary>
+    public string? UnorderedGroup { get; init; }
+
+    public string? AnyGroup => Group ?? UnorderedGroup;
+
+    /// <summary>The job's key in <see cref="ModelQueue.Subqueues"/>, or null if it is in no subqueue.</summary>
+    internal (string Group, int Priority, string Limits)? SubqueueKey { get; set; }
+
+    /// <summary>Whether the job's subqueue had other jobs when the job joined it.</summary>
+    internal bool WasInBacklog { get; set; }
+
+    /// <summary>For the first job of a subqueue, the <see cref="ModelQueue.LastTurn"/> of its place.</summary>
+    internal long Turn { get; set; }
+
+    /// <summary>For the first job of a subqueue, when it got its place, or null if it got it when it became due.</summary>
+    internal long? GotPlaceAt { get; set; }
+
     /// <summary>The <see cref="PlainCaller.Owner"/> that enqueued the job or replaced it last, or 0.</summary>
     public ulong Owner { get; set; }
 
@@ -351,7 +368,7 @@ public sealed class ModelJob
             ScheduledFor = ScheduledFor,
             Origin = Origin,
             MovedTo = MovedTo,
-            Group = Group,
+            Group = AnyGroup,
             Owner = Owner,
             Parent = Spec.Parent,
             Limits = string.Join(' ', Limits),
@@ -386,6 +403,7 @@ public sealed class ModelJob
             Content = Spec.Content,
             Priority = Given.Priority,
             Group = Given.Group,
+            UnorderedGroup = Group is null ? UnorderedGroup : null,
             Limits = Limits,
             Key = Key,
             MaxAttempts = Given.MaxAttempts,

@@ -22,10 +22,18 @@ public sealed class ModelQueue
     public SortedSet<(long Line, int Priority, bool IsNew, long Turn, ulong Sequence)> Limited { get; } = [];
 
     /// <summary>
-    /// The counter that numbers jobs with named limits as they become ready, so that <see cref="Limited"/> keeps them in that
-    /// order.
+    /// The counter that numbers jobs with named limits or a group as they get a place in the delivery order.
     /// </summary>
-    public long LastLimited { get; set; }
+    public long LastTurn { get; set; }
+
+    /// <summary>
+    /// The ready jobs that take turns by group, in the order in which they became ready. Only the first job of each list is in
+    /// <see cref="Ready"/> or <see cref="Limited"/>.
+    /// </summary>
+    public Dictionary<(string Group, int Priority, string Limits), List<ModelJob>> Subqueues { get; } = [];
+
+    /// <summary>The ready jobs that are not the first of their subqueue.</summary>
+    public IEnumerable<ModelJob> Backlogs => Subqueues.Values.SelectMany(subqueue => subqueue.Skip(1));
 
     /// <summary>Earlier values of <c>groupConcurrency</c>, and when each was replaced (Unix ms).</summary>
     public List<(long Value, long UntilMs)> FormerGroupConcurrency { get; } = [];

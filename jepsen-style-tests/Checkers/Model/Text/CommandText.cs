@@ -360,6 +360,7 @@ internal static class CommandText
             KeepDeadMs = spec.KeepDeadMs,
             TimeoutMs = spec.TimeoutMs,
             Group = ViewText.Text(spec.Group),
+            UnorderedGroup = ViewText.Text(spec.UnorderedGroup),
             Limits = ViewText.Names(spec.Limits),
             DependsOn = dependsOn,
             RunsAfterFailure = runsAfterFailure,

@@ -9,7 +9,10 @@ public sealed record QueueSettings
     /// <summary>The maximum rate at which jobs are leased.</summary>
     public QueueRate? Rate { get; init; }
 
-    /// <summary>The maximum number of jobs in one group that run concurrently. The default is 1.</summary>
+    /// <summary>
+    /// The maximum number of jobs in one group that run concurrently, up to 1,000,000. The default is 1. Groups take turns job by
+    /// job at any value.
+    /// </summary>
     public int? GroupConcurrency { get; init; }
 
     /// <summary>The maximum number of unfinished jobs.</summary>

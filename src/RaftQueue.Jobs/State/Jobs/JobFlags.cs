@@ -43,7 +43,10 @@ internal enum JobFlags : ushort
     /// </summary>
     HasBegun = 1 << 11,
 
-    /// <summary>The job has a group, which is stored in its <see cref="RareFields"/>.</summary>
+    /// <summary>
+    /// The job has an ordered group, which is stored in its <see cref="RareFields"/>. A job with a
+    /// <see cref="JobSpec.UnorderedGroup"/> stores it in the same field, but does not have this flag.
+    /// </summary>
     Grouped = 1 << 12,
 
     /// <summary>The job occupies one of the concurrency slots of its ordered group (see <see cref="Groups"/>).</summary>

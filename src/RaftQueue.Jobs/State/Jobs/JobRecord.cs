@@ -54,9 +54,15 @@ internal struct JobRecord
 
     /// <summary>
     /// For a ready, leased or finished job, the slot of the previous job in that state's linked list, or 0 at the head. For a job
-    /// in the wait list of a group or of named limits, the field instead holds the arrival number that orders that list.
+    /// in the wait list of a group or of named limits, or in a subqueue's backlog, the field instead holds the arrival number
+    /// that orders that list.
     /// </summary>
     public UInt48 Previous;
+
+    /// <summary>
+    /// The slot of the next job in the linked list, or 0 at the tail. For a subqueue's head that has named limits, the field
+    /// instead holds the time at which the job joined their wait list, or 0 if it joined when it became due.
+    /// </summary>
     public UInt48 Next;
     public LeaseEnd LastEnd;
     private byte _reasonAndSettings;

@@ -260,6 +260,27 @@ internal sealed class JobTable : IDisposable
         list.Tail = slot;
     }
 
+    /// <summary>
+    /// Inserts a job after the job in the slot <paramref name="previous"/>, or at the head if that is 0. The caller must save
+    /// <paramref name="job"/>.
+    /// </summary>
+    public void InsertAfter(ref JobList list, long previous, long slot, ref JobRecord job)
+    {
+        if (previous == list.Tail)
+        {
+            PushBack(ref list, slot, ref job);
+            return;
+        }
+
+        job.Previous = previous;
+        job.Next = previous == 0 ? list.Head : Load(previous).Next;
+        SetLink(job.Next, JobRecord.PreviousOffset, slot);
+        if (previous == 0)
+            list.Head = slot;
+        else
+            SetLink(previous, JobRecord.NextOffset, slot);
+    }
+
     /// <summary>Removes a job from a list. The caller must save <paramref name="job"/>.</summary>
     public void Unlink(ref JobList list, ref JobRecord job)
     {

@@ -11,9 +11,13 @@ namespace RaftQueue.Jobs.State;
 /// <remarks>
 /// A group is identified by a 48-bit hash. If two groups collide, their jobs take turns as if they were one group.
 /// </remarks>
-internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset)
+internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset, int sizesOffset)
 {
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
+
+    // Up to this many holders of a group are counted by reading their entries, which span a few pages. A larger group stores its
+    // size. Cluster version 1 stores no sizes, and has no larger groups.
+    private const int MaxCountedHolders = JobLimits.MaxGroupConcurrencyInVersion1;
 
     // The jobs that hold a group slot, keyed by (group, the job's sequence number).
     private readonly OrderedTree _holders = new(pages, queue, headerOffset);
@@ -21,22 +25,36 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     // The jobs that are waiting for a group slot, keyed by (group, arrival number in the wait list).
     private readonly OrderedTree _waiting = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
 
+    // The number of holders of each group that has more than `MaxCountedHolders`, as (group, 0, number).
+    private readonly OrderedTree _sizes = new(pages, queue, sizesOffset);
+
     /// <summary>Returns whether fewer than <paramref name="concurrency"/> jobs hold a slot of the group.</summary>
     public bool HasCapacity(long group, int concurrency) =>
-        _holders.CountBetween(
-            new TreeEntry(group, 0, 0),
-            new TreeEntry(group, TreeEntry.MaxMinor, TreeEntry.MaxValue),
-            concurrency
-        ) < concurrency;
+        concurrency > MaxCountedHolders
+            ? !TrySize(group, out TreeEntry size) || size.Value < concurrency
+            : CountHolders(group, concurrency) < concurrency;
 
-    public void AcquireSlot(long group, ulong sequence, long slot) =>
+    /// <summary>Gives a job a slot. The group must have capacity at this <paramref name="concurrency"/>.</summary>
+    public void AcquireSlot(long group, ulong sequence, long slot, int concurrency)
+    {
         Invariant.That(_holders.Insert(new TreeEntry(group, (long)sequence, slot)), "a job holds at most one slot of its group");
+        if (concurrency <= MaxCountedHolders)
+            return;
+        if (TrySize(group, out TreeEntry size))
+            Resize(size, size.Value + 1);
+        else if (CountHolders(group, MaxCountedHolders + 1) > MaxCountedHolders)
+            _sizes.Insert(new TreeEntry(group, 0, MaxCountedHolders + 1));
+    }
 
-    public void ReleaseSlot(long group, ulong sequence, long slot) =>
+    public void ReleaseSlot(long group, ulong sequence, long slot)
+    {
         Invariant.That(
             _holders.Remove(new TreeEntry(group, (long)sequence, slot)),
             "a job releases only a group slot that it holds"
         );
+        if (TrySize(group, out TreeEntry size))
+            Resize(size, size.Value - 1);
+    }
 
     public void Wait(long group, long turn, long slot) =>
         Invariant.That(_waiting.Insert(new TreeEntry(group, turn, slot)), "turns in a group's wait list are unique");
@@ -63,4 +81,18 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     /// even if <c>after</c> has since been removed.
     /// </summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _waiting.TryNext(after, out next);
+
+    private int CountHolders(long group, int max) =>
+        _holders.CountBetween(new TreeEntry(group, 0, 0), new TreeEntry(group, TreeEntry.MaxMinor, TreeEntry.MaxValue), max);
+
+    private bool TrySize(long group, out TreeEntry size) =>
+        _sizes.TryNext(new TreeEntry(group, 0, 0), out size) && size.Major == group;
+
+    private void Resize(in TreeEntry size, long holders)
+    {
+        // Inserting first keeps the tree from freeing and reallocating its only page.
+        if (holders > MaxCountedHolders)
+            _sizes.Insert(size with { Value = holders });
+        _sizes.Remove(size);
+    }
 }

@@ -16,7 +16,10 @@ internal struct QueueRecord
     public long SucceededTotal;
     public long FailedTotal;
 
-    /// <summary>The ready jobs, by priority, except those that a worker has released and those with named limits.</summary>
+    /// <summary>
+    /// The ready jobs, by priority, except those that a worker has released, that have named limits, or that are in a subqueue's
+    /// backlog.
+    /// </summary>
     public ReadyLists Ready;
 
     /// <summary>Succeeded and cancelled jobs in the order in which they finished.</summary>
@@ -53,8 +56,8 @@ internal struct QueueRecord
     public long PermitAt;
 
     /// <summary>
-    /// The last arrival number (turn) given to a job that joined the wait list of a group or limit. It keeps those lists in FIFO
-    /// order.
+    /// The last arrival number (turn) given to a job that joined a subqueue or the wait list of a group or limit. It keeps them
+    /// in FIFO order.
     /// </summary>
     public long LastTurn;
 
@@ -76,6 +79,12 @@ internal struct QueueRecord
 
     /// <summary>Whether a schedule or another queue has stopped naming this queue (see <see cref="NamedQueues"/>).</summary>
     public bool WasNamed;
+
+    /// <summary>The number of ready jobs in the queue's <see cref="Subqueues"/>.</summary>
+    public long JobsInSubqueues;
+
+    /// <summary>Whether the queue has ever had a job with a <see cref="JobSpec.UnorderedGroup"/>.</summary>
+    public bool HasUnorderedGroups;
 
     [InlineArray(QueueState.Priorities)]
     public struct ReadyLists

@@ -21,9 +21,12 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     private static readonly int StartsField = GroupsField - Unsafe.SizeOf<StartHistory>();
 
     private static readonly int LimitedField = StartsField - LimitWaitLists.HeaderSize;
+    private static readonly int SubqueuesField = LimitedField - Subqueues.HeaderSize;
+    private static readonly int GroupSizesField = SubqueuesField - OrderedTree.HeaderSize;
 
     private QueueSettings? _settings;
     private Groups? _groups; // created lazily, because few queues have groups
+    private Subqueues? _subqueues; // created lazily, for the same reason
     private LimitWaitLists? _limited; // created lazily, because few queues have named limits
 
     public PageNumber Page { get; } = page;
@@ -41,7 +44,9 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>Ready jobs that were released by a worker.</summary>
     public ReturnedJobs Returned { get; } = new(pages, page, ReturnedField);
 
-    public Groups Groups => _groups ??= new Groups(pages, Page, GroupsField);
+    public Groups Groups => _groups ??= new Groups(pages, Page, GroupsField, GroupSizesField);
+
+    public Subqueues Subqueues => _subqueues ??= new Subqueues(pages, Page, SubqueuesField);
 
     public LimitWaitLists Limited => _limited ??= new LimitWaitLists(pages, Page, LimitedField);
 
@@ -128,6 +133,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
             OperationStage.Retries => Retries.Entries.TryNext(after, out next),
             OperationStage.Returned => Returned.TryNext(after, out next),
             OperationStage.Limited => Limited.TryNext(after, out next),
+            OperationStage.Subqueues => Subqueues.TryNext(after, out next),
             _ => Groups.TryNext(after, out next),
         };
 

@@ -57,6 +57,9 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     /// <summary>The parsed settings. They are complete only if the body is valid.</summary>
     public QueueSettingsChange? Change { get; private set; }
 
+    /// <summary>The <c>groupConcurrency</c> that the request sets, or null if it sets none.</summary>
+    public long? GroupConcurrency { get; private set; }
+
     public override bool IsShownInAudit => true;
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
@@ -95,7 +98,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
                 FieldReading.Integer(ref reader, _errors, name, 1, MaxJobs);
                 break;
             case "groupConcurrency":
-                FieldReading.Integer(ref reader, _errors, name, 1, JobLimits.MaxGroupConcurrency);
+                GroupConcurrency = FieldReading.Integer(ref reader, _errors, name, 1, JobLimits.MaxGroupConcurrency);
                 break;
             case "onFull":
                 FieldReading.Choice(ref reader, _errors, name, WhenFull);

@@ -43,7 +43,7 @@ internal static class QueueSetCommand
         new(
             "--group-concurrency",
             "N",
-            "Maximum number of jobs in one group that run concurrently. Default: 1.",
+            "Maximum number of jobs in one group that run concurrently, up to 1000000. Groups take turns. Default: 1.",
             "groupConcurrency",
             Number
         ),

@@ -53,6 +53,8 @@ internal sealed class FaktoryException(string message) : Exception(message)
         {
             NotAppliedReason.NoLeader => NoLeader,
             NotAppliedReason.Stopping => Stopping,
+            NotAppliedReason.RequestShareUsed or NotAppliedReason.KeyShareUsed =>
+                "this token has used its share of the cluster's capacity; retry the command later",
             NotAppliedReason.TooLarge => "the command is too large; push fewer jobs at a time",
             NotAppliedReason.DiskFull => "the leader's disk is full; nothing was applied",
             NotAppliedReason.Removed => "this node was removed from the cluster; retry the command on another node",

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Faktory;
 
@@ -22,14 +23,14 @@ public interface IFaktoryConnection
     void ReportPreviousPassword();
 
     /// <summary>Marks the start of a command. The connection is not idle until <see cref="End"/> is called.</summary>
-    void Begin();
+    void Begin(Caller caller);
 
     /// <summary>Marks that the response to the command was sent.</summary>
     void End();
 
     /// <summary>
     /// Returns whether this connection may start new work, such as a push or a fetch. False while the server is at its connection
-    /// limit; commands that finish jobs are still allowed.
+    /// limit or the token has used its share of it; commands that finish jobs are still allowed.
     /// </summary>
     bool MayBeginWork();
 

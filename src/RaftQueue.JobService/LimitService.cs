@@ -83,7 +83,7 @@ public sealed class LimitService(Node node)
         // A request in cluster version 1 may have reached only some shards, so the first shard need not have the limit.
         ReadOutcome[] before = await ReadAsync(caller, name, ReadConsistency.Stale).ConfigureAwait(false);
         ShardId first = node.Shards[Math.Max(0, Array.FindIndex(before, static read => read.Found))];
-        CommandOutcome put = await node.SubmitOwnedAsync(first, CommandType.PutLimit, command).ConfigureAwait(false);
+        CommandOutcome put = await node.SubmitAsync(caller, first, CommandType.PutLimit, command).ConfigureAwait(false);
         if (put is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
             return new([put]);
         bool hasArrived = await new SharedName(node, name).TryAwaitDeliveryAsync(first).ConfigureAwait(false);

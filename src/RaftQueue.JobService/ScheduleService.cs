@@ -100,7 +100,7 @@ public sealed class ScheduleService(Node node)
         RequireQueues(caller, copies);
         ShardId[] holders = [.. node.Shards.Where((_, i) => copies[i].Found)];
         ShardId holder = holders.Length == 0 || holders.Contains(home) ? home : holders[0];
-        if (holder != home && await CheckRoomAsync(home, queue).ConfigureAwait(false) is { } refused)
+        if (holder != home && await CheckRoomAsync(caller, home, queue).ConfigureAwait(false) is { } refused)
             return new([refused]);
 
         // Concurrent requests in cluster version 1 may have left further copies.
@@ -124,11 +124,11 @@ public sealed class ScheduleService(Node node)
     }
 
     /// <summary>Returns the outcome of a put for which a shard has no room, or null if it has room.</summary>
-    private async Task<CommandOutcome?> CheckRoomAsync(ShardId shard, byte[] queue)
+    private async Task<CommandOutcome?> CheckRoomAsync(Caller caller, ShardId shard, byte[] queue)
     {
-        ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, queue, static (store, wanted, into) =>
+        ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, (queue, caller), static (store, wanted, into) =>
             {
-                into.Write([(byte)store.CheckRoomForSchedule(wanted)]);
+                into.Write([(byte)store.CheckRoomForSchedule(wanted.queue, wanted.caller.Queues)]);
                 return true;
             })
             .ConfigureAwait(false);
@@ -153,7 +153,7 @@ public sealed class ScheduleService(Node node)
         RequireQueues(caller, previous);
         if (
             Array.Exists(previous, static read => read.Found)
-            && await CheckRoomAsync(home, queue).ConfigureAwait(false) is { } refused
+            && await CheckRoomAsync(caller, home, queue).ConfigureAwait(false) is { } refused
         )
             return new([refused]);
         CommandOutcome[] deleted = await DeleteAsync(caller, name, others).ConfigureAwait(false);

@@ -118,6 +118,9 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>Whether a command was applied that the shard's leader did not generate itself.</summary>
     public bool HasRequests { get; internal set; }
 
+    /// <summary>Whether a command may have revoked an access token.</summary>
+    public bool HasRevocation { get; internal set; }
+
     /// <summary>The size of the last applied <see cref="Commands.TickCommand"/>, or 0 if there was none.</summary>
     public int TickPercent { get; internal set; }
 
@@ -172,6 +175,7 @@ public sealed class ApplyOutput : IDisposable
         AwaitedBytes = 0;
         CheckpointStarted = false;
         HasRequests = false;
+        HasRevocation = false;
         TickPercent = 0;
         Generation++;
     }

@@ -57,6 +57,12 @@ public ref struct JobFilter
     /// </summary>
     public ReadOnlySpan<byte> AllowedQueues;
 
+    /// <summary>
+    /// Restricts a search to the leased jobs that hold a permit of this limit or, if it ends in <c>*</c>, of any limit with that
+    /// prefix. It is not part of the encoding.
+    /// </summary>
+    public ReadOnlySpan<byte> HoldsLimit;
+
     /// <summary>Whether the filter has no criteria and therefore matches every job.</summary>
     public readonly bool IsEmpty =>
         Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;

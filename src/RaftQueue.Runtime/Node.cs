@@ -50,7 +50,7 @@ public sealed class Node : IAsyncDisposable
     public INodeLog Log => _shared.Log;
 
     /// <summary>The access tokens according to the entries that this node has applied.</summary>
-    public AccessTokenSet AccessTokens => _parts.Applies[0].Store.AccessTokens;
+    public AccessTokenSet AccessTokens => _shared.AccessTokens;
 
     /// <summary>Returns a shard's cluster version according to the entries that this node has applied.</summary>
     public byte ClusterVersionOf(ShardId shard) => _parts.Applies[shard.Value].Store.ClusterVersion;

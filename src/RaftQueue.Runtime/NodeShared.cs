@@ -1,3 +1,4 @@
+using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 using RaftQueue.Storage;
 using RaftQueue.Transport;
@@ -28,6 +29,15 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
     public WriteAheadLog Wal { get; } = directory.Wal;
 
     public ReplyTable Replies { get; } = new(options.MaxPendingRequests, options.MaxPendingBytes);
+
+    /// <summary>
+    /// Returns a shard's current store, whose members must be thread-safe to be used outside the apply loop. Set before the loops
+    /// start.
+    /// </summary>
+    public Func<ShardId, JobStore> StoreOf { get; set; } = null!;
+
+    /// <summary>The access tokens according to the entries that this node has applied.</summary>
+    public AccessTokenSet AccessTokens => StoreOf(default).AccessTokens;
 
     public ReadTable Reads { get; } = new(options.MaxOpenReads);
 

@@ -397,6 +397,25 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
+    public async Task TheHoldersOfALimitCanBeListedAndCancelled()
+    {
+        using var client = new RaftQueueClient(cluster.Http(1));
+        foreach (string queue in new[] { "stuck", "healthy" })
+            (await cluster.CommandAsync("enqueue", queue, "1", "--limit", "gateway")).Ok();
+        (await cluster.CommandAsync("enqueue", "stuck", "2")).Ok();
+        IReadOnlyList<Job> stuck = await client.LeaseAsync(new LeaseRequest(["stuck"]) { MaxJobs = 2 });
+        Job healthy = Assert.Single(await client.LeaseAsync(new LeaseRequest(["healthy"])));
+
+        Assert.Equal(2, (await cluster.CommandAsync("limits", "cancel-holders", "")).Code);
+        Assert.Equal(
+            $"Cancelled {stuck[0].Id} in stuck.",
+            (await cluster.CommandAsync("limits", "cancel-holders", "gate*", "--queue", "stuck")).Ok()
+        );
+        Assert.Equal(JobState.Leased, (await client.GetJobAsync(stuck[1].Id))!.State);
+        Assert.Equal(healthy.Id, (await cluster.JsonAsync("jobs", "--holds-limit", "gateway")).GetProperty("id").GetString());
+    }
+
+    [Fact]
     public async Task RetryingJobsCanBeListedCountedAndCancelled()
     {
         using var client = new RaftQueueClient(cluster.Http(1));

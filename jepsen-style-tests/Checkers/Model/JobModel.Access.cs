@@ -100,6 +100,9 @@ public sealed partial class JobModel
         return Accept(null, "");
     }
 
+    /// <summary>After taking another entry of a table, a restricted caller may hold at most four times what is free.</summary>
+    private bool ExceedsShare(long held, long free) => _caller is { Queues: not "*" } && held > 0 && held + 1 > 4 * (free - 1);
+
     private bool IsForbidden(string queue) => _caller?.MayUse(queue) == false;
 
     private bool IsForbidden(ulong sequence) => Find(sequence) is { } job && IsForbidden(job.Queue.Name);

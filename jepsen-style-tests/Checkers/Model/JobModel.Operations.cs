@@ -18,7 +18,11 @@ public sealed partial class JobModel
 
     private bool OperationsAreFull =>
         _running.Count >= JobLimits.MaxRunningOperations
-        || (HasCapacityRules ? _running.Count : _operations.Count) >= Settings.MaxOperations;
+        || (HasCapacityRules ? _running.Count : _operations.Count) >= Settings.MaxOperations
+        || ExceedsShare(
+            _running.Count(operation => operation.Caller?.Queues == _caller?.Queues),
+            free: Math.Min(JobLimits.MaxRunningOperations, Settings.MaxOperations) - _running.Count
+        );
 
     /// <summary>Returns the operation, or null if it never existed or has expired.</summary>
     public ModelOperation? Operation(ulong number) => _operations.GetValueOrDefault(number);

@@ -9,12 +9,12 @@ namespace RaftQueue.Simulation;
 /// <summary>Encodes the commands on access tokens and the audit log.</summary>
 internal static class TokenCommands
 {
-    public static byte[] Create(string name, long? expiresAtMs = null)
+    public static byte[] Create(string name, long? expiresAtMs = null, Roles roles = Roles.Admin)
     {
         var token = new AccessToken
         {
             Name = name,
-            Roles = Roles.Admin,
+            Roles = roles,
             Queues = QueuePatterns.All.ToArray(),
             ExpiresAtMs = expiresAtMs,
             BearerHash = new byte[AccessToken.HashBytes],

@@ -34,6 +34,12 @@ public sealed record JobFilter
     /// <summary>Matches jobs whose <see cref="Job.Error"/> contains this text, ignoring the case of ASCII letters.</summary>
     public string? ErrorContains { get; init; }
 
+    /// <summary>
+    /// Matches the leased jobs that hold a permit of this limit or, if the name ends in <c>*</c>, of any limit with that prefix.
+    /// Only listings support it, because a bulk change cannot end a lease.
+    /// </summary>
+    public string? HoldsLimit { get; init; }
+
     public DateTimeOffset? CreatedAfter { get; init; }
 
     public DateTimeOffset? CreatedBefore { get; init; }

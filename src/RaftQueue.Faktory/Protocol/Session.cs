@@ -78,7 +78,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         LineState state = await _lines.ReadAsync(ShortLineBytes, frontEnd.Stopping);
         if (state == LineState.Ended)
             return false;
-        client.Begin();
+        client.Begin(_caller);
         try
         {
             frontEnd.CountCommand();

@@ -50,6 +50,9 @@ public sealed class Caller
     /// <summary>The caller's token, or null for <see cref="Anonymous"/> and <see cref="Administrator"/>.</summary>
     public AccessToken? Token { get; }
 
+    /// <inheritdoc cref="AccessToken.ShareName"/>
+    public string? ShareName => Token?.ShareName;
+
     public Roles Roles { get; } = Roles.Admin;
 
     /// <summary>Whether the caller may see the payloads and results of jobs that it has not enqueued or leased.</summary>

@@ -45,7 +45,7 @@ public sealed class JobLists(Node node) : IDisposable
         CancellationToken cancellationToken
     )
     {
-        var criteria = new SearchCriteria(query.Filter, caller.Queues);
+        var criteria = new SearchCriteria(query.Filter, caller.Queues) { HoldsLimit = query.HoldsLimit };
         IReadOnlyList<ShardId> shards = ShardsOf(caller, query);
         using var pace = new SearchPace(criteria.Decode().HasText ? _textSearchTurns : null, node.Clock);
         if (await _search.FindAsync(criteria, shards, after, pace, cancellationToken).ConfigureAwait(false) is not { } found)

@@ -6,4 +6,8 @@ namespace RaftQueue.JobService;
 /// <param name="Filter">An encoded <see cref="JobFilter"/>.</param>
 /// <param name="Queue">The filter's queue, or empty for all queues.</param>
 /// <param name="Parts">The parts of each job to include.</param>
-public sealed record JobQuery(byte[] Filter, byte[] Queue, JobParts Parts);
+public sealed record JobQuery(byte[] Filter, byte[] Queue, JobParts Parts)
+{
+    /// <inheritdoc cref="JobFilter.HoldsLimit"/>
+    public byte[] HoldsLimit { get; init; } = [];
+}

@@ -40,6 +40,9 @@ public sealed record AccessToken
     /// <summary>The SHA-256 hash of the value that a Faktory client sends in place of the secret.</summary>
     public required ReadOnlyMemory<byte> FaktoryHash { get; init; }
 
+    /// <summary>The name under which <see cref="TokenShares"/> count this secret, or null for an administrator.</summary>
+    public string? ShareName => Roles.HasFlag(Roles.Admin) ? null : Name;
+
     public void Write(in MessagePackWriter writer)
     {
         writer.WriteRecordHeader(RequiredFields);

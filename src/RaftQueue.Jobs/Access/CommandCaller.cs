@@ -28,6 +28,13 @@ public ref struct CommandCaller
             writer.WriteUInt64(Owner);
     }
 
+    /// <summary>Reads only the <see cref="TokenId"/>. Returns 0 if there is no caller.</summary>
+    internal static ulong TokenIdOf(ReadOnlySpan<byte> encoded)
+    {
+        var reader = new MessagePackReader(encoded);
+        return reader.TryReadRecordHeader(RequiredFields, out _) && reader.TryReadUInt64(out ulong id) ? id : 0;
+    }
+
     public static bool TryRead(ReadOnlySpan<byte> encoded, out CommandCaller caller)
     {
         caller = default;

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs;
 
@@ -21,6 +22,9 @@ internal sealed class CurrentCaller(ShardState state)
 
     /// <inheritdoc cref="CommandCaller.Owner"/>
     public ulong Owner { get; private set; }
+
+    /// <summary>A nonzero hash of <see cref="Queues"/>, or 0 if the caller is not restricted.</summary>
+    public ulong QueuesHash => IsRestricted ? StableHash.Hash64(Queues) | 1 : 0;
 
     public void Begin(scoped in CommandCaller caller)
     {

@@ -7,6 +7,8 @@ namespace RaftQueue.Jobs;
 /// <summary>Access tokens and the audit log. See docs/decisions/0020-access-tokens.md.</summary>
 public sealed partial class JobStore
 {
+    private readonly RecentKeys _recentKeys = new();
+
     /// <summary>The access tokens, which only the first shard has. Thread-safe.</summary>
     public AccessTokenSet AccessTokens => _state.Tokens.Published;
 
@@ -31,6 +33,13 @@ public sealed partial class JobStore
     public bool IsRevoked(scoped in CommandEnvelope envelope) =>
         HasCaller(envelope) && CommandCaller.TryRead(envelope.Caller, out CommandCaller caller) && IsRevoked(caller.TokenId);
 
+    /// <summary>
+    /// Returns whether a token name may store another idempotency key, according to the entries that this node has applied.
+    /// Thread-safe.
+    /// </summary>
+    public bool IsKeyWithinShare(AccessTokenSet tokens, string name, long nowMs) =>
+        _recentKeys.Allows(tokens, name, Settings.MaxIdempotencyKeys, nowMs);
+
     private bool IsRevoked(ulong id) => Shard.Value == 0 ? !_state.Tokens.Contains(id) : _state.Revocations.Contains(id);
 
     private bool HasCaller(scoped in CommandEnvelope envelope) =>
@@ -41,6 +50,7 @@ public sealed partial class JobStore
     {
         if (!CommandEnvelope.TryRead(body, out CommandEnvelope envelope))
             return ResultCode.InvalidCommand;
+        _entry.Output.HasRevocation |= type is CommandType.DeleteToken or CommandType.ValidTokens;
         if (!HasCaller(envelope))
             return ExecuteRequest(type, body, envelope);
         if (!CommandCaller.TryRead(envelope.Caller, out CommandCaller caller))

@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct OperationRecord
 {
-    public const int RecordSize = 116;
+    public const int RecordSize = 124;
 
     /// <summary>The space of a record in its page. The bytes after the last field are zero and reserved for new fields.</summary>
     public const int StoredBytes = 136;
@@ -82,6 +82,9 @@ internal struct OperationRecord
     /// matching jobs. Each may now be in a part that has not been scanned yet, which adds to the remaining work.
     /// </summary>
     public int Arrivals;
+
+    /// <summary>The <see cref="CurrentCaller.QueuesHash"/> of the caller, toward whose share the operation counts.</summary>
+    public ulong CallerHash;
 
     /// <summary>
     /// The position after which the operation resumes its scan, just past the last job that it examined. Used only for jobs that

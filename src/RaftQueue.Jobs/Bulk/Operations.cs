@@ -65,10 +65,14 @@ internal sealed class Operations
     /// <summary>The running operations in round-robin order. Valid until one is added, takes a turn or ends.</summary>
     public ReadOnlySpan<RunningOperation> Running => CollectionsMarshal.AsSpan(_running);
 
-    /// <summary>Whether too many operations are running to accept another. Cluster version 1 counts finished ones too.</summary>
+    /// <summary>
+    /// Whether too many operations are running to accept another from the current caller. Cluster version 1 counts finished ones
+    /// too.
+    /// </summary>
     public bool IsFull =>
         _running.Count >= JobLimits.MaxRunningOperations
-        || (_state.HasCapacityRules ? _running.Count : _slab.Count) >= _state.Settings.MaxOperations;
+        || (_state.HasCapacityRules ? _running.Count : _slab.Count) >= _state.Settings.MaxOperations
+        || !IsWithinShare(_state.Caller.QueuesHash);
 
     /// <summary>
     /// Advances the counter that numbers bulk operations. Called after a restore, because the original cluster may have issued
@@ -89,6 +93,7 @@ internal sealed class Operations
         if (_slab.Count >= _state.Settings.MaxOperations)
             Remove(_finished.Min.Slot);
         record.Number = ++_number;
+        record.CallerHash = _state.Caller.QueuesHash;
         record.Arguments = _state.Jobs.Blobs.Write(arguments);
         record.SelectionPage = _state.Pages.Allocate().Value;
         long slot = _slab.Allocate();
@@ -270,6 +275,14 @@ internal sealed class Operations
         && retry.Phase != OperationPhase.Done
         && retry.Number < cancel.Number
         && (retry.Queue == 0 || cancel.IncludesQueue(retry.Queue));
+
+    private bool IsWithinShare(ulong callerHash) =>
+        callerHash == 0
+        || TokenShares.IsWithinShare(
+            _running.Count(operation => operation.Record.CallerHash == callerHash),
+            amount: 1,
+            Math.Min(JobLimits.MaxRunningOperations, _state.Settings.MaxOperations) - _running.Count
+        );
 
     private bool IsUnneeded(RunningOperation operation) =>
         operation.Record.Phase == OperationPhase.Done && !_running.Exists(other => Overrules(operation.Record, other.Record));

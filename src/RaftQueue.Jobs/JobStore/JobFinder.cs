@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.MessagePack;
@@ -166,7 +167,15 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     private bool Matches(scoped in JobFilter filter, in JobRecord job) =>
         filter.Matches(job)
         && (filter.AllowedQueues.IsEmpty || QueuePatterns.Match(filter.AllowedQueues, _queues.At(job.Queue).Name))
-        && (!filter.NeedsContent || _state.MatchesDetails(filter, job));
+        && (!filter.NeedsContent || _state.MatchesDetails(filter, job))
+        && (filter.HoldsLimit.IsEmpty || HoldsLimit(job, filter.HoldsLimit));
+
+    private bool HoldsLimit(in JobRecord job, ReadOnlySpan<byte> pattern) =>
+        job.State == JobState.Leased
+        && (
+            LimitNames.AnyMatches(_queues.At(job.Queue).Settings.Defaults.Limits, pattern)
+            || LimitNames.AnyMatches(_jobs.Rare(job).Limits, pattern)
+        );
 
     /// <summary>
     /// Estimates whether the search has few enough candidate jobs for <see cref="ScanIndexes"/>, which avoids a scan of all job

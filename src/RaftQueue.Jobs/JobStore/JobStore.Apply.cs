@@ -401,6 +401,8 @@ public sealed partial class JobStore
         );
         if (isLease)
             _entry.Reply.Clear();
+        else
+            _recentKeys.Add(CommandCaller.TokenIdOf(envelope.Caller), _entry.Now, Math.Min(windowMs, JobLimits.MinIdempotencyMs));
     }
 
     private void Render(CommandType type, ulong requestNumber, ResultCode code)

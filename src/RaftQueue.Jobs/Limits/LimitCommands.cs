@@ -18,7 +18,7 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         bool isNew = _state.Limits.Get(command.Name) is null;
         if (isNew && command.Limit is null)
             return ResultCode.LimitNotFound;
-        if (isNew && _state.Limits.Count >= JobLimits.MaxLimitSettings)
+        if (isNew && !HasRoom())
             return ResultCode.LimitsFull;
         Set(command);
         if (_state.Claims.IsGiven(command.Envelope.Claim))
@@ -71,6 +71,17 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         }
 
         return written;
+    }
+
+    private bool HasRoom()
+    {
+        int free = JobLimits.MaxLimitSettings - _state.Limits.Count;
+        return free > 0
+            && (
+                !_state.Caller.IsRestricted
+                || TokenShares.IsWithinShare(_state.Limits.Count, 1, free)
+                || TokenShares.IsWithinShare(_state.Limits.CountMatching(_state.Caller.Queues), 1, free)
+            );
     }
 
     private void Set(scoped in PutLimitCommand command)

@@ -40,6 +40,18 @@ public ref struct LimitNames
         return false;
     }
 
+    /// <summary>Returns whether any name matches <see cref="QueuePatterns"/>.</summary>
+    internal static bool AnyMatches(ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> patterns)
+    {
+        for (var names = new LimitNames(encoded); names.MoveNext(); )
+        {
+            if (QueuePatterns.Match(patterns, names.Current))
+                return true;
+        }
+
+        return false;
+    }
+
     /// <summary>
     /// Returns the names in <paramref name="first"/>, followed by those that are only in <paramref name="second"/>.
     /// </summary>

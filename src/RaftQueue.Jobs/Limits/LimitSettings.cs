@@ -68,6 +68,15 @@ internal sealed class LimitSettings(PageStore pages, int header, BlobStore blobs
     public IEnumerable<byte[]> After(byte[] name, int limit) =>
         _byName.Keys.SkipWhile(one => one.AsSpan().SequenceCompareTo(name) <= 0).Take(limit);
 
+    /// <summary>Counts the names that match <see cref="QueuePatterns"/>.</summary>
+    public int CountMatching(ReadOnlySpan<byte> patterns)
+    {
+        int count = 0;
+        foreach (byte[] name in _byName.Keys)
+            count += QueuePatterns.Match(patterns, name) ? 1 : 0;
+        return count;
+    }
+
     public void Set(ReadOnlySpan<byte> name, Limit limit)
     {
         byte[] key = name.ToArray();

@@ -11,5 +11,6 @@ public sealed partial class JobStore
     }
 
     /// <inheritdoc cref="RecurringJobs.CheckRoom"/>
-    public ResultCode CheckRoomForSchedule(ReadOnlySpan<byte> queue) => _recurring.CheckRoom(queue);
+    public ResultCode CheckRoomForSchedule(ReadOnlySpan<byte> queue, ReadOnlySpan<byte> callerQueues) =>
+        _recurring.CheckRoom(queue, callerQueues);
 }

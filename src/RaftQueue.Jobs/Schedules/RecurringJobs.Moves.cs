@@ -15,10 +15,26 @@ internal sealed partial class RecurringJobs
     /// Returns whether the shard could store another schedule and its queue. A schedule that is about to move here is checked in
     /// advance, because it cannot be rejected when it arrives.
     /// </summary>
-    public ResultCode CheckRoom(ReadOnlySpan<byte> queue) =>
-        _schedules.Count >= JobLimits.MaxSchedules ? ResultCode.SchedulesFull
+    public ResultCode CheckRoom(ReadOnlySpan<byte> queue, ReadOnlySpan<byte> callerQueues) =>
+        !HasRoom(callerQueues) ? ResultCode.SchedulesFull
         : _state.HasCapacityRules && _queues.Find(queue) is null && !_state.HasRoomForQueue ? ResultCode.TooManyQueues
         : ResultCode.Ok;
+
+    /// <summary>Returns whether another schedule fits, and is within the share of a caller with these patterns.</summary>
+    private bool HasRoom(ReadOnlySpan<byte> callerQueues)
+    {
+        int free = JobLimits.MaxSchedules - _schedules.Count;
+        if (free <= 0 || QueuePatterns.IsAll(callerQueues) || TokenShares.IsWithinShare(_schedules.Count, 1, free))
+            return free > 0;
+        long held = 0;
+        for (int i = 0; i < _queues.Count; i++)
+        {
+            if (QueuePatterns.Match(callerQueues, _queues[i].Name))
+                held += _schedules.CountOf(NamedQueues.HashOf(_queues[i].Name));
+        }
+
+        return TokenShares.IsWithinShare(held, 1, free);
+    }
 
     public ResultCode ApplyMoved(ReadOnlySpan<byte> body)
     {

@@ -80,7 +80,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
             return ResultCode.Forbidden;
         if (!created && _state.Claims.IsGiven(command.Envelope.Claim) && TryMove(slot, command))
             return ResultCode.Ok;
-        if (created && _schedules.Count >= JobLimits.MaxSchedules)
+        if (created && !HasRoom(_state.Caller.IsRestricted ? _state.Caller.Queues : QueuePatterns.All))
             return ResultCode.SchedulesFull;
         ReadOnlySpan<byte> queue = Schedules.QueueOf(command.Spec);
         if (_state.HasCapacityRules && _queues.Find(queue) is null && !_state.HasRoomForQueue)

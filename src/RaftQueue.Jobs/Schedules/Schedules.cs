@@ -60,6 +60,9 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     /// <summary>Returns whether any schedule has the queue with this <see cref="NamedQueues.HashOf"/>.</summary>
     public bool NamesQueue(long queueHash) => _countByQueue.ContainsKey(queueHash);
 
+    /// <summary>Counts the schedules of the queue with this <see cref="NamedQueues.HashOf"/>.</summary>
+    public int CountOf(long queueHash) => _countByQueue.GetValueOrDefault(queueHash);
+
     /// <summary>Returns the name of the queue in which a schedule creates its jobs.</summary>
     public ReadOnlySpan<byte> QueueOf(scoped in ScheduleRecord schedule)
     {

@@ -25,8 +25,11 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
     /// </summary>
     public long WaitingLeaseBytes { get; set; }
 
+    /// <summary>Each token's part of <see cref="WaitingLeaseBytes"/>, without the memory for the queues.</summary>
+    public TokenShares WaitingLeaseShares { get; } = new();
+
     /// <summary>Sets the shards. Must be called before the loop starts.</summary>
-    public void Use(ShardApply[] shards) => _shards = shards;
+    public void Use(ShardApply[] shards) => (_shards, node.StoreOf) = (shards, StoreOf);
 
     /// <summary>Returns a shard's current store. Accessed only on this loop.</summary>
     public JobStore StoreOf(ShardId shard) => _shards[shard.Value].Store;

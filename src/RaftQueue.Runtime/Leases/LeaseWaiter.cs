@@ -21,6 +21,9 @@ internal sealed class LeaseWaiter
     /// <summary>The request's linked list node in the wait list of each of its queues, in order of preference.</summary>
     public required LinkedListNode<LeaseWaiter>[] QueueNodes { get; init; }
 
+    /// <inheritdoc cref="PendingRequest.ShareName"/>
+    public string? ShareName { get; init; }
+
     public required int MaxJobs { get; init; }
 
     public required long PullAheadMs { get; init; }

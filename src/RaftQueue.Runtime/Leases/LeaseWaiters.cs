@@ -55,7 +55,11 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         // This node's leadership has changed, so drop all waiting lease requests. The nodes that received them from clients
         // resend them to the new leader, which responds to them.
         foreach (LeaseWaiter waiter in _byRequest.Values)
+        {
             waiter.IsCompleted = true;
+            loop.WaitingLeaseShares.Add(waiter.ShareName, -waiter.Bytes);
+        }
+
         _byRequest.Clear();
         _byQueue.Clear();
         Charge(-Bytes);
@@ -82,7 +86,8 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             return;
         }
 
-        if (!HasCapacityFor(body.Length) || !LeaseCommand.TryRead(body.Span, out LeaseCommand command))
+        string? shareName = node.AccessTokens.ShareNameOf(body.Span);
+        if (!HasCapacityFor(shareName, body.Length) || !LeaseCommand.TryRead(body.Span, out LeaseCommand command))
         {
             apply.Reject(originNode, NotAppliedReason.Overloaded, number);
             return;
@@ -94,6 +99,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             Origin = origin,
             Number = number,
             Body = body,
+            ShareName = shareName,
             QueueNodes = new LinkedListNode<LeaseWaiter>[command.QueueCount],
             MaxJobs = command.MaxJobs,
             PullAheadMs = command.PullAheadMs,
@@ -112,13 +118,14 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     /// Returns whether another waiting lease request fits within the limits on count and memory. A request that lists many queues
     /// is accepted only if a quarter of the memory remains free for smaller requests.
     /// </summary>
-    private bool HasCapacityFor(int bodyBytes)
+    private bool HasCapacityFor(string? shareName, int bodyBytes)
     {
         long maxBytes = node.Options.MaxLeaseWaiterBytes;
         if (bodyBytes > ManyQueuesBytes)
             maxBytes -= maxBytes / 4;
         bool areTooMany = _byRequest.Count >= node.Options.MaxLeaseWaiters;
-        if (!areTooMany && loop.WaitingLeaseBytes + bodyBytes <= maxBytes)
+        long freeBytes = maxBytes - loop.WaitingLeaseBytes;
+        if (!areTooMany && bodyBytes <= freeBytes && loop.WaitingLeaseShares.Allows(shareName, bodyBytes, freeBytes))
             return true;
         node.Refusals.Add(areTooMany ? Bound.WaitingLeases : Bound.WaitingLeaseBytes);
         return false;
@@ -168,6 +175,9 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             if (_byQueue.TryGetValue(name, out WaitingQueue? queue))
                 _woken.Add(queue);
         }
+
+        if (output.HasRevocation)
+            RejectRevoked();
     }
 
     /// <summary>
@@ -273,6 +283,16 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + ConfirmationRetryMicroseconds);
     }
 
+    /// <summary>Proposes the commands of revoked tokens, whose rejection ends their waits and frees their connections.</summary>
+    private void RejectRevoked()
+    {
+        foreach (LeaseWaiter waiter in _byRequest.Values.Where(waiter => !waiter.InFlight && IsRevoked(waiter)))
+            TryPropose(waiter);
+    }
+
+    private bool IsRevoked(LeaseWaiter waiter) =>
+        CommandEnvelope.TryRead(waiter.Body.Span, out CommandEnvelope envelope) && apply.Store.IsRevoked(envelope);
+
     private void Register(LeaseWaiter waiter, MessagePackReader queues)
     {
         _byRequest.Add((waiter.Origin, waiter.Number), waiter);
@@ -293,6 +313,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         }
 
         Charge(waiter.Bytes);
+        loop.WaitingLeaseShares.Add(waiter.ShareName, waiter.Bytes);
     }
 
     private WaitingQueue QueueOf(ReadOnlySpan<byte> name)
@@ -340,6 +361,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         waiter.IsCompleted = true;
         _byRequest.Remove((waiter.Origin, waiter.Number));
         Charge(-waiter.Bytes);
+        loop.WaitingLeaseShares.Add(waiter.ShareName, -waiter.Bytes);
         _pullingAhead.Remove(waiter);
         if (waiter.KeyNode is { List: { } retries } repeat)
         {
@@ -402,8 +424,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     {
         bool isRetry =
             waiter.KeyNode is { } own && (HasStoredResult(waiter) || (isLast && own.List!.Any(other => other.InFlight)));
-        bool isRevoked =
-            CommandEnvelope.TryRead(waiter.Body.Span, out CommandEnvelope envelope) && apply.Store.IsRevoked(envelope);
+        bool isRevoked = IsRevoked(waiter);
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
         {
             WaitingQueue queue = QueueOf(listNode);

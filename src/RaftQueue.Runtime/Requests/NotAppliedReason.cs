@@ -28,4 +28,10 @@ public enum NotAppliedReason
     /// full or stalled.
     /// </summary>
     CannotRespond,
+
+    /// <summary>The caller's token has its share of this node's pending requests. Never sent to another node.</summary>
+    RequestShareUsed,
+
+    /// <summary>The caller's token has its share of the shard's idempotency keys. Never sent to another node.</summary>
+    KeyShareUsed,
 }

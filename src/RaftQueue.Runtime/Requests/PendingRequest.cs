@@ -40,6 +40,9 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// </summary>
     public bool IsKeyedLease => IsLease && LeaseCommand.TryRead(Body.Span, out LeaseCommand command) && command.Envelope.HasKey;
 
+    /// <summary>The <see cref="AccessToken.ShareName"/> of the caller, or null if it is exempt from shares.</summary>
+    public string? ShareName { get; init; }
+
     public required long ArrivedMicroseconds { get; init; }
 
     /// <summary>For lease requests, the monotonic time until which an empty response is delayed.</summary>

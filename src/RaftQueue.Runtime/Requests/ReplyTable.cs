@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
@@ -23,6 +24,8 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<ShardId, Dictionary<ulong, PendingRequest>> _shards = [];
+    private readonly TokenShares _countShares = new();
+    private readonly TokenShares _byteShares = new();
     private int _count;
     private long _bytes;
 
@@ -71,21 +74,24 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
     public static long BytesFor(bool finishing, long maxBytes) =>
         finishing ? maxBytes + Math.Min(maxBytes, FinishingBytes) : maxBytes;
 
-    /// <summary>Returns false if too many requests are in flight or the node is stopping.</summary>
-    public bool TryAdd(PendingRequest request)
+    /// <summary>Adds a request and returns <see cref="NotAppliedReason.None"/>, or returns why it is rejected.</summary>
+    public NotAppliedReason Add(PendingRequest request)
     {
         int factor = request.IsFinishing ? FinishingFactor : 1;
         long bytesLimit = BytesFor(request.IsFinishing, maxBytes);
         lock (_gate)
         {
-            if (IsClosed || _count >= maxRequests * factor || _bytes + request.Body.Length > bytesLimit)
-                return false;
+            if (IsClosed)
+                return NotAppliedReason.Stopping;
+            if (_count >= maxRequests * factor || _bytes + request.Body.Length > bytesLimit)
+                return NotAppliedReason.Overloaded;
+            if (!request.IsFinishing && !IsWithinShare(request))
+                return NotAppliedReason.RequestShareUsed;
             if (!_shards.TryGetValue(request.Shard, out Dictionary<ulong, PendingRequest>? requests))
                 _shards.Add(request.Shard, requests = []);
             requests.Add(request.Number, request);
-            _count++;
-            _bytes += request.Body.Length;
-            return true;
+            Charge(request, 1);
+            return NotAppliedReason.None;
         }
     }
 
@@ -99,10 +105,12 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         request = null;
         lock (_gate)
         {
-            if (_shards.GetValueOrDefault(shard)?.Remove(number, out request) != true)
+            if (
+                !_shards.TryGetValue(shard, out Dictionary<ulong, PendingRequest>? requests)
+                || !requests.Remove(number, out request)
+            )
                 return false;
-            _count--;
-            _bytes -= request!.Body.Length;
+            Charge(request, -1);
             return true;
         }
     }
@@ -127,5 +135,17 @@ internal sealed class ReplyTable(int maxRequests, long maxBytes)
         }
 
         into.Sort(static (left, right) => left.Number.CompareTo(right.Number));
+    }
+
+    private bool IsWithinShare(PendingRequest request) =>
+        _countShares.Allows(request.ShareName, 1, maxRequests - _count)
+        && _byteShares.Allows(request.ShareName, request.Body.Length, maxBytes - _bytes);
+
+    private void Charge(PendingRequest request, int sign)
+    {
+        _count += sign;
+        _bytes += sign * request.Body.Length;
+        _countShares.Add(request.ShareName, sign);
+        _byteShares.Add(request.ShareName, sign * request.Body.Length);
     }
 }

@@ -1,5 +1,6 @@
 using RaftQueue.Consensus;
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
@@ -39,6 +40,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             Shard = replica.Shard,
             Type = type,
             Body = body,
+            ShareName = node.AccessTokens.ShareNameOf(body.Span),
             ArrivedMicroseconds = now,
             WaitUntilMicroseconds = waitUntilMicroseconds,
             DeadlineMicroseconds = Math.Max(now, waitUntilMicroseconds) + (node.Options.RequestTimeoutMs * 1000L),
@@ -46,11 +48,12 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         Task<CommandOutcome> completion = request.Task;
         NotAppliedReason reason =
             body.Length > MaxBodyBytes ? NotAppliedReason.TooLarge
-            : node.Replies.TryAdd(request) ? NotAppliedReason.None
-            : node.Replies.IsClosed ? NotAppliedReason.Stopping
-            : NotAppliedReason.Overloaded;
-        if (reason is NotAppliedReason.Overloaded)
+            : ExceedsKeyShare(request) ? NotAppliedReason.KeyShareUsed
+            : node.Replies.Add(request);
+        if (reason is NotAppliedReason.Overloaded or NotAppliedReason.RequestShareUsed)
             node.Refusals.Add(node.Replies.FullerBound(body.Length));
+        else if (reason is NotAppliedReason.KeyShareUsed)
+            node.Refusals.Add(Bound.IdempotencyKeys);
         if (reason is not NotAppliedReason.None)
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
         // Two kinds of request are not batched: lease requests, which go to the apply loop first, and large commands.
@@ -379,4 +382,11 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         if (node.Replies.TryTake(request))
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
     }
+
+    /// <summary>The key of a lease request is exempt, because it is removed when its leases end. Thread-safe.</summary>
+    private bool ExceedsKeyShare(PendingRequest request) =>
+        request is { ShareName: { } name, IsFinishing: false, IsLease: false }
+        && CommandEnvelope.TryRead(request.Body.Span, out CommandEnvelope envelope)
+        && envelope.HasKey
+        && !node.StoreOf(replica.Shard).IsKeyWithinShare(node.AccessTokens, name, node.Clock.WallUnixMs);
 }

@@ -14,6 +14,7 @@ const fields = {
   uniqueKey: 'Unique key',
   group: 'Group',
   worker: 'Worker',
+  holdsLimit: 'Held limit',
   error: 'Failure reason',
   createdAfter: 'Enqueued after',
   createdBefore: 'Enqueued before',

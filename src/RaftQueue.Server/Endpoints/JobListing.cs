@@ -25,9 +25,13 @@ internal static class JobListing
         JobFields? fields = ReadFields(query);
         var criteria = new JobFilterReader(context.Server.Limits, context.Scratch);
         ReadCriteria(query, criteria, JobFilterReader.Names);
+        byte[] holdsLimit = ReadHeldLimit(query);
         if (query.End() is { } queryError)
             return queryError;
-        var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies));
+        var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies))
+        {
+            HoldsLimit = holdsLimit,
+        };
         context.ReleaseScratch();
         JobLists lists = context.Services.Lists;
         if (context.MarkRead(await lists.CatchUpAsync(context.Caller, jobQuery, consistency)) is { } undecided)
@@ -52,6 +56,16 @@ internal static class JobListing
                     query.Errors.AddAt($"?{name}", error);
             }
         }
+    }
+
+    private static byte[] ReadHeldLimit(QueryParameters query)
+    {
+        if (query.Text("holdsLimit") is not { } text)
+            return [];
+        byte[] name = Encoding.UTF8.GetBytes(text);
+        if (!LimitName.IsValidSettingName(name))
+            query.Errors.AddAt("?holdsLimit", "Must be the name of a limit, or a prefix followed by *.");
+        return name;
     }
 
     private static JobFields? ReadFields(QueryParameters query)

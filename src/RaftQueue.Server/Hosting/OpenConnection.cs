@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Connections;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Hosting;
 
@@ -19,12 +20,35 @@ public sealed class OpenConnection(ConnectionContext connection, long opened)
     /// </summary>
     public bool IsExtra { get; internal set; }
 
+    /// <summary>
+    /// Whether the token of the last request had already used its share of the connections. The connection then serves no new
+    /// work, and its requests do not protect it from eviction. See <see cref="OpenConnections.Assign"/>.
+    /// </summary>
+    public bool IsOverShare { get; internal set; }
+
+    /// <summary>The caller of the last authenticated request.</summary>
+    internal Caller Caller { get; set; } = Caller.Anonymous;
+
+    /// <summary>The monotonic time in microseconds at which <see cref="Caller"/> was first found to be revoked.</summary>
+    internal long? RevokedAt { get; set; }
+
+    /// <summary>Whether the connection counts toward the shares.</summary>
+    internal bool IsAssigned => Caller != Caller.Anonymous && !IsOverShare;
+
     /// <summary>Marks the connection as busy with a request, so that it is not evicted as idle.</summary>
-    public void Begin() => Volatile.Write(ref _idleSince, long.MaxValue);
+    public void Begin()
+    {
+        if (!IsOverShare)
+            Volatile.Write(ref _idleSince, long.MaxValue);
+    }
 
     /// <summary>Marks the connection as idle after a request.</summary>
     /// <param name="now">The monotonic time in microseconds.</param>
-    public void End(long now) => Volatile.Write(ref _idleSince, now);
+    public void End(long now)
+    {
+        if (!IsOverShare)
+            Volatile.Write(ref _idleSince, now);
+    }
 
     /// <summary>Aborts the connection, which releases its resources shortly afterward.</summary>
     public void Close(string reason) => connection.Abort(new ConnectionAbortedException(reason));

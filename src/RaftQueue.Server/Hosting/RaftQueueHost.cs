@@ -116,6 +116,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
             _ = host.WatchAsync();
             _ = host.WatchRemovalAsync();
             _ = new CapacityMonitor(server.Capacity, logger).RunAsync(server.Stopping);
+            _ = server.CloseRevokedConnectionsAsync();
             host.WatchCertificate("PeerTls", options.PeerTls);
             host.WatchCertificate("HTTPS", options.HttpsCertificate);
             return host;

@@ -77,13 +77,24 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     /// <summary>Gets whether a load balancer should send requests to this node.</summary>
     public bool IsReady => node.IsReady && !_isAboutToStop && !_stopping.IsCancellationRequested;
 
-    /// <inheritdoc cref="OpenConnections.MayBeginWork"/>
+    /// <summary>Returns whether a connection is within the limit and its token's share, and records a refusal if not.</summary>
     public bool MayBeginWork(OpenConnection connection)
     {
-        if (connections.MayBeginWork(connection))
+        if (!connection.IsOverShare && connections.MayBeginWork(connection))
             return true;
         node.Refusals.Add(Bound.Connections);
         return false;
+    }
+
+    /// <summary>Closes the connections of revoked and expired tokens until the node stops.</summary>
+    public async Task CloseRevokedConnectionsAsync()
+    {
+        CancellationToken stopping = Stopping;
+        while (!stopping.IsCancellationRequested)
+        {
+            connections.CloseRevoked(Services.Access.IsValid);
+            await Task.Delay(TimeSpan.FromSeconds(1), stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>Returns the usage of every bound at which this node refuses work.</summary>
@@ -120,7 +131,6 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
 
     public void Dispose()
     {
-        Limiter.Dispose();
         Services.Dispose();
         _stopping.Dispose();
     }

@@ -51,6 +51,7 @@ internal sealed class FaktoryListener : IDisposable
     private sealed class Client(ServerContext server, ConnectionContext connection) : IFaktoryConnection
     {
         private readonly OpenConnection? _tracked = connection.Features.Get<OpenConnection>();
+        private Caller _caller = Caller.Anonymous;
         private bool _usesPreviousToken;
 
         public System.IO.Pipelines.IDuplexPipe Transport => connection.Transport;
@@ -70,14 +71,18 @@ internal sealed class FaktoryListener : IDisposable
             server.AuthenticationLog.PreviousTokenUsed("Faktory", Address);
         }
 
-        public void Begin()
+        public void Begin(Caller caller)
         {
             // A connection authenticates only once and may stay open for days. Each command counts as a use of the token, so that
             // the log keeps naming the clients that could not reconnect without it.
             if (_usesPreviousToken)
                 ReportPreviousPassword();
             server.Enter();
-            _tracked?.Begin();
+            _caller = caller;
+            if (_tracked is null)
+                return;
+            server.Connections.Assign(_tracked, caller);
+            _tracked.Begin();
         }
 
         public void End()
@@ -89,6 +94,6 @@ internal sealed class FaktoryListener : IDisposable
         public bool MayBeginWork() => _tracked is null || server.MayBeginWork(_tracked);
 
         public ValueTask<IDisposable?> ReserveBufferAsync(int bytes, bool isFinishing) =>
-            server.Limiter.AcquireAsync(bytes, isFinishing ? WorkLane.Finishing : WorkLane.NewWork, Closed);
+            server.Limiter.AcquireAsync(_caller, bytes, isFinishing ? WorkLane.Finishing : WorkLane.NewWork, Closed);
     }
 }

@@ -21,7 +21,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     private const string ReplayedHeader = "Idempotency-Replayed";
 
     private RequestScratch? _scratch;
-    private int _retainedBytes;
+    private IDisposable? _retainedBody;
 
     public HttpContext Http => http;
 
@@ -161,7 +161,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     /// Tries to reserve memory for keeping the request body while the request waits, for example on a full queue. If this returns
     /// false, the request must not wait. The reservation lasts until the request completes.
     /// </summary>
-    public bool TryRetainBody() => server.Limiter.TryRetain(http, out _retainedBytes);
+    public bool TryRetainBody() => (_retainedBody ??= server.Limiter.TryRetain(Caller, http)) is not null;
 
     /// <summary>Returns the buffers to the pool, for example before a long wait.</summary>
     public void ReleaseScratch()
@@ -248,8 +248,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public void Dispose()
     {
         ReleaseScratch();
-        if (_retainedBytes > 0)
-            server.Limiter.Release(_retainedBytes);
+        _retainedBody?.Dispose();
     }
 
     private static Problem TooLarge(int maxBytes) =>

@@ -24,7 +24,13 @@ internal static class RequestHandler
 
     private static readonly Problem BodyLimitReached = new(
         ProblemCode.Overloaded,
-        "This node has reached its memory limit for request bodies. Retry later."
+        "This node has reached its memory limit for request bodies, or this token its share of that memory. Retry later."
+    );
+
+    private static readonly Problem ConnectionShareUsed = new(
+        ProblemCode.Overloaded,
+        "This token has used its share of the node's connections. Retry later or use another node. "
+            + "Requests that finish work, such as acks, are still accepted."
     );
 
     private static readonly Problem ConnectionLimitReached = new(
@@ -72,7 +78,8 @@ internal static class RequestHandler
                     // in use, because unauthenticated clients could otherwise occupy every connection.
                     if (policy.Roles != Roles.None)
                         connection = http.Features.Get<OpenConnection>();
-                    connection?.Begin();
+                    if (connection is not null)
+                        Begin(context, connection);
                     problem = await AdmitAsync(context, await laneOf(context), connection, handler);
                 }
 
@@ -151,6 +158,14 @@ internal static class RequestHandler
         return protocol.RefuseAsync(context.Http, problem);
     }
 
+    private static void Begin(RequestContext context, OpenConnection connection)
+    {
+        context.Server.Connections.Assign(connection, context.Caller);
+        connection.Begin();
+        if (connection.IsOverShare)
+            context.Http.Response.Headers.Connection = "close";
+    }
+
     private static async Task<Problem?> AdmitAsync(
         RequestContext context,
         WorkLane lane,
@@ -161,13 +176,13 @@ internal static class RequestHandler
         ServerContext server = context.Server;
         if (server.IsRemoved && lane != WorkLane.Status)
             return Outcomes.NotApplied(NotAppliedReason.Removed);
-        if (lane == WorkLane.NewWork && connection is { IsExtra: true } && !server.MayBeginWork(connection))
+        if (lane == WorkLane.NewWork && connection is not null && !server.MayBeginWork(connection))
         {
             context.Http.Response.Headers.Connection = "close";
-            return ConnectionLimitReached;
+            return connection.IsOverShare ? ConnectionShareUsed : ConnectionLimitReached;
         }
 
-        using IDisposable? permit = await server.Limiter.AcquireAsync(context.Http, lane);
+        using IDisposable? permit = await server.Limiter.AcquireAsync(context.Caller, context.Http, lane);
         return permit is null ? BodyLimitReached : await handler(context);
     }
 
@@ -207,6 +222,8 @@ internal static class RequestHandler
         if (exception is AccessDeniedException denied)
         {
             problem = new Problem(denied.IsRevoked ? ProblemCode.Unauthorized : ProblemCode.Forbidden, denied.Message);
+            if (denied.IsRevoked && !http.Response.HasStarted)
+                http.Response.Headers.Connection = "close";
         }
         else if (exception is BadHttpRequestException bad)
         {

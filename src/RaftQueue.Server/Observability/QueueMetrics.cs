@@ -15,7 +15,7 @@ internal sealed class QueueMetrics : IDisposable
     public const string Jobs = "raftqueue.queue.jobs";
 
     /// <summary>
-    /// The maximum number of queues reported. If there are more, those with the most jobs ever enqueued are chosen, which keeps
+    /// The maximum number of queues reported. If there are more, they are ranked by the number of jobs ever enqueued, which keeps
     /// the selection stable.
     /// </summary>
     public const int MaxQueues = 1_000;
@@ -108,7 +108,7 @@ internal sealed class QueueMetrics : IDisposable
 
     private IEnumerable<Measurement<long>> ReadJobs()
     {
-        _rows = [.. Read().OrderByDescending(row => row.Enqueued).Take(MaxQueues)];
+        _rows = Choose(Read(), _server.Node.AccessTokens);
         _names.UnionWith(_rows.Select(row => row.Queue));
         if (_names.Count > MaxNames)
         {
@@ -125,6 +125,35 @@ internal sealed class QueueMetrics : IDisposable
                 (count, state) => new Measurement<long>(count, new("queue", row.Queue), new("state", ((JobState)state).Text()))
             )
         );
+    }
+
+    /// <summary>
+    /// Chooses the busiest queues, but gives one token more than its share only if no others need the space. A queue
+    /// belongs to the oldest restricted token that may use it, and the queues without such a token share one owner.
+    /// </summary>
+    private static List<Row> Choose(List<Row> rows, AccessTokenSet tokens)
+    {
+        if (rows.Count <= MaxQueues)
+            return rows;
+        AccessToken[] owners =
+        [
+            .. tokens
+                .Tokens.Where(token => !QueuePatterns.IsAll(token.Queues.Span))
+                .DistinctBy(token => Encoding.ASCII.GetString(token.Queues.Span)),
+        ];
+        var shares = new TokenShares();
+        List<Row> chosen = [];
+        List<Row> overShare = [];
+        foreach (Row row in rows.OrderByDescending(row => row.Enqueued).TakeWhile(_ => chosen.Count < MaxQueues))
+        {
+            byte[] queue = Encoding.UTF8.GetBytes(row.Queue);
+            string owner = Array.Find(owners, token => QueuePatterns.Match(token.Queues.Span, queue))?.Name ?? "";
+            bool isWithinShare = shares.Allows(owner, 1, MaxQueues - chosen.Count);
+            (isWithinShare ? chosen : overShare).Add(row);
+            shares.Add(owner, isWithinShare ? 1 : 0);
+        }
+
+        return [.. chosen.Concat(overShare).Take(MaxQueues)];
     }
 
     /// <summary>

@@ -85,6 +85,11 @@ internal static class Examples
             "raftqueue limits set stripe --concurrency 5 --rate 10/s --burst 2",
             "raftqueue limits set 'customer:*' --concurrency 2",
         ],
+        ["raftqueue limits cancel-holders"] =
+        [
+            "raftqueue limits cancel-holders stripe",
+            "raftqueue limits cancel-holders 'customer:*' --queue reports",
+        ],
         ["raftqueue limits delete"] = ["raftqueue limits delete stripe", "raftqueue limits delete 'customer:*'"],
         ["raftqueue schedules"] = ["raftqueue schedules", "raftqueue schedules --json"],
         ["raftqueue schedules set"] =

@@ -1,3 +1,5 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 using RaftQueue.Simulation;
 
@@ -35,6 +37,36 @@ public sealed class ManyQueuesTests
         Assert.InRange(waiters.Bytes, 50_000, 200_000);
         cluster.RunUntil(() => waiting.TrueForAll(task => task.IsCompleted), "all waits have ended", 30_000);
         Assert.Equal(0, waiters.Bytes);
+    }
+
+    /// <summary>No node reaches its own limit on pending requests here, but together they could fill the leader.</summary>
+    [Fact]
+    public void OneTokenCannotFillTheLeadersMemoryThroughSeveralNodes()
+    {
+        using var cluster = new SimulatedCluster(3, 1, seed: 404, options => options with { MaxLeaseWaiterBytes = 20_000 });
+        cluster.StartAll();
+        SimulatedNode leader = cluster.AwaitLeader();
+        foreach (string name in new[] { "greedy", "other" })
+            cluster.Await(
+                leader.Node!.SubmitAsync(Shard, CommandType.CreateToken, TokenCommands.Create(name, roles: Roles.Work)),
+                "a token"
+            );
+        PlainCaller[] callers = [.. leader.Node!.AccessTokens.Tokens.Select(token => new PlainCaller(token.Id))];
+
+        // The second round shows that the share is returned.
+        for (int round = 0; round < 2; round++)
+        {
+            Task<CommandOutcome>[] greedy = [.. Enumerable.Range(0, 60).Select(i => WaitAs(callers[0], cluster.Nodes[i % 3]))];
+            cluster.RunFor(500);
+            Assert.InRange(leader.Node.Parts.Applies[0].Leases.Bytes, 15_000, 17_000);
+            Task<CommandOutcome> other = WaitAs(callers[1], leader);
+            cluster.RunFor(500);
+            Assert.False(other.IsCompleted);
+            cluster.RunUntil(() => other.IsCompleted && greedy.All(task => task.IsCompleted), "all waits have ended", 30_000);
+        }
+
+        static Task<CommandOutcome> WaitAs(PlainCaller caller, SimulatedNode node) =>
+            node.Node!.LeaseAsync([new LeaseSegment(Shard, caller.AddTo(TestCommands.Lease(["work"])))], 5_000, default).AsTask();
     }
 
     /// <summary>

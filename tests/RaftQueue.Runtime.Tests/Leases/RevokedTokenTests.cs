@@ -41,10 +41,11 @@ public sealed class RevokedTokenTests : IDisposable
     public void AWaitDuringWhichTheTokenIsRevokedEndsWithARejection(int shard)
     {
         PlainCaller caller = Create("revoked");
-        List<Task<CommandOutcome>> waiting = _cluster.Nodes.ConvertAll(node => Lease(node, shard, caller, waitMs: 2_000));
+        List<Task<CommandOutcome>> waiting = _cluster.Nodes.ConvertAll(node => Lease(node, shard, caller, waitMs: 60_000));
         _cluster.RunFor(100);
         Assert.DoesNotContain(waiting, lease => lease.IsCompleted);
         Revoke("revoked");
+        _cluster.RunUntil(() => waiting.TrueForAll(lease => lease.IsCompleted), "the waits end early", ms: 1_000);
         Assert.All(waiting, lease => Assert.Equal(ResultCode.Unauthorized, CodeOf(lease)));
     }
 

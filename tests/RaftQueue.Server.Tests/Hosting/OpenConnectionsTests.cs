@@ -1,4 +1,6 @@
 using Microsoft.AspNetCore.Connections;
+using RaftQueue.Jobs;
+using RaftQueue.JobService;
 using RaftQueue.Primitives;
 using RaftQueue.Server.Hosting;
 
@@ -71,6 +73,74 @@ public sealed class OpenConnectionsTests
         Assert.True(_connections.MayBeginWork(extra));
         Assert.Equal([7, MaxConnections], Closed());
         Assert.Equal(MaxConnections + OpenConnections.Extra - 1, _connections.Count);
+    }
+
+    [Fact]
+    public void EachTokenGetsFourFifthsOfWhatTheOthersLeave()
+    {
+        Caller[] tokens = [TokenOf("a"), TokenOf("b"), TokenOf("c"), TokenOf("d", Roles.Admin)];
+        Assert.Equal([800, 160, 32, 8], tokens.Select(token => Use(token, MaxConnections)));
+        Assert.DoesNotContain(Closed(), i => !_opened[i].Connection.IsOverShare);
+    }
+
+    [Fact]
+    public void ATokenAtItsShareReplacesItsOwnIdleConnectionsFirst()
+    {
+        Caller greedy = TokenOf("a");
+        Use(TokenOf("b"), 100);
+        Assert.Equal(720, Use(greedy, 721));
+        _opened[0].Connection.End(_clock.MonotonicMicroseconds);
+        Wait();
+        _opened[500].Connection.End(_clock.MonotonicMicroseconds);
+        Wait();
+        Assert.Equal(1, Use(greedy, 1));
+        Assert.Equal([500], Closed());
+    }
+
+    [Fact]
+    public void TheConnectionsOfARevokedTokenCloseAfterAGracePeriod()
+    {
+        Caller revoked = TokenOf("a");
+        Use(revoked, 2);
+        Use(TokenOf("b"), 1);
+        _connections.CloseRevoked(caller => caller != revoked);
+        Assert.Empty(Closed());
+        _connections.Assign(_opened[1].Connection, Caller.Administrator);
+        _clock.MonotonicMicroseconds += 5_000_000;
+        _connections.CloseRevoked(caller => caller != revoked);
+        Assert.Equal([0], Closed());
+    }
+
+    private static Caller TokenOf(string name, Roles roles = Roles.Work) =>
+        new(
+            new AccessToken
+            {
+                Name = name,
+                Roles = roles,
+                Queues = QueuePatterns.All.ToArray(),
+                BearerHash = default,
+                SessionHash = default,
+                FaktoryHash = default,
+            }
+        );
+
+    /// <summary>Starts a request on each of some new connections, and returns how many may begin new work.</summary>
+    private int Use(Caller caller, int count)
+    {
+        int admitted = 0;
+        for (int i = 0; i < count; i++)
+        {
+            var context = new Context();
+            var connection = new OpenConnection(context, _clock.MonotonicMicroseconds);
+            if (!_connections.TryAdd(connection))
+                continue;
+            _opened.Add((context, connection));
+            _connections.Assign(connection, caller);
+            connection.Begin();
+            admitted += !connection.IsOverShare && _connections.MayBeginWork(connection) ? 1 : 0;
+        }
+
+        return admitted;
     }
 
     private void Wait() => _clock.MonotonicMicroseconds += 2_000_000;

@@ -50,6 +50,13 @@ internal static class Outcomes
                 "This node is fetching its state from the other nodes, or its disk is full or stalled; "
                     + "nothing was applied. Try another node."
             ),
+            NotAppliedReason.RequestShareUsed => Busy(
+                "This token has used its share of the node's pending requests; nothing was applied. Retry shortly."
+            ),
+            NotAppliedReason.KeyShareUsed => Busy(
+                "This token has used its share of the shard's idempotency keys; nothing was applied. "
+                    + "Enqueue in batches, which share a key."
+            ),
             NotAppliedReason.Stopping => Busy("This node is stopping. Try another node."),
             NotAppliedReason.Removed => new Problem(
                 ProblemCode.Removed,
@@ -106,7 +113,7 @@ internal static class Outcomes
             ResultCode.ScheduleNotFound => new Problem(ProblemCode.ScheduleNotFound, "No schedule with this name exists."),
             ResultCode.SchedulesFull => new Problem(
                 ProblemCode.TooManySchedules,
-                $"The limit of {JobLimits.MaxSchedules:N0} schedules per shard has been reached."
+                $"The limit of {JobLimits.MaxSchedules:N0} schedules per shard, or this token's share of it, has been reached."
             )
             {
                 IsFinal = true,
@@ -116,12 +123,13 @@ internal static class Outcomes
                 "No limit with this exact name exists. It may be covered by a name that ends in *."
             ),
             ResultCode.LimitsFull => Problem.Invalid(
-                $"The maximum of {JobLimits.MaxLimitSettings:N0} limits has been reached. "
+                $"The maximum of {JobLimits.MaxLimitSettings:N0} limits, or this token's share of it, has been reached. "
                     + $"A name that ends in * can cover many limits."
             ),
             ResultCode.OperationsFull => new Problem(
                 ProblemCode.TooManyOperations,
-                $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently. Retry later."
+                $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently, "
+                    + "and one token only its share of them. Retry later."
             ),
             ResultCode.Unauthorized => new Problem(ProblemCode.Unauthorized, "The token has expired or was revoked."),
             ResultCode.Forbidden => new Problem(

@@ -84,6 +84,7 @@ export function Jobs({ filter: address }) {
         mayChangeAll &&
         found &&
         !filter.error &&
+        !filter.holdsLimit &&
         changes.map(
           (one) => html`<${BulkAction} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`,
         )
@@ -100,6 +101,7 @@ export function Jobs({ filter: address }) {
       String(filter.state) === 'dead' &&
       isFirst &&
       !isSearch &&
+      !filter.holdsLimit &&
       html`<${Reasons} key=${`reasons ${path}`} path=${path} filter=${filter} retried=${finished} />`
     }
     ${!data && !error && !isSearch && html`<p class="empty late" role="status">Searching…</p>`}

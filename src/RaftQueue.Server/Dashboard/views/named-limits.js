@@ -81,7 +81,8 @@ function Row({ limit, held, edit, refresh }) {
   return html`
     <tr>
       <td data-label="Limit"><strong>${name}</strong></td>
-      <td data-label="Permits in use">${permitsInUse(limit)}</td>
+      <td data-label="Permits in use"><a href=${to('jobs', '', { holdsLimit: name })}
+        title="Show the jobs that hold permits">${permitsInUse(limit)}</a></td>
       <td data-label="Rate">${rate ? `${count(rate.permits)} per ${duration(rate.perMs)}, burst ${count(rate.burst)}` : '–'}</td>
       <td data-label="Scope">${scope === 'cluster' ? 'whole cluster' : 'each shard'}</td>
       <td data-label="Held back"><div>${!held ? '…' : held.length === 0 ? 'none' : html`<${Held} held=${held} />`}</div></td>

@@ -54,6 +54,12 @@ internal sealed class JobsCommand
         Description = "Only jobs that are waiting to be retried after a failed attempt.",
     };
 
+    private readonly Option<string?> _holdsLimit = new("--holds-limit")
+    {
+        Description = "Only running jobs that hold a permit of this limit, or of any limit with a prefix such as 'customer:*'.",
+        HelpName = "NAME",
+    };
+
     /// <summary>The accepted state names, including "running", which the dashboard uses for leased jobs.</summary>
     private static readonly Dictionary<string, JobState> States = new(
         Enum.GetValues<JobState>()
@@ -77,7 +83,8 @@ internal sealed class JobsCommand
             DefaultValueFactory = _ => 100,
         };
         var newest = new Option<bool>("--newest") { Description = "List the newest jobs first." };
-        Command command = ClientCommand.Build("jobs", "List jobs, oldest first.", [.. listing.Symbols, newest, limit], run =>
+        Symbol[] symbols = [.. listing.Symbols, listing._holdsLimit, newest, limit];
+        Command command = ClientCommand.Build("jobs", "List jobs, oldest first.", symbols, run =>
             listing.ListAsync(run, run.Parsed.GetValue(newest), run.Parsed.GetValue(limit))
         );
         command.Add(BuildChange("retry", "Make all matching dead and cancelled jobs ready again.", BulkAction.Retry));
@@ -141,9 +148,10 @@ internal sealed class JobsCommand
     {
         var table = new TextTable("ID", "QUEUE", "TYPE", "GROUP", "STATE", "ATTEMPT", "CREATED", "ERROR");
         string fields = run.IsJson ? "" : "&fields=" + ShownFields;
+        JobFilter filter = Filter(run.Parsed) with { HoldsLimit = run.Parsed.GetValue(_holdsLimit) };
         string path =
             $"v1/jobs?limit={Math.Clamp(limit + 1L, 1, 1000)}{(newestFirst ? "&order=newest" : "")}"
-            + $"{fields}{Filter(run.Parsed).ToQuery()}";
+            + $"{fields}{filter.ToQuery()}";
         int shown = 0;
         await foreach (JsonElement job in run.ListAsync(path, "jobs"))
         {

@@ -5,7 +5,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Lists, sets and deletes named limits.</summary>
+/// <summary>Lists, sets and deletes named limits, and frees their permits.</summary>
 internal static class LimitsCommand
 {
     private static readonly Argument<string> Name = new("NAME")
@@ -25,6 +25,17 @@ internal static class LimitsCommand
             "With several shards, whether the limit applies to each shard separately (shard, "
             + "the default) or to all shards together (cluster).",
         HelpName = "shard|cluster",
+    };
+
+    private static readonly Argument<string> HeldName = new("NAME")
+    {
+        Description = "The limit's name, or a pattern such as 'customer:*' for all limits with that prefix.",
+    };
+
+    private static readonly Option<string?> Queue = new("--queue")
+    {
+        Description = "Only jobs in this queue.",
+        HelpName = "QUEUE",
     };
 
     public static Command Build()
@@ -51,7 +62,53 @@ internal static class LimitsCommand
                     : ExitCode.Fail($"there is no limit {NameOf(run)}.")
             )
         );
+        command.Add(
+            ClientCommand.Build(
+                "cancel-holders",
+                "Cancel the running jobs that hold a limit's permits, and end their leases now. "
+                    + "'raftqueue jobs --holds-limit NAME' lists them. A token needs the roles operate and read.",
+                [HeldName, Queue],
+                CancelHoldersAsync
+            )
+        );
         return command;
+    }
+
+    private static async Task<int> CancelHoldersAsync(ClientCommand run)
+    {
+        string name = run.Parsed.GetValue(HeldName)!;
+        // An empty criterion is omitted from the query, which would then match every job.
+        if (name.Length == 0 || run.Parsed.GetValue(Queue) is "")
+            throw new UsageException("the names of the limit and the queue must not be empty.");
+        // The list must be complete first, because each freed permit lets another job start, which would be listed too.
+        var filter = new JobFilter { HoldsLimit = name, Queue = run.Parsed.GetValue(Queue) };
+        List<Job> holders = await run.Client.ListJobsAsync(filter, includeContent: false).ToListAsync();
+        if (holders.Count == 0)
+            Console.Error.WriteLine($"raftqueue: no running job holds a permit of {name}.");
+        foreach (Job holder in holders)
+        {
+            if (await TryCancelAsync(run, holder.Id) is { } cancelled)
+                await run.ConfirmAsync($"v1/jobs/{cancelled.Id}", cancelled, ClientJson.Default.Job, static job =>
+                    Console.Out.WriteLine($"Cancelled {job.Id} in {job.Queue}.")
+                );
+            else
+                Console.Error.WriteLine($"raftqueue: job {holder.Id} has already finished.");
+        }
+
+        return ExitCode.Success;
+    }
+
+    /// <summary>Returns null if the job has finished or was deleted since it was listed.</summary>
+    private static async Task<Job?> TryCancelAsync(ClientCommand run, string id)
+    {
+        try
+        {
+            return await run.Client.ForceCancelAsync(id);
+        }
+        catch (RaftQueueException exception) when (exception.Code == "wrong_state")
+        {
+            return null;
+        }
     }
 
     private static Task<int> ListAsync(ClientCommand run) =>

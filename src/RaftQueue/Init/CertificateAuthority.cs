@@ -31,8 +31,11 @@ internal sealed record CertificateAuthority(string CertificatePem, string KeyPem
     }
 
     /// <summary>Issues a certificate with a new key, for both HTTPS and mutual TLS between nodes.</summary>
+    /// <param name="member">The node.</param>
+    /// <param name="loadBalancers">Further names, which the certificates of all nodes share.</param>
+    /// <param name="now">The current time.</param>
     /// <exception cref="CryptographicException">The authority is invalid, or it is not valid at this time.</exception>
-    public NodeCertificate Issue(Member member, DateTimeOffset now)
+    public NodeCertificate Issue(Member member, IEnumerable<HostName> loadBalancers, DateTimeOffset now)
     {
         using X509Certificate2 issuer = X509Certificate2.CreateFromPem(CertificatePem, KeyPem);
         (DateTimeOffset first, DateTimeOffset last) = (issuer.NotBefore, issuer.NotAfter);
@@ -42,10 +45,14 @@ internal sealed record CertificateAuthority(string CertificatePem, string KeyPem
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = Request($"RaftQueue node {member.Id}", key);
         var names = new SubjectAlternativeNameBuilder();
-        if (member.Host.Address is { } address)
-            names.AddIpAddress(address);
-        else
-            names.AddDnsName(member.Host.Text);
+        foreach (HostName host in loadBalancers.Prepend(member.Host))
+        {
+            if (host.Address is { } address)
+                names.AddIpAddress(address);
+            else
+                names.AddDnsName(host.Text);
+        }
+
         OidCollection serverAndClient = [new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2")];
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForEndEntity(critical: true));

@@ -7,7 +7,8 @@ namespace RaftQueue.Init;
 
 /// <summary>
 /// The directory that <c>init</c> writes: <c>ca</c> with the certificate authority, <c>client</c>, and <c>nodeN</c> for each
-/// node. The settings of the node with the highest id list all members. Only the owner has access, and no file is overwritten.
+/// node. The settings of the node with the highest id list all members, and the optional file <c>load-balancers</c> lists the
+/// names that all certificates share. Only the owner has access, and no file is overwritten.
 /// </summary>
 internal sealed class ClusterDirectory(string root)
 {
@@ -21,20 +22,24 @@ internal sealed class ClusterDirectory(string root)
 
     private string AuthorityCertificate => Path.Combine(Root, "ca", SettingsFile.Authority);
 
+    private string LoadBalancerFile => Path.Combine(Root, "load-balancers");
+
     public string Node(int id) => Path.Combine(Root, $"{NodePrefix}{id}");
 
     /// <summary>Writes the files of a new cluster and returns the time at which the nodes' certificates expire.</summary>
-    public DateTimeOffset Create(SettingsFile settings, DateTimeOffset now)
+    public DateTimeOffset Create(SettingsFile settings, HostName[] loadBalancers, DateTimeOffset now)
     {
         if (Path.Exists(Root))
             throw new UsageException($"{Root} already exists; choose another --dir, or use --add or --renew for that cluster.");
+        RequireDistinct(settings.Members, loadBalancers);
         var authority = CertificateAuthority.Create(now);
         (string token, string secret) = (NewSecret(), NewSecret());
-        NodeCertificate[] certificates = [.. settings.Members.Select(member => authority.Issue(member, now))];
+        NodeCertificate[] certificates = [.. settings.Members.Select(member => authority.Issue(member, loadBalancers, now))];
         CreateAtomically(Root, staging =>
         {
             var staged = new ClusterDirectory(staging);
             Write(Path.Combine(staging, ".gitignore"), "*");
+            staged.WriteLoadBalancers(loadBalancers);
             Write(staged.AuthorityCertificate, authority.CertificatePem);
             Write(staged.AuthorityKey, authority.KeyPem);
             Write(Path.Combine(staged.Client, SettingsFile.Authority), authority.CertificatePem);
@@ -64,7 +69,9 @@ internal sealed class ClusterDirectory(string root)
 
         int id = Math.Max(newest, settings.Members.Max(member => member.Id)) + 1;
         Member added = settings.Members[^1] with { Id = id, Host = host };
-        NodeCertificate certificate = Issue(added, now);
+        HostName[] loadBalancers = ReadLoadBalancers();
+        RequireDistinct([added], loadBalancers);
+        NodeCertificate certificate = Issue(added, loadBalancers, now);
         CreateAtomically(Node(id), staging =>
             WriteNode(
                 staging,
@@ -84,15 +91,22 @@ internal sealed class ClusterDirectory(string root)
     /// Gives every member a new certificate and key. Returns the directory to which the previous ones were moved, and the time at
     /// which the new ones expire.
     /// </summary>
-    public (string Previous, DateTimeOffset ExpiresAt) Renew(DateTimeOffset now)
+    /// <param name="newLoadBalancers">The names that replace the recorded ones, or none to keep them.</param>
+    /// <param name="now">The current time.</param>
+    public (string Previous, DateTimeOffset ExpiresAt) Renew(HostName[] newLoadBalancers, DateTimeOffset now)
     {
         IReadOnlyList<Member> members = SettingsFile.Read(Path.Combine(Node(NewestId()), SettingsFile.Name)).Members;
-        NodeCertificate[] certificates = [.. members.Select(member => Issue(member, now))];
+        HostName[] loadBalancers = newLoadBalancers.Length > 0 ? newLoadBalancers : ReadLoadBalancers();
+        RequireDistinct(members, loadBalancers);
+        NodeCertificate[] certificates = [.. members.Select(member => Issue(member, loadBalancers, now))];
         string previous = Enumerable
             .Range(1, int.MaxValue)
             .Select(number => Path.Combine(Root, $"previous{number}"))
             .First(path => !Path.Exists(path));
         CreateDirectory(previous);
+        if (newLoadBalancers.Length > 0 && File.Exists(LoadBalancerFile))
+            File.Move(LoadBalancerFile, new ClusterDirectory(previous).LoadBalancerFile);
+        WriteLoadBalancers(newLoadBalancers);
         foreach ((Member member, NodeCertificate certificate) in members.Zip(certificates))
         {
             Replace(SettingsFile.Certificate, certificate.CertificatePem);
@@ -123,12 +137,42 @@ internal sealed class ClusterDirectory(string root)
             : throw new UsageException($"{Root} contains no nodes; --dir must be a directory that 'raftqueue init' created.");
     }
 
-    private NodeCertificate Issue(Member member, DateTimeOffset now)
+    private HostName[] ReadLoadBalancers()
+    {
+        if (!File.Exists(LoadBalancerFile))
+            return [];
+        try
+        {
+            return [.. File.ReadAllText(LoadBalancerFile).Split().Where(name => name.Length > 0).Select(HostName.Parse)];
+        }
+        catch (UsageException exception)
+        {
+            throw new IOException($"{LoadBalancerFile} is invalid: {exception.Message}", exception);
+        }
+    }
+
+    private void WriteLoadBalancers(HostName[] names)
+    {
+        if (names.Length > 0)
+            Write(LoadBalancerFile, string.Join('\n', names.Select(name => name.Text)));
+    }
+
+    /// <summary>A certificate authenticates the node whose host it names, so a shared name must not be that of a node.</summary>
+    private static void RequireDistinct(IEnumerable<Member> members, HostName[] loadBalancers)
+    {
+        if (members.FirstOrDefault(member => loadBalancers.Contains(member.Host)) is { } member)
+            throw new UsageException(
+                $"{member.Host.Text} cannot name both a node and a load balancer, "
+                    + "because every node could then impersonate that node."
+            );
+    }
+
+    private NodeCertificate Issue(Member member, HostName[] loadBalancers, DateTimeOffset now)
     {
         try
         {
             var authority = new CertificateAuthority(File.ReadAllText(AuthorityCertificate), File.ReadAllText(AuthorityKey));
-            return authority.Issue(member, now);
+            return authority.Issue(member, loadBalancers, now);
         }
         catch (Exception exception) when (exception is CryptographicException or ArgumentException)
         {

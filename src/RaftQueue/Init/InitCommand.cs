@@ -44,6 +44,14 @@ internal static class InitCommand
         HelpName = "PORT",
     };
 
+    private static readonly Option<string[]> LoadBalancers = new("--load-balancer")
+    {
+        Description =
+            "The DNS name or IP address of a load balancer, which every node's certificate then includes. Can be repeated. "
+            + "Later runs keep these names, unless --renew is given new ones.",
+        HelpName = "NAME",
+    };
+
     private static readonly Option<bool> Add = new("--add")
     {
         Description = "Write the files for one more HOST of the existing cluster in DIR.",
@@ -66,6 +74,7 @@ internal static class InitCommand
             ClusterId,
             Port,
             PeerPort,
+            LoadBalancers,
             Add,
             Renew,
         };
@@ -86,11 +95,12 @@ internal static class InitCommand
             throw new UsageException("--dir must not be empty.");
         var directory = new ClusterDirectory(root);
         HostName[] hosts = [.. (parsed.GetValue(Hosts) ?? []).Select(HostName.Parse)];
+        HostName[] loadBalancers = [.. (parsed.GetValue(LoadBalancers) ?? []).Select(HostName.Parse).Distinct()];
         (bool adds, bool renews) = (parsed.GetValue(Add), parsed.GetValue(Renew));
         if (!adds && !renews)
         {
             SettingsFile settings = NewSettings(parsed, hosts);
-            return NextSteps.AfterCreate(directory, settings.Members, directory.Create(settings, now));
+            return NextSteps.AfterCreate(directory, settings.Members, directory.Create(settings, loadBalancers, now));
         }
 
         if (Array.Find<Option>([ClusterId, Port, PeerPort], option => parsed.GetResult(option) is not null) is { } given)
@@ -99,10 +109,12 @@ internal static class InitCommand
         {
             if (adds || hosts.Length > 0)
                 throw new UsageException("--renew applies to all nodes; it takes neither a HOST nor --add.");
-            (string previous, DateTimeOffset expiresAt) = directory.Renew(now);
+            (string previous, DateTimeOffset expiresAt) = directory.Renew(loadBalancers, now);
             return NextSteps.AfterRenew(directory, previous, expiresAt);
         }
 
+        if (loadBalancers.Length > 0)
+            throw new UsageException("--load-balancer changes the certificates of all nodes; use it with --renew.");
         return hosts is [var host]
             ? NextSteps.AfterAdd(directory, directory.Add(host, now))
             : throw new UsageException("--add takes exactly one HOST, because nodes join one at a time.");

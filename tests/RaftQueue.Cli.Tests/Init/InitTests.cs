@@ -112,6 +112,8 @@ public sealed class InitTests : IDisposable
     [InlineData("a --port 0", "--port is 0")]
     [InlineData("a --port 9090", "they must differ")]
     [InlineData("a --cluster-id a/b", "--cluster-id must be")]
+    [InlineData("a b --load-balancer B", "b cannot name both")]
+    [InlineData("a --load-balancer lb:443", "is not a host")]
     [InlineData("--add a", "contains no nodes")]
     [InlineData("--renew", "contains no nodes")]
     public void InvalidArgumentsCreateNothing(string arguments, string message)
@@ -127,6 +129,8 @@ public sealed class InitTests : IDisposable
     [InlineData("--add", "exactly one HOST")]
     [InlineData("--add x y", "exactly one HOST")]
     [InlineData("--add x --port 1", "--port applies only to a new cluster")]
+    [InlineData("--add x --load-balancer lb", "use it with --renew")]
+    [InlineData("--renew --load-balancer c", "c cannot name both")]
     [InlineData("--renew a", "applies to all nodes")]
     [InlineData("--renew --add", "applies to all nodes")]
     public void InvalidArgumentsLeaveAnExistingClusterUnchanged(string arguments, string message)
@@ -140,6 +144,7 @@ public sealed class InitTests : IDisposable
     [Theory]
     [InlineData("ca/ca.key", "damaged")]
     [InlineData("ca/ca.crt", "damaged")]
+    [InlineData("load-balancers", "lb:443")]
     [InlineData("node1/node.json", "damaged")]
     [InlineData("node1/node.json", "[]")]
     [InlineData("node1/node.json", """{ "RaftQueue": { "Members": [{ "Id": 1 }] } }""")]
@@ -199,6 +204,42 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    public void AddedAndRenewedCertificatesKeepTheNamesOfTheLoadBalancers()
+    {
+        Init("--load-balancer LB.example.org --load-balancer 10.0.0.9 a b");
+        Init("--add c");
+        AssertNames();
+        Init("--renew");
+        AssertNames();
+        Assert.Contains(
+            "cannot name both",
+            Assert.Throws<UsageException>(() => Init("--add 10.0.0.9")).Message,
+            StringComparison.Ordinal
+        );
+
+        void AssertNames()
+        {
+            Assert.Equal(["a", "lb.example.org", "10.0.0.9"], NamesOf(1));
+            Assert.Equal(["c", "lb.example.org", "10.0.0.9"], NamesOf(3));
+        }
+    }
+
+    [Fact]
+    public void ARenewalAddsOrReplacesTheNamesOfTheLoadBalancers()
+    {
+        Init("a");
+        Init("--renew --load-balancer old");
+        Assert.Equal(["a", "old"], NamesOf(1));
+
+        Init("--renew --load-balancer new");
+        Init("--add b");
+
+        Assert.Equal(["a", "new"], NamesOf(1));
+        Assert.Equal(["b", "new"], NamesOf(2));
+        Assert.Equal("old\n", Read("previous2/load-balancers"));
+    }
+
+    [Fact]
     public void ACertificateDoesNotOutliveItsAuthority()
     {
         Init("a");
@@ -230,6 +271,13 @@ public sealed class InitTests : IDisposable
     private string Read(string name) => File.ReadAllText(PathOf(name));
 
     private JsonNode Settings(int id) => JsonNode.Parse(Read($"node{id}/node.json"))!["RaftQueue"]!;
+
+    private List<string> NamesOf(int id)
+    {
+        using X509Certificate2 certificate = TrustedCertificate(id, Start);
+        X509SubjectAlternativeNameExtension names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().Single();
+        return [.. names.EnumerateDnsNames(), .. names.EnumerateIPAddresses().Select(address => $"{address}")];
+    }
 
     /// <summary>Returns the content of every file by its relative path.</summary>
     private SortedDictionary<string, string> Snapshot() =>

@@ -392,9 +392,10 @@ public sealed partial class RaftQueueClient : IDisposable
     /// restore</c> to create a new cluster from the backup.
     /// </summary>
     /// <param name="destination">
-    /// A seekable stream. It is truncated first, and again if the backup restarts on another server.
+    /// The stream to write to. A seekable one is truncated first, and again if the backup restarts on another server.
     /// </param>
     /// <param name="cancellationToken">Cancels the backup.</param>
+    /// <exception cref="IOException">The backup was interrupted, and cannot restart because the stream cannot seek.</exception>
     public Task BackupAsync(Stream destination, CancellationToken cancellationToken = default) =>
         _api.SendAsync(
             new ApiRequest(HttpMethod.Get, "v1/cluster/backup") { Destination = destination, ProcessingTime = CheckpointTimeout },

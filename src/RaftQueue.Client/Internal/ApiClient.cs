@@ -110,6 +110,11 @@ internal sealed class ApiClient : IDisposable
                 return response;
             }
 
+            if (request.HasIrrevocableOutput)
+                throw new IOException(
+                    $"The download from {response.Server} is incomplete: {response.Failure}",
+                    response.Exception
+                );
             if (response.IsUnknown && !request.IsRead)
                 ambiguous = response;
             error = response.ToException(ambiguous, _servers, request.IsRead);
@@ -195,9 +200,9 @@ internal sealed class ApiClient : IDisposable
         if (request.IsStream && response.IsSuccess)
             return response with { Stream = await reply.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false) };
         using HttpResponseMessage whole = reply;
-        if (request.Destination is { } stream && response.IsSuccess)
+        if (request.Destination is not null && response.IsSuccess)
         {
-            await CopyAsync(whole, stream, timeout).ConfigureAwait(false);
+            await CopyAsync(whole, request, timeout).ConfigureAwait(false);
             return response;
         }
 
@@ -227,9 +232,11 @@ internal sealed class ApiClient : IDisposable
     }
 
     /// <summary>Copies the body without an overall time limit. The copy only times out if the server stops sending.</summary>
-    private static async Task CopyAsync(HttpResponseMessage response, Stream into, CancellationTokenSource timeout)
+    private static async Task CopyAsync(HttpResponseMessage response, ApiRequest request, CancellationTokenSource timeout)
     {
-        into.SetLength(0);
+        Stream into = request.Destination!;
+        if (into.CanSeek)
+            into.SetLength(0);
         using Stream body = await response.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false);
         byte[] buffer = new byte[64 * 1024];
         while (true)
@@ -238,6 +245,8 @@ internal sealed class ApiClient : IDisposable
             int count = await body.ReadAsync(buffer, timeout.Token).ConfigureAwait(false);
             if (count == 0)
                 return;
+            timeout.CancelAfter(Timeout.InfiniteTimeSpan); // a slow destination is not a silent server
+            request.HasIrrevocableOutput = !into.CanSeek;
             await into.WriteAsync(buffer.AsMemory(0, count), CancellationToken.None).ConfigureAwait(false);
         }
     }

@@ -44,9 +44,13 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     public TimeSpan ProcessingTime { get; init; }
 
     /// <summary>
-    /// If set, the body of a successful response is copied to this stream. It must be seekable, because each retry starts over.
+    /// If set, the body of a successful response is copied to this stream. Each retry starts over, which needs a seekable stream
+    /// once anything has been written.
     /// </summary>
     public Stream? Destination { get; init; }
+
+    /// <summary>Whether part of a response was written to <see cref="Destination"/> and cannot be taken back.</summary>
+    public bool HasIrrevocableOutput { get; set; }
 
     /// <summary>
     /// Whether at least part of the body was sent to a server. Until then, a request with a body cannot have any effect.

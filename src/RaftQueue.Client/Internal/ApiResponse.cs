@@ -96,7 +96,8 @@ internal sealed record ApiResponse(Uri Server)
         };
     }
 
-    private string Failure =>
+    /// <summary>Describes why there was no complete response.</summary>
+    public string Failure =>
         Exception is OperationCanceledException ? "the request timed out" : Exception!.GetBaseException().Message;
 
     private string Describe(IReadOnlyList<Uri> servers)

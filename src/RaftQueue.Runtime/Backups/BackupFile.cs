@@ -14,6 +14,12 @@ public sealed class BackupFile : IDisposable
     private readonly byte[] _block = new byte[BackupBlock.HeaderBytes + BackupBlock.MaxBytes];
     private readonly List<StoredShard> _shards = [];
 
+    /// <summary>Receives each block after it is verified. The end marker follows only after the whole backup is.</summary>
+    private readonly Stream? _copy;
+
+    /// <summary>The position in the stream, which a pipe cannot report.</summary>
+    private long _position;
+
     /// <summary>
     /// Reads and verifies the backup. Throws <see cref="BackupCorruptException"/> if it is incomplete or corrupt, and
     /// <see cref="UnsupportedFormatException"/> or <see cref="UnsupportedVersionException"/> if it needs another release.
@@ -21,10 +27,13 @@ public sealed class BackupFile : IDisposable
     /// <param name="stream">A seekable stream, which is closed with this instance.</param>
     /// <param name="name">The name to use in error messages.</param>
     public BackupFile(Stream stream, string name)
+        : this(Rewound(stream, name), name, copy: null) { }
+
+    private BackupFile(Stream stream, string name, Stream? copy)
     {
         _stream = stream;
         _name = name;
-        _stream.Position = 0;
+        _copy = copy;
         if (!TryReadHeader(out string clusterId, out int shards))
             throw new BackupCorruptException(
                 $"'{name}' is not a backup that this version of raftqueue can read."
@@ -36,10 +45,12 @@ public sealed class BackupFile : IDisposable
             );
         ClusterId = clusterId;
         ReadShards(shards);
-        if (Next().Kind != BackupBlock.Kinds.End || _stream.Position != _stream.Length)
-            throw Corrupt(_stream.Position);
+        BackupBlock end = Next();
+        if (end.Kind != BackupBlock.Kinds.End || _stream.ReadByte() >= 0)
+            throw Corrupt(_position);
         foreach (StoredShard shard in _shards.Where(static shard => shard.ClusterVersion != ClusterVersions.None))
             ClusterVersions.RequireSupported(shard.ClusterVersion, ClusterVersions.Newest);
+        Copy(end);
     }
 
     /// <summary>The id of the cluster that was backed up.</summary>
@@ -72,6 +83,26 @@ public sealed class BackupFile : IDisposable
         }
     }
 
+    /// <summary>
+    /// Verifies a backup in one pass, as the constructor does, and copies it meanwhile. If this fails, the copy lacks the end
+    /// marker, so it cannot be mistaken for a backup.
+    /// </summary>
+    /// <param name="source">A stream that need not be seekable. It is closed.</param>
+    /// <param name="name">The name to use in error messages.</param>
+    /// <param name="copy">The stream to copy to, or null.</param>
+    public static BackupSummary Verify(Stream source, string name, Stream? copy = null)
+    {
+        using (source)
+        {
+            using var backup = new BackupFile(source, name, copy);
+            return new BackupSummary(
+                backup.ClusterId,
+                backup._position,
+                DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs)
+            );
+        }
+    }
+
     public void Dispose() => _stream.Dispose();
 
     internal OfferedCheckpoint CheckpointOf(ShardId shard) => _shards[shard.Value].Checkpoint;
@@ -92,7 +123,7 @@ public sealed class BackupFile : IDisposable
         const uint PagesPerLeaf = PageName.NodeBytes / sizeof(ulong);
         foreach (long position in _shards[shard.Value].Blocks)
         {
-            _stream.Position = position;
+            _stream.Position = _position = position;
             ReadRecords(Next(), (place, content) =>
             {
                 if (place.Level > 0 || NodeOf(shard, 1, place.Number / PagesPerLeaf) is not { Length: > 0 } leaf)
@@ -109,6 +140,14 @@ public sealed class BackupFile : IDisposable
     internal BackupCorruptException InvalidState() =>
         new($"'{_name}' does not contain a state that this version of raftqueue can read.");
 
+    private static Stream Rewound(Stream stream, string name)
+    {
+        if (!stream.CanSeek)
+            throw new IOException($"'{name}' is not a regular file. Save the backup to a file first.");
+        stream.Position = 0;
+        return stream;
+    }
+
     private BackupCorruptException Corrupt(long position) => new($"'{_name}' is corrupt at byte {position}. Use another backup.");
 
     private UnsupportedFormatException Unsupported() => new($"'{_name}'");
@@ -124,8 +163,8 @@ public sealed class BackupFile : IDisposable
             return false;
         if (!BackupBlock.TryRead(_block, out BackupBlock block) || block.Kind != BackupBlock.Kinds.Head)
             return false;
-        _stream.Position = 0;
-        Next();
+        _position = BackupBlock.HeaderBytes;
+        ReadPayload(block, position: 0);
         var reader = new MessagePackReader(PayloadOf(block));
         bool isRead =
             reader.TryReadArrayHeader(out int fields)
@@ -145,7 +184,7 @@ public sealed class BackupFile : IDisposable
             _shards.Add(new StoredShard());
         for (int checkpoints = 0; checkpoints < count; )
         {
-            long position = _stream.Position;
+            long position = _position;
             BackupBlock block = Next();
             if (block.Shard.Value >= count)
                 throw Corrupt(position);
@@ -177,7 +216,7 @@ public sealed class BackupFile : IDisposable
         while (!payload.IsEmpty)
         {
             if (payload.Length < BackupBlock.PagePrefixBytes)
-                throw Corrupt(_stream.Position);
+                throw Corrupt(_position);
             var place = (
                 Level: BinaryPrimitives.ReadInt32LittleEndian(payload),
                 Number: BinaryPrimitives.ReadUInt32LittleEndian(payload[sizeof(int)..])
@@ -185,7 +224,7 @@ public sealed class BackupFile : IDisposable
             int length = new PageName(place.Level, place.Number, 0).ContentBytes;
             payload = payload[BackupBlock.PagePrefixBytes..];
             if (payload.Length < length)
-                throw Corrupt(_stream.Position);
+                throw Corrupt(_position);
             handler(place, payload[..length]);
             payload = payload[length..];
         }
@@ -196,21 +235,33 @@ public sealed class BackupFile : IDisposable
     /// <summary>Reads the next block and verifies its checksum, and then its kind.</summary>
     private BackupBlock Next()
     {
-        long position = _stream.Position;
+        long position = _position;
         Read(0, BackupBlock.HeaderBytes);
         if (!BackupBlock.TryRead(_block, out BackupBlock block))
             throw Corrupt(position);
+        ReadPayload(block, position);
+        return block;
+    }
+
+    private void ReadPayload(BackupBlock block, long position)
+    {
         Read(BackupBlock.HeaderBytes, block.Length);
         if (!block.IsIntact(_block))
             throw Corrupt(position);
-        return Enum.IsDefined(block.Kind) ? block : throw Unsupported();
+        if (!Enum.IsDefined(block.Kind))
+            throw Unsupported();
+        if (block.Kind != BackupBlock.Kinds.End)
+            Copy(block);
     }
+
+    private void Copy(BackupBlock block) => _copy?.Write(_block, 0, BackupBlock.HeaderBytes + block.Length);
 
     private void Read(int at, int count)
     {
-        if (_stream.ReadAtLeast(_block.AsSpan(at, count), count, throwOnEndOfStream: false) == count)
-            return;
-        throw new BackupCorruptException($"'{_name}' is incomplete: it ends after {_stream.Length} bytes. Use another backup.");
+        int read = _stream.ReadAtLeast(_block.AsSpan(at, count), count, throwOnEndOfStream: false);
+        _position += read;
+        if (read < count)
+            throw new BackupCorruptException($"'{_name}' is incomplete: it ends after {_position} bytes. Use another backup.");
     }
 
     internal delegate void PageHandler(PageName page, ReadOnlySpan<byte> content);

@@ -14,7 +14,10 @@ internal static class CheckCommand
 {
     public static Command Build()
     {
-        var directory = new Argument<string>("DIR") { Description = "The data directory of a stopped node, or a backup file." };
+        var directory = new Argument<string>("DIR")
+        {
+            Description = "The data directory of a stopped node, a backup file, or - for a backup on standard input.",
+        };
         var json = new Option<bool>("--json") { Description = "Print one JSON object per line." };
         var command = new Command(
             "check",
@@ -30,7 +33,7 @@ internal static class CheckCommand
 
     private static int Run(string directory, bool json)
     {
-        if (File.Exists(directory))
+        if (directory == "-" || File.Exists(directory))
             return CheckBackup(directory, json);
         if (!Directory.Exists(directory))
             throw new UsageException($"directory \"{directory}\" does not exist.");
@@ -47,12 +50,11 @@ internal static class CheckCommand
     {
         try
         {
-            using BackupFile backup = BackupFile.Open(file);
-            Report(
-                "note",
-                $"backup of cluster '{backup.ClusterId}' as of {DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs):u}",
-                json
-            );
+            BackupSummary backup =
+                file == "-"
+                    ? BackupFile.Verify(Console.OpenStandardInput(), "standard input")
+                    : BackupFile.Verify(File.OpenRead(file), file);
+            Report("note", $"backup of cluster '{backup.ClusterId}' as of {backup.TakenAt:u}", json);
             Report("result", "ok", json);
             return ExitCode.Success;
         }

@@ -11,7 +11,7 @@ internal static class Examples
         [
             "raftqueue init queue1.example.org queue2.example.org queue3.example.org",
             "raftqueue init --add queue4.example.org",
-            "raftqueue init --renew",
+            "raftqueue init --renew --load-balancer queue.example.org",
         ],
         ["raftqueue serve"] =
         [
@@ -130,8 +130,8 @@ internal static class Examples
         ["raftqueue audit"] = ["raftqueue audit", "raftqueue audit --limit 10000 --json"],
         ["raftqueue backup"] =
         [
-            "raftqueue backup monday.rq",
             "raftqueue backup /backup/monday.rq --server http://node1:8080,http://node2:8080",
+            "raftqueue backup - | gzip > monday.rq.gz",
             "raftqueue backup --from /var/lib/raftqueue survivor.rq",
         ],
         ["raftqueue restore"] =

@@ -21,7 +21,10 @@ internal static class BackupCommand
 
     public static Command Build()
     {
-        var file = new Argument<string>("FILE") { Description = "The backup file to write. An existing file is overwritten." };
+        var file = new Argument<string>("FILE")
+        {
+            Description = "The backup file to write, or - for standard output. An existing file is overwritten.",
+        };
         var from = new Option<string?>("--from")
         {
             Description =
@@ -74,6 +77,8 @@ internal static class BackupCommand
     {
         try
         {
+            if (path == "-")
+                return await StreamedBackup.RunAsync(run);
             (long bytes, DateTimeOffset taken) = await WriteFileAsync(path, stream => run.Client.BackupAsync(stream));
             Report(run, path, bytes, taken);
             return ExitCode.Success;

@@ -39,6 +39,8 @@ internal static class OfflineBackupCommand
                 throw new UsageException($"{given.Option.Name} cannot be used with --from, which contacts no cluster.");
         }
 
+        if (path == "-")
+            throw new UsageException("--from cannot write to standard output, because it keeps temporary files next to FILE.");
         if (!Directory.Exists(directory))
             throw new UsageException($"directory \"{directory}\" does not exist.");
         string inside = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)) + Path.DirectorySeparatorChar;

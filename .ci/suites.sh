@@ -15,7 +15,7 @@ shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.js
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
-  tests/integration/{aspire,opentofu} jepsen-style-tests/faults/memory
+  tests/integration/{aspire,opentofu,platform} jepsen-style-tests/faults/memory
 )
 
 core=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
@@ -43,7 +43,8 @@ suite import      program  $integration/import/run.sh        src/RaftQueue.{Impo
                                                              docs/guides/migrating-*
 suite outbox      program  $integration/outbox/run.sh        src/RaftQueue.{Outbox*,Testing} src/RaftQueue/{,Commands/}Relay* \
                                                              "${client[@]}"
-suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{prometheus,grafana} docs/operations/runbooks.md \
+suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{prometheus,grafana} \
+                                                             docs/operations/{keda,runbooks}.md \
                                                              src/RaftQueue.Server/{Hosting,Observability} \
                                                              src/RaftQueue.Runtime/Apply/JobTimes.cs src/RaftQueue/{Commands,Help}
 suite python      program  $integration/python/run.sh        {clients,samples}/python docs/README.md docs/guides/python.md \
@@ -69,6 +70,7 @@ suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm
 
 suite import-current    program $integration/import/current.sh          soak
 suite opentofu          program $integration/opentofu/run.sh            soak
+suite platform          program $integration/platform/run.sh            soak
 suite aot-native        program "$integration/aot/run.sh --native"      soak
 suite aspire            program $integration/aspire/soak.sh             soak
 suite memory            program $faults/memory/run.sh                   soak

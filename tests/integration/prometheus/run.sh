@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests cluster-config/prometheus and cluster-config/grafana: first the alert rules with promtool, and then the scrape
-# configuration, the rules and the dashboard's queries with a real Prometheus and three nodes that use TLS and tokens.
+# configuration, the rules, and the queries of the dashboard and the KEDA guide with a real Prometheus and three nodes that use
+# TLS and tokens.
 #
 # Usage: run.sh. Needs curl, openssl and python3. Uses prometheus and promtool from the PATH, or from Debian's packages.
 # Ends with "N passed, N failed".
@@ -80,10 +81,20 @@ create_data() {
   raftqueue enqueue waiting '{}' &&
     raftqueue queues set waiting --max-jobs 2 &&
     raftqueue schedules set blocked --every 1s --overlap skip --queue waiting &&
-    curl -fsS --retry 10 --noproxy '*' --cacert "$RAFTQUEUE_CA" -H "Authorization: Bearer $RAFTQUEUE_TOKEN" \
-      --json '{"state":"dead","error":"invalid"}' "https://127.0.0.1:$((port + 1))/v1/queues/failing/jobs" &&
+    post /v1/queues/failing/jobs '{"state":"dead","error":"invalid"}' &&
     raftqueue schedules set steady --every 1s --queue steady &&
     raftqueue backup "$scratch/backup.rq"
+}
+
+# Leaves two ready jobs and a leased one, which need workers, and a scheduled one and a dead one, which do not.
+create_mail() {
+  printf '1\n2\n3\n' | raftqueue enqueue mail - && raftqueue enqueue mail 4 --delay 1d &&
+    post /v1/queues/mail/jobs '{"state":"dead","error":"invalid"}' && post /v1/leases '{"queues":["mail"],"leaseMs":3600000}'
+}
+
+post() { # post PATH BODY
+  curl -fsS --retry 10 --noproxy '*' --cacert "$RAFTQUEUE_CA" -H "Authorization: Bearer $RAFTQUEUE_TOKEN" \
+    --json "$2" "https://127.0.0.1:$((port + 1))$1"
 }
 
 export PATH="$scratch/bin:$PATH"
@@ -103,6 +114,16 @@ for node in 1 2 3; do
 done
 quietly create_token || abort "a read token is created" "$scratch/output"
 start_prometheus
+
+keda="$(sed -n '/^ *query: |$/,/^```$/p' docs/operations/keda.md | sed '1d;$d')"
+on_all_nodes='and on () count(raftqueue_queue_jobs{queue="mail", state="leased"} == 1) == 3'
+quietly create_mail || abort "jobs are created" "$scratch/output"
+check "KEDA's query counts each ready or leased job once" \
+  eventually returns "($keda) == 3 and on () count($keda) == 1 $on_all_nodes"
+quietly raftqueue queues delete mail --force || abort "the queue is deleted" "$scratch/output"
+check "KEDA's query returns 0 for a queue that has disappeared" \
+  eventually returns "($keda) == 0 unless on () raftqueue_queue_jobs{queue=\"mail\"}"
+
 quietly create_data || abort "jobs, schedules and a backup are created" "$scratch/output"
 raftqueue work steady -- true >"$scratch/worker.log" 2>&1 &
 pids[worker]=$!
@@ -129,4 +150,8 @@ check "RaftQueueNodeDown names the node" \
   eventually returns "$(firing NodeDown) and on (instance) up{instance=\"127.0.0.1:$((port + 3))\"}"
 start_node 3
 check "RaftQueueRedundancyLost ends after the node is restarted" eventually returns "$redundant"
+kill_process node2
+kill_process node3
+check "KEDA's query returns nothing while no node is ready" \
+  eventually returns "raftqueue_queue_jobs{queue=\"waiting\"} unless on () (${keda/mail/waiting})"
 finish

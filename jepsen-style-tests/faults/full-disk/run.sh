@@ -6,6 +6,9 @@ cd "$(dirname "$0")/../../.." || exit 1
 port="${RAFTQUEUE_FULL_DISK_PORT:-18561}"
 disk="$scratch/disk"
 dev_pid=""
+export RAFTQUEUE_TOKEN=0123456789abcdef
+
+curl() { command curl -H "Authorization: Bearer $RAFTQUEUE_TOKEN" "$@"; }
 
 clean_up() {
   [ -z "$dev_pid" ] || stop_process "$dev_pid"
@@ -30,7 +33,8 @@ all_ready() {
 }
 
 start_nodes() {
-  "$scratch/bin/raftqueue" dev --port "$port" --peer-port "$((port + 10))" --data "$disk" >>"$scratch/dev.log" 2>&1 &
+  "$scratch/bin/raftqueue" dev --port "$port" --peer-port "$((port + 10))" --data "$disk" --token "$RAFTQUEUE_TOKEN" \
+    >>"$scratch/dev.log" 2>&1 &
   dev_pid=$!
   await 60 all_ready
 }
@@ -77,6 +81,16 @@ check "a nack is accepted" [ "$(post /v1/leases/nack "{\"nacks\":[{\"token\":\"$
 check "an extend is accepted" \
   [ "$(post /v1/leases/extend "{\"extends\":[{\"token\":\"${tokens[11]}\",\"leaseMs\":3600000}]}")" = 200 ]
 check "the finished jobs are counted" [ "$(count succeeded)" = 10 ]
+
+remedy() { "$scratch/bin/raftqueue" "$@" --server "http://127.0.0.1:$port" >"$scratch/reply"; }
+check "the queue can be capped" remedy queues set full --max-jobs 100000
+check "the queue can be paused" remedy queues pause full
+check "the queue can be resumed" remedy queues resume full
+check "a token can be created" remedy tokens create responder --role operate --queue full
+check "a job can be leased" [ "$(post /v1/leases '{"queues":["full"]}')" = 200 ]
+token="$(grep -o '"token":"[^"]*"' "$scratch/reply" | cut -d'"' -f4)"
+post /v1/leases/release "{\"releases\":[{\"token\":\"$token\"}]}" >/dev/null
+check "the job can be released" grep -q '"status":"ok"' "$scratch/reply"
 
 check "all nodes shut down cleanly on the full disk" stop_nodes
 dd if=/dev/zero of="$disk/filler" bs=4k 2>/dev/null

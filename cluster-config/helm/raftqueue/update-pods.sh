@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Replaces the outdated pods of a RaftQueue StatefulSet, one at a time. A running pod is stopped only while all other pods are
 # ready and all other members are reachable voters. You can interrupt the script and run it again at any time.
+# The pod of a single node is replaced at once.
 #
 # Usage: update-pods.sh NAMESPACE STATEFULSET. Needs kubectl and jq. Exits with 0 when all pods are up to date and all members
 # vote, and with 1 after TIMEOUT_SECONDS (default 600) without progress.
@@ -36,6 +37,7 @@ next_step() {
       | ($others | map(select(.ready | not).name)) as $unready
       | if $set.status.observedGeneration != $set.metadata.generation then "wait the StatefulSet controller"
         elif $stopped and ($has_evicted | not) then "delete \($stopped.name)"
+        elif $others == [] then "delete \($outdated[0].name)"
         elif $unready != [] then "wait \($unready | join(", ")) to become ready"
         elif $outdated != [] then "evict \($outdated[0].name) \($outdated[0].uid) \($others[0].name)"
         else "finish none none \($others[0].name)" end'

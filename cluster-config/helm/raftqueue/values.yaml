@@ -8,7 +8,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The number of nodes. Changing it does not change the cluster's membership, so follow the guide.
+# The number of nodes: 3 to 9, or 1 for development. Changing it does not change the cluster's membership, so follow the guide.
 replicas: 3
 # To lower replicas, remove the members first, and confirm that by setting this to the current number of pods.
 shrinkFrom: 0
@@ -30,6 +30,61 @@ tls:
 settings: {}
 # Further environment variables, such as Logging__Console__FormatterName.
 extraEnv: []
+# Further volumes of the nodes' pods, and their mounts in the container.
+extraVolumes: []
+extraVolumeMounts: []
+
+# The service for clients. To reach it from outside, add the name that clients use to the certificate.
+service:
+  type: ClusterIP
+  annotations: {}
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  externalTrafficPolicy: ""
+
+# Admits only the nodes to the peer port, and only the nodes, backups and these clients to the client ports.
+networkPolicy:
+  enabled: false
+  # The "from" entries of a NetworkPolicy. Include Prometheus. The default admits all pods of the release's namespace.
+  clients:
+    - podSelector: {}
+
+# Requires the Prometheus Operator.
+podMonitor:
+  enabled: false
+  # Required. The name of an existing Secret whose key "token" holds a token with the role metrics.
+  secretName: ""
+  # The value of the label raftqueue_cluster. Defaults to NAME.NAMESPACE.
+  clusterLabel: ""
+  interval: 15s
+  # The labels by which your Prometheus selects its PodMonitors.
+  labels: {}
+
+# A CronJob that takes a backup and uploads it with rclone.
+backup:
+  enabled: false
+  schedule: "15 3 * * *"
+  timeZone: Etc/UTC
+  # Required. The name of an existing Secret with the keys "token", a token with the role backup, and "rclone.conf".
+  secretName: ""
+  # Required. A remote of rclone.conf and a directory that only this cluster uses, such as "offsite:".
+  destination: ""
+  # Older backups are deleted after each successful upload. 0 keeps all of them.
+  retentionDays: 30
+  # Any image with rclone, sh, date and mv.
+  rcloneImage: rclone/rclone:1.73.3
+  # The source of the volume that holds the unencrypted backup until it is uploaded. Defaults to an emptyDir.
+  volume: {}
+  backoffLimit: 3
+  activeDeadlineSeconds: 7200
+  serviceAccountName: ""
+  podAnnotations: {}
+  # Applies to both containers.
+  resources:
+    requests:
+      cpu: 100m
+    limits:
+      memory: 256Mi
 
 # Serves Faktory clients on port 7419.
 faktory: false
@@ -55,10 +110,17 @@ antiAffinity:
   required: true
   # Use topology.kubernetes.io/zone to put each node in its own zone.
   topologyKey: kubernetes.io/hostname
+# A constraint without a labelSelector gets that of the nodes.
+topologySpreadConstraints: []
+priorityClassName: ""
+# The name of an existing service account. The nodes do not use the Kubernetes API, so its token is not mounted.
+serviceAccountName: ""
+podAnnotations: {}
+
+# These also apply to the pods of backups.
+podLabels: {}
 nodeSelector: {}
 tolerations: []
-priorityClassName: ""
-podAnnotations: {}
 
 # The IDs of the image's user. Set them to null on a platform that assigns IDs itself.
 podSecurityContext:

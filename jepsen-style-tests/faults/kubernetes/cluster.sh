@@ -22,15 +22,24 @@ install_tools() {
   ln -s "$tools"/bin/{etcd,helm,kubectl,kubelet,kube-{apiserver,controller-manager,scheduler,proxy}} "$scratch/bin"
 }
 
+rclone_image="$(sed -n 's/^ *rcloneImage: //p' cluster-config/helm/raftqueue/values.yaml)"
+
+install_rclone() {
+  micromamba create -y -q -p "$scratch/rclone" --override-channels -c conda-forge "rclone=${rclone_image#*:}" &&
+    ln -s "$scratch/rclone/bin/rclone" "$scratch/bin"
+}
+
 # Writes two images with the same files. The first has the paths, user and entry point of the Dockerfile's image, and the host's
-# libraries instead of a base image. The second only sleeps, to hold the namespaces of a pod.
+# libraries instead of a base image. The second only sleeps, to hold the namespaces of a pod. It also stands in for the image of
+# rclone, if that is installed.
 build_images() { # build_images EXECUTABLE IMAGE: also tags the image as IMAGE-next
-  local root="$scratch/image/root" programs=(/bin/{sh,sleep,cat,mv,rm,setsid}) layer
+  local root="$scratch/image/root" programs=(/bin/{sh,sleep,cat,date,mv,rm,setsid}) layer
   mkdir -p "$root"/{opt/raftqueue,var/lib/raftqueue} "$machine"
   cp "$1" "$root/opt/raftqueue/raftqueue"
   programs+=("$(ldd "$(command -v openssl)" | awk '/libssl/ { print $3 }')")
   { printf '%s\n' "${programs[@]}"; ldd "$1" "${programs[@]}" | grep -oP '/\S+(?= \(0x)'; } | sort -u |
     xargs cp --dereference --parents --target-directory "$root" || return 1
+  [ ! -e "$scratch/bin/rclone" ] || cp "$scratch/bin/rclone" "$root/bin" || return 1
   chmod -R a+rX "$root"
   (
     cd "$scratch/image" && tar -C root -cf layer.tar . || exit 1
@@ -42,8 +51,8 @@ build_images() { # build_images EXECUTABLE IMAGE: also tags the image as IMAGE-n
     }
     configuration '["/opt/raftqueue/raftqueue"]' >raftqueue.json
     configuration '["/bin/sleep", "infinity"]' >pause.json
-    jq -n --arg image "$2" '[{ Config: "raftqueue.json", RepoTags: [$image + ("", "-next")] },
-      { Config: "pause.json", RepoTags: ["localhost/pause:1"] }] | map(.Layers = ["layer.tar"])' >manifest.json
+    jq -n --arg image "$2" --arg rclone "$rclone_image" '[{ Config: "raftqueue.json", RepoTags: [$image + ("", "-next")] },
+      { Config: "pause.json", RepoTags: ["localhost/pause:1", $rclone] }] | map(.Layers = ["layer.tar"])' >manifest.json
     tar -cf "$machine/images.tar" ./*.json layer.tar --transform 's,^\./,,'
   )
 }

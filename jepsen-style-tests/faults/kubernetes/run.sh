@@ -15,6 +15,7 @@ case "$*" in "" | --short) form="${1:-full}" ;; *) echo "usage: run.sh [--short]
 . jepsen-style-tests/faults/kubernetes/cluster.sh
 . jepsen-style-tests/faults/kubernetes/steps.sh
 . jepsen-style-tests/faults/kubernetes/full.sh
+. jepsen-style-tests/faults/kubernetes/integrations.sh
 version="$(sed -n 's/^appVersion: //p' cluster-config/helm/raftqueue/Chart.yaml)"
 
 trap 'interrupted 129' HUP # the cluster has its own session, so it would outlive a closed terminal
@@ -68,6 +69,7 @@ for command in "${commands[@]}"; do
 done
 [ "$form" = --short ] || require_prometheus
 install_tools >"$scratch/install.log" 2>&1 || abort "micromamba installs Kubernetes and Helm" "$scratch/install.log"
+[ "$form" = --short ] || install_rclone >"$scratch/install.log" 2>&1 || abort "micromamba installs rclone" "$scratch/install.log"
 publish "$scratch/out"
 [ ! -e "$scratch/out/raftqueue.dll" ] || abort "this suite needs a native executable, because its image has no .NET runtime"
 build_images "$scratch/out/raftqueue" "registry.example.org/raftqueue:$version" || abort "the images are built"
@@ -98,5 +100,8 @@ check "the client still enqueues jobs" load_continues
 stop_load
 check "at least two of three nodes ran at all times" kept_running 2
 check "the cluster has exactly the $(wc -l <"$scratch/work/confirmed") confirmed jobs" has_confirmed_jobs
-[ "$form" = --short ] || recover_from_outages
+[ "$form" != --short ] || finish
+use_integrations
+check "a single node is updated and grows to three" single_node_is_updated_and_grows
+recover_from_outages
 finish

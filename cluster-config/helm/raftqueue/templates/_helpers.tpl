@@ -5,6 +5,10 @@
 {{- $name -}}
 {{- end }}
 
+{{- define "raftqueue.clusterId" -}}
+{{ include "raftqueue.name" . }}.{{ .Release.Namespace }}
+{{- end }}
+
 {{/* The DNS domain that contains the name of each pod. */}}
 {{- define "raftqueue.domain" -}}
 {{ include "raftqueue.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
@@ -23,10 +27,61 @@ app.kubernetes.io/name: raftqueue
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* A backup pod must not match the nodes' selector, or it would count toward their services and disruption budget. */}}
+{{- define "raftqueue.backupLabels" -}}
+app.kubernetes.io/name: raftqueue-backup
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* The labels of a pod. The arguments are the root context and the name of the template with the pod's selector labels. */}}
+{{- define "raftqueue.podLabels" -}}
+{{- $root := first . }}
+{{- $labels := include (last .) $root | fromYaml }}
+{{- range $key, $value := $root.Values.podLabels }}
+  {{- if hasKey $labels $key }}{{ fail (printf "podLabels.%s is set by the chart" $key) }}{{ end }}
+  {{- $_ := set $labels $key $value }}
+{{- end }}
+{{- toYaml $labels }}
+{{- end }}
+
 {{- define "raftqueue.labels" -}}
 {{ include "raftqueue.selectorLabels" . }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{/* The fields that the pods of nodes and of backups have in common. */}}
+{{- define "raftqueue.podSettings" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  seccompProfile:
+    type: RuntimeDefault
+  # The default policy would make the data accessible to the group at every start.
+  fsGroupChangePolicy: OnRootMismatch
+  {{- range $key, $id := .Values.podSecurityContext }}
+  {{ $key }}: {{ toJson $id }}
+  {{- end }}
+{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- if $value }}
+{{ dict $key $value | toYaml }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "raftqueue.image" -}}
+{{- $repository := required "image.repository must name the image that you pushed" .Values.image.repository -}}
+image: {{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- end }}
+
+{{- define "raftqueue.containerSecurityContext" -}}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
 {{- end }}
 
 {{/*
@@ -39,7 +94,7 @@ invalid setting reaches only the pods that have been replaced.
 {{- $scheme := include "raftqueue.scheme" . }}
 {{- $port := include "raftqueue.port" . }}
 {{- $settings := dict
-  "ClusterId" (printf "%s.%s" $name .Release.Namespace)
+  "ClusterId" (include "raftqueue.clusterId" .)
   "NodeId" "$(POD_INDEX)"
   "DataDirectory" "/var/lib/raftqueue/data"
   "Http" (printf "%s://0.0.0.0:%s" $scheme $port)

@@ -1,3 +1,5 @@
+{{- /* A single node has no majority to protect, and a budget would only block its eviction while it is unready. */}}
+{{- if gt (int .Values.replicas) 1 -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -11,3 +13,4 @@ spec:
   selector:
     matchLabels:
       {{- include "raftqueue.selectorLabels" . | nindent 6 }}
+{{- end }}

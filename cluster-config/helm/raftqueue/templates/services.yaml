@@ -5,7 +5,16 @@ metadata:
   name: {{ include "raftqueue.name" . }}
   labels:
     {{- include "raftqueue.labels" . | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
+  {{- range $key, $value := omit .Values.service "annotations" }}
+  {{- if $value }}
+  {{- dict $key $value | toYaml | nindent 2 }}
+  {{- end }}
+  {{- end }}
   selector:
     {{- include "raftqueue.selectorLabels" . | nindent 4 }}
   ports:

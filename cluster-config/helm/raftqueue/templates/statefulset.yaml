@@ -34,24 +34,14 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "raftqueue.selectorLabels" . | nindent 8 }}
+        {{- include "raftqueue.podLabels" (list . "raftqueue.selectorLabels") | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "raftqueue.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      securityContext:
-        runAsNonRoot: true
-        seccompProfile:
-          type: RuntimeDefault
-        # The default policy would make the data accessible to the group at every start.
-        fsGroupChangePolicy: OnRootMismatch
-        {{- range $key, $id := .Values.podSecurityContext }}
-        {{ $key }}: {{ toJson $id }}
-        {{- end }}
       affinity:
         podAntiAffinity:
           {{- if .Values.antiAffinity.required }}
@@ -61,16 +51,20 @@ spec:
           preferredDuringSchedulingIgnoredDuringExecution:
             {{- dict "weight" 100 "podAffinityTerm" $term | list | toYaml | nindent 12 }}
           {{- end }}
-      {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- range . }}
+        {{- hasKey . "labelSelector" | ternary . (merge (pick $term "labelSelector") .) | list | toYaml | nindent 8 }}
+        {{- end }}
+      {{- end }}
+      {{- range $key, $value := pick .Values "priorityClassName" "serviceAccountName" }}
       {{- if $value }}
       {{- dict $key $value | toYaml | nindent 6 }}
       {{- end }}
       {{- end }}
       containers:
         - name: raftqueue
-          {{- $repository := required "image.repository must name the image that you pushed" .Values.image.repository }}
-          image: {{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "raftqueue.image" . | nindent 10 }}
           {{- if .Values.maintenance }}
           command: [sh, -c, "trap exit TERM; sleep infinity & wait"]
           {{- else }}
@@ -103,11 +97,7 @@ spec:
             {{- end }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          {{- include "raftqueue.containerSecurityContext" . | nindent 10 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/raftqueue }
             # A subPath is not updated, so the client in the pod keeps the token that the node read at its start.
@@ -117,12 +107,18 @@ spec:
             - { name: {{ $volume }}, mountPath: /etc/raftqueue/{{ $volume }}, readOnly: true }
             {{- end }}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         {{- range $volume, $secret := $secrets }}
         {{- if $secret }}
         - name: {{ $volume }}
           secret: { secretName: {{ quote $secret }}, defaultMode: 288 } # 0440
         {{- end }}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:

@@ -108,7 +108,7 @@ restores_surviving_volume() { follow "Restore a backup" && has_confirmed_jobs; }
 keeps_pods_apart() {
   session "$install --set antiAffinity.required=true"'
     until [ "$(kubectl get pods --output json | grep -c "match pod anti-affinity rules")" = 2 ]; do sleep 1; done
-    helm uninstall raftqueue --cascade foreground --wait'
+    helm uninstall raftqueue --cascade foreground; kubectl wait statefulset/raftqueue --for delete --timeout 5m'
 }
 
 # The first revision names a missing image, so no node runs and the script has no majority to ask.

@@ -153,5 +153,5 @@ single_node_is_updated_and_grows() {
     done
     bash "$chart/update-pods.sh" raftqueue single-raftqueue
     kubectl exec single-raftqueue-3 -- /opt/raftqueue/raftqueue job "$job"
-    helm uninstall single --cascade foreground --wait'
+    helm uninstall single --cascade foreground; kubectl wait statefulset/single-raftqueue --for delete --timeout 5m'
 }

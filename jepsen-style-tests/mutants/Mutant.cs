@@ -321,6 +321,9 @@ public enum Mutant
     /// <summary>A job whose lease expired because its worker or node died counts towards its named limits forever.</summary>
     ExpiredLeaseKeepsItsPermit,
 
+    /// <summary>A shard checks new work against its own usage of a quota only.</summary>
+    QuotaIgnoresOtherShards,
+
     /// <summary>A leader raises the cluster version if the members that are connected to it support the version.</summary>
     UpgradeIgnoresDisconnectedMembers,
 

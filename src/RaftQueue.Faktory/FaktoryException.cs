@@ -69,6 +69,8 @@ internal sealed class FaktoryException(string message) : Exception(message)
             ResultCode.QueueFull or ResultCode.BatchTooLarge => "the queue is full",
             ResultCode.Unauthorized => "the token has expired or was revoked",
             ResultCode.TooManyQueues => "the maximum number of queues has been reached",
+            ResultCode.QueueQuotaExceeded => "a quota allows no more queues",
+            ResultCode.ByteQuotaExceeded => "a quota allows no more bytes",
             ResultCode.StateFull or ResultCode.IdempotencyFull or ResultCode.OperationsFull =>
                 "the cluster is at capacity; nothing was applied",
             _ => "the cluster rejected the command as invalid; nothing was applied",

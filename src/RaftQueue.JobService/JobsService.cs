@@ -49,6 +49,7 @@ public sealed class JobsService(Node node)
                 body = MissingDependencies.Replace(body.Span, ids);
         }
 
+        body = node.WithRemoteUsage(shard, body, jobs.Queue);
         CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, aborted).ConfigureAwait(false);
         if (held is not null)
             await _dependencies.EndHoldsAsync(WithoutSubscription(held, shard, outcome)).ConfigureAwait(false);

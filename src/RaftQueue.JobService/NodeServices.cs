@@ -32,6 +32,8 @@ public sealed class NodeServices(Node node) : IDisposable
 
     public LimitService Limits { get; } = new(node);
 
+    public QuotaService Quotas { get; } = new(node);
+
     public ActivityService Activity { get; } = new(node);
 
     public AccessService Access { get; } = new(node);

@@ -61,7 +61,11 @@ public sealed class OperationService(Node node)
         ShardId shard,
         BulkChange change,
         CancellationToken aborted = default
-    ) => node.SubmitAsync(shard, CommandType.Bulk, caller.AddTo(change.Body).Span, aborted);
+    )
+    {
+        ReadOnlyMemory<byte> body = change.To.Length == 0 ? change.Body : node.WithRemoteUsage(shard, change.Body, change.To);
+        return node.SubmitAsync(shard, CommandType.Bulk, caller.AddTo(body).Span, aborted);
+    }
 
     private async Task<ShardOutcomes> BeginAsync(Caller caller, CommandType type, byte[] queue, IdempotencyKey? key)
     {

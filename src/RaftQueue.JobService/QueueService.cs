@@ -53,10 +53,13 @@ public sealed class QueueService(Node node)
                 .ConfigureAwait(false);
             if (!room.Decided)
                 return new(CommandOutcome.NotApplied(home, NotAppliedReason.NoLeader));
+            if (node.CheckQuotas(bytes: 0, change.Queue, target) is not ResultCode.Ok and var exceeded)
+                return new(CommandOutcome.Applied(home, room.Index, exceeded, default));
             if (room.Found && await CreateAsync(caller, target).ConfigureAwait(false) is { } failure)
                 return new(failure);
         }
 
+        body = node.WithRemoteUsage(home, body, change.Queue, change.DeadLetterQueue ?? change.Queue);
         return new(await node.SubmitAsync(caller, home, CommandType.PutQueue, body).ConfigureAwait(false));
     }
 
@@ -72,8 +75,7 @@ public sealed class QueueService(Node node)
     {
         using var body = new PooledBuffer(256);
         PutQueueCommand.Write(new MessagePackWriter(body), default, queue, replaceAll: false, EmptyMap);
-        CommandOutcome outcome = await node.SubmitAsync(caller, ShardOf(caller, queue), CommandType.PutQueue, body)
-            .ConfigureAwait(false);
+        CommandOutcome outcome = await SubmitCreatingAsync(caller, CommandType.PutQueue, queue, body).ConfigureAwait(false);
         return outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } ? null : outcome;
     }
 
@@ -95,7 +97,14 @@ public sealed class QueueService(Node node)
     {
         using var body = new PooledBuffer(256);
         QueueCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), queue);
-        return new(await node.SubmitAsync(caller, ShardOf(caller, queue), type, body).ConfigureAwait(false));
+        return new(await SubmitCreatingAsync(caller, type, queue, body).ConfigureAwait(false));
+    }
+
+    /// <summary>Submits a command that may create its queue.</summary>
+    private ValueTask<CommandOutcome> SubmitCreatingAsync(Caller caller, CommandType type, byte[] queue, PooledBuffer body)
+    {
+        ShardId shard = ShardOf(caller, queue);
+        return node.SubmitAsync(caller, shard, type, node.WithRemoteUsage(shard, body.Detach(), queue));
     }
 
     /// <summary>Returns the shard of a queue, which the caller must be allowed to use.</summary>

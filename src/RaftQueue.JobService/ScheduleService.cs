@@ -100,7 +100,7 @@ public sealed class ScheduleService(Node node)
         RequireQueues(caller, copies);
         ShardId[] holders = [.. node.Shards.Where((_, i) => copies[i].Found)];
         ShardId holder = holders.Length == 0 || holders.Contains(home) ? home : holders[0];
-        if (holder != home && await CheckRoomAsync(caller, home, queue).ConfigureAwait(false) is { } refused)
+        if (holder != home && await CheckRoomAsync(caller, home, queue, command.Length).ConfigureAwait(false) is { } refused)
             return new([refused]);
 
         // Concurrent requests in cluster version 1 may have left further copies.
@@ -110,7 +110,7 @@ public sealed class ScheduleService(Node node)
         CommandOutcome put = await node.SubmitOwnedAsync(
                 holder,
                 CommandType.PutSchedule,
-                caller.AddTo(CommandEnvelope.WithClaim(command, claim))
+                caller.AddTo(node.WithRemoteUsage(holder, CommandEnvelope.WithClaim(command, claim), queue))
             )
             .ConfigureAwait(false);
         if (holder == home || !IsOk(put))
@@ -124,7 +124,7 @@ public sealed class ScheduleService(Node node)
     }
 
     /// <summary>Returns the outcome of a put for which a shard has no room, or null if it has room.</summary>
-    private async Task<CommandOutcome?> CheckRoomAsync(Caller caller, ShardId shard, byte[] queue)
+    private async Task<CommandOutcome?> CheckRoomAsync(Caller caller, ShardId shard, byte[] queue, int bytes)
     {
         ReadOutcome read = await node.ReadAsync(shard, ReadConsistency.Stale, (queue, caller), static (store, wanted, into) =>
             {
@@ -135,6 +135,8 @@ public sealed class ScheduleService(Node node)
         if (!read.Decided)
             return CommandOutcome.NotApplied(shard, NotAppliedReason.CannotRespond);
         var code = (ResultCode)read.Result.Span[0];
+        if (code == ResultCode.Ok)
+            code = node.CheckQuotas(bytes, queue);
         return code == ResultCode.Ok ? null : CommandOutcome.Applied(shard, read.Index, code, default);
     }
 
@@ -153,7 +155,7 @@ public sealed class ScheduleService(Node node)
         RequireQueues(caller, previous);
         if (
             Array.Exists(previous, static read => read.Found)
-            && await CheckRoomAsync(caller, home, queue).ConfigureAwait(false) is { } refused
+            && await CheckRoomAsync(caller, home, queue, command.Length).ConfigureAwait(false) is { } refused
         )
             return new([refused]);
         CommandOutcome[] deleted = await DeleteAsync(caller, name, others).ConfigureAwait(false);

@@ -58,6 +58,9 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The result code of every attempt to add a job to a dead-letter queue in this shard, in order.</summary>
     public List<ResultCode> MoveCodes { get; } = [];
 
+    /// <summary>For every check of new work against quotas with <c>maxBytes</c>, in order, whether it exceeded one.</summary>
+    public List<bool> ByteQuotaVerdicts { get; } = [];
+
     /// <summary>The encoded results, except for large ones.</summary>
     public PooledBuffer Buffer { get; } = new(64 * 1024, MaxResultBytes);
 
@@ -163,6 +166,7 @@ public sealed class ApplyOutput : IDisposable
         Codes.Clear();
         FireCodes.Clear();
         MoveCodes.Clear();
+        ByteQuotaVerdicts.Clear();
         Buffer.Clear(MaxRetainedBytes);
         Grants.Clear();
         QueueWakes.Clear();

@@ -132,6 +132,8 @@ public static class JobLimits
     /// <summary>The number of leases that a queue's deletion ends immediately. Its purge begins with the others.</summary>
     public const int LeasesEndedByDeletion = 1_000;
 
+    public const int MaxQuotas = 1_000;
+
     /// <summary>The maximum number of secrets of all access tokens.</summary>
     public const int MaxSecrets = 2_000;
 

@@ -63,6 +63,9 @@ public static class ClusterVersions
     /// </summary>
     public const byte FairGroups = 2;
 
+    /// <summary>The version that introduced quotas, and from which queues count their bytes.</summary>
+    public const byte Quotas = 2;
+
     /// <summary>The version from which a lease request can prefetch jobs.</summary>
     public const byte Prefetch = 2;
 

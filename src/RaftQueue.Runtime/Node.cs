@@ -52,6 +52,13 @@ public sealed class Node : IAsyncDisposable
     /// <summary>The access tokens according to the entries that this node has applied.</summary>
     public AccessTokenSet AccessTokens => _shared.AccessTokens;
 
+    /// <summary>Returns a shard's quotas and their usage there, according to the entries that this node has applied.</summary>
+    public QuotaTable QuotasOf(ShardId shard) => _parts.Applies[shard.Value].Store.Quotas;
+
+    /// <summary>Returns whether a queue exists according to the entries that this node has applied.</summary>
+    public bool HasQueue(ReadOnlySpan<byte> queue) =>
+        _parts.Applies[QueueName.ShardOf(queue, Shards.Count).Value].Store.HasQueue(queue);
+
     /// <summary>Returns a shard's cluster version according to the entries that this node has applied.</summary>
     public byte ClusterVersionOf(ShardId shard) => _parts.Applies[shard.Value].Store.ClusterVersion;
 

@@ -69,6 +69,11 @@ internal sealed class Cluster(RetryingRequests requests)
                 "OverLimit",
                 "The maximum number of queues has been reached."
             ),
+            { Code: ResultCode.QueueQuotaExceeded } => new SqsError(403, "OverLimit", "A quota allows no more queues."),
+            { Code: ResultCode.ByteQuotaExceeded } => new SqsError(400, "RequestThrottled", "A quota allows no more bytes.")
+            {
+                RetryAfterMs = 1000,
+            },
             { Code: ResultCode.IdempotencyConflict } => SqsError.Invalid(
                 "This amz-sdk-invocation-id was already used for a different request."
             ),

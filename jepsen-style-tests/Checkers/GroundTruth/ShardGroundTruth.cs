@@ -149,6 +149,7 @@ public sealed class ShardGroundTruth
                 _rootHashes.Add(header.Index.Value, pages.ComputeRootHash());
             RecordFired(store, output);
             Apply(header, entry.Span, output.Codes, output.OperationSteps);
+            CompareQuotas(store);
             CompareReads();
             // If the entry left due work for a later entry, readers can see the partly processed state, so compare the queues
             // with the reference model now.
@@ -212,12 +213,21 @@ public sealed class ShardGroundTruth
         _model.End(operationSteps);
     }
 
+    private void CompareQuotas(JobStore store)
+    {
+        if (_model.ByteQuotaVerdicts.Count > 0)
+            _truth.ReportDifference($"entry {store.AppliedIndex} checked a quota for something that is not new work");
+        if (!_model.Quotas.SequenceEqual(store.Quotas.Rows.Select(row => (row.Quota, row.Local.Queues))))
+            _truth.ReportDifference($"after entry {store.AppliedIndex}, the quotas should be {string.Join(", ", _model.Quotas)}");
+    }
+
     private void RecordFired(JobStore store, ApplyOutput output)
     {
         _model.EndsFull = output.IsStateFull;
         _model.FireCodes.Clear();
         foreach (ResultCode code in output.FireCodes)
             _model.FireCodes.Enqueue(code);
+        output.ByteQuotaVerdicts.ForEach(_model.ByteQuotaVerdicts.Enqueue);
         _model.MoveCodes.Clear();
         foreach (ResultCode code in output.MoveCodes)
             _model.MoveCodes.Enqueue(code);
@@ -240,6 +250,7 @@ public sealed class ShardGroundTruth
                 or CommandType.Tick
                 or CommandType.Checkpoint
                 or CommandType.ScheduleTimes
+                or CommandType.SyncQuotas
                 or CommandType.Delivered;
 
     private void Run(in CommandFrame frame)

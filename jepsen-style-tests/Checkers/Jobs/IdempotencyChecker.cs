@@ -75,8 +75,11 @@ public static class IdempotencyChecker
             bool fresh = !call.Replayed;
             if (fresh && first is not null && !HasKeyExpired(record, shard, first, call))
                 throw new PropertyViolatedException($"P9: key {call.IdempotencyKey} was new to both {call} and {first}");
+            // The worker is promised that repeating a call with a deferred item makes progress, so it is never the outcome.
+            bool isDeferred = call.Rows.Append(call).Any(item => item.Status == LeaseVerbStatus.Deferred);
+            Require.That(fresh || !isDeferred, $"P9: {call} replays an item that a quota deferred");
             if (fresh)
-                first = call;
+                first = isDeferred ? null : call;
             if (first is null || fresh || mayReplayOpen)
                 continue;
             // Do not compare this call's response with that of the first call with the same idempotency key if the key has

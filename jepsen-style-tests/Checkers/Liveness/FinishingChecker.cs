@@ -27,6 +27,8 @@ public static class FinishingChecker
         nameof(ResultCode.QueueFull),
         nameof(ResultCode.TooManyQueues),
         nameof(ResultCode.IdempotencyFull),
+        nameof(ResultCode.QueueQuotaExceeded),
+        nameof(ResultCode.ByteQuotaExceeded),
     ];
 
     public static void Check(RunRecord record)

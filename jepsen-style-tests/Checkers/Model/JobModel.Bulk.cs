@@ -22,6 +22,8 @@ public sealed partial class JobModel
             return Head(ResultCode.QueueNotFound);
         if (OperationsAreFull)
             return Head(ResultCode.OperationsFull);
+        if (to is not null && ExceededQuota([to], anyShard: true) is var (exceeded, _))
+            return Head(exceeded);
         return Accept(key, Rows([ResultText.Accepted(Begin(CommandType.Bulk, action, queue, filter, to).Number)]));
     }
 

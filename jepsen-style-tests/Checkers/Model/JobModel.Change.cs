@@ -32,6 +32,8 @@ public sealed partial class JobModel
             return Head(ResultCode.WrongState);
         if (fields.HasFlag(ChangedFields.Payload) && StateIsFull)
             return Head(ResultCode.StateFull);
+        if (ExceededQuota([job.Queue.Name]) is var (exceeded, _))
+            return Head(exceeded);
 
         Coverage.Add(
             "change of "

@@ -35,6 +35,8 @@ public sealed partial class JobModel
         List<string> missing = Missing(queue, specs);
         if (missing.Count > 0)
             return (ResultCode.JobNotFound, Rows(missing));
+        if (ExceededQuota([name]) is var (exceeded, _))
+            return (exceeded, "");
         queue ??= AddQueue(name);
         _referenced = [.. specs.SelectMany(spec => spec.DependsOn).Where(one => one.Slot == 0).Select(one => one.EarlierJob)];
         Subscribe(specs);
@@ -209,6 +211,8 @@ public sealed partial class JobModel
         bool createsTarget = HasCapacityRules && target is not null && target != name && IsOwn(target) && Queue(target) is null;
         if (createsTarget && _queues.Count + (created ? 2 : 1) > Settings.MaxQueues)
             return Head(ResultCode.TooManyQueues);
+        if (ExceededQuota(createsTarget ? [name, target!] : [name]) is var (exceeded, _))
+            return Head(exceeded);
         ModelQueue queue = Queue(name) ?? AddQueue(name);
         if (createsTarget)
             AddQueue(target!);
@@ -519,6 +523,8 @@ public sealed partial class JobModel
 
     private string Accept((Int128 Key, Int128 Body)? key, string rows, bool isRepeatable = false)
     {
+        if (_hasDeferredItem)
+            key = null;
         if (key is { } given && given.Key != _receiptOnlyKey && (!isRepeatable || _keys.Count < Settings.MaxIdempotencyKeys / 2))
             StoreKey(given.Key, given.Body, rows, null);
         return Head(ResultCode.Ok) + rows;

@@ -90,6 +90,8 @@ public sealed partial class JobModel
         ModelQueue? queue = Queue(letter.Queue);
         if (isFull || (queue is null ? _queues.Count >= Settings.MaxQueues : queue.Unfinished >= queue.Settings.MaxJobs))
             return null;
+        if (ExceededQuota([letter.Queue]) is not null)
+            return null;
         (ModelSchedule? firing, _firing) = (_firing, null);
         queue ??= AddQueue(letter.Queue);
         ModelJob job = CreateCopy(queue, letter.Job);

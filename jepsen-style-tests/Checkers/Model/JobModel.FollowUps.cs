@@ -44,7 +44,7 @@ public sealed partial class JobModel
     /// Checks the follow-up jobs that are to be enqueued when a job finishes. Returns the result code and list position of the
     /// first one that must be rejected, or null if all are accepted.
     /// </summary>
-    private string? Refusal(IReadOnlyList<ModelFollowUp> followUps, ModelJob? succeeding)
+    private (ResultCode Code, int Position)? Refusal(IReadOnlyList<ModelFollowUp> followUps, ModelJob? succeeding)
     {
         for (int i = 0; i < followUps.Count; i++)
         {
@@ -52,21 +52,21 @@ public sealed partial class JobModel
             if (!IsOwn(name))
                 continue;
             if (FirstMissing(job, earlierJobs: 0) is not null)
-                return $"{ResultCode.JobNotFound} {i}";
+                return (ResultCode.JobNotFound, i);
             ModelQueue? queue = Queue(name);
             bool isTaken =
                 job.Key is not null && followUps.Take(i).Any(earlier => earlier.Queue == name && earlier.Job.Key == job.Key);
             if (isTaken && job.OnConflict == ConflictChoice.Reject)
-                return $"{ResultCode.UniqueConflict} {i}";
+                return (ResultCode.UniqueConflict, i);
             if (queue is null && _queues.Count >= Settings.MaxQueues)
-                return $"{ResultCode.TooManyQueues} {i}";
+                return (ResultCode.TooManyQueues, i);
             if (queue is null || job.Key is null || job.OnConflict != ConflictChoice.Reject)
                 continue;
             if (Holder(queue, job.Key) is { } holder && holder != succeeding)
-                return $"{ResultCode.UniqueConflict} {i}";
+                return (ResultCode.UniqueConflict, i);
         }
 
-        return null;
+        return AdmitFollowUps(followUps);
     }
 
     /// <summary>

@@ -132,8 +132,8 @@ public sealed partial class JobModel
                 && Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null) is { } refusal
             )
             {
-                Last.Statuses.Add(LeaseVerbStatus.Refused);
-                rows.Add($"Refused {refusal}");
+                Last.Statuses.Add(refusal.Code.IsQuotaExceeded() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused);
+                rows.Add($"{Last.Statuses[^1]} {refusal.Code} {refusal.Position}");
                 Coverage.Add("follow-up jobs rejected");
                 continue;
             }

@@ -18,6 +18,8 @@ public sealed partial class JobModel
             return Head(ResultCode.QueueNotFound);
         if (created && _queues.Count >= Settings.MaxQueues)
             return Head(ResultCode.TooManyQueues);
+        if (ExceededQuota([name]) is var (exceeded, _))
+            return Head(exceeded);
         ModelQueue queue = Queue(name) ?? AddQueue(name);
         queue.IsPaused = isPause;
         if (isPause)

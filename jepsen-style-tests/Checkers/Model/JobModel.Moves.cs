@@ -42,6 +42,8 @@ public sealed partial class JobModel
             return false;
         if (Settings.Shards == 0 || (IsOwn(to) && Queue(to) is null && _queues.Count >= Settings.MaxQueues))
             return false;
+        if (ExceededQuota([to], anyShard: true) is not null)
+            return false;
         long runAt = job.State == JobState.Dead ? Now : job.RunAt;
         var move = new ModelMove(
             to,

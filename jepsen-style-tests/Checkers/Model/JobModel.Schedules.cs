@@ -40,13 +40,13 @@ public sealed partial class JobModel
             && schedule.Spec.DayMatch == spec.DayMatch;
         if (!created && IsGiven(claim) && !IsOwn(spec.Queue))
             return MoveSchedule(schedule!, spec, sameTimes, claim);
-        if (HasCapacityRules && Queue(spec.Queue) is null)
-        {
-            if (!HasRoomForQueue)
-                return Head(ResultCode.TooManyQueues);
+        bool createsQueue = HasCapacityRules && Queue(spec.Queue) is null;
+        if (createsQueue && !HasRoomForQueue)
+            return Head(ResultCode.TooManyQueues);
+        if (ExceededQuota([spec.Queue]) is var (exceeded, _))
+            return Head(exceeded);
+        if (createsQueue)
             AddQueue(spec.Queue);
-        }
-
         if (created)
             _schedules.Add(name, schedule = new ModelSchedule { Name = name });
         else
@@ -160,7 +160,7 @@ public sealed partial class JobModel
         if (code != ResultCode.Ok)
             (schedule.ErrorAt, schedule.Error) = (Now, code);
         (Last, StateIsFull) = (lastOfCommand, wasFull);
-        if (HasCapacityRules && code is ResultCode.StateFull or ResultCode.TooManyQueues)
+        if (code.IsQuotaExceeded() || (HasCapacityRules && code is ResultCode.StateFull or ResultCode.TooManyQueues))
         {
             schedule.Times.Insert(0, time);
             schedule.IsPostponed = true;
@@ -180,7 +180,8 @@ public sealed partial class JobModel
             if (EndsFull || (Queue(schedule.Spec.Queue) is null && !HasRoomForQueue))
                 continue;
             schedule.IsPostponed = false;
-            UpdateTimer(schedule, schedule.ErrorAt!.Value + RetryPostponedMs);
+            long lateMs = schedule.Error.IsQuotaExceeded() ? schedule.ErrorAt!.Value - schedule.Times[0] : 0;
+            UpdateTimer(schedule, schedule.ErrorAt!.Value + Math.Clamp(lateMs / 16, RetryPostponedMs, 60_000));
         }
     }
 

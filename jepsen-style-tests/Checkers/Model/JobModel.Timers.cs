@@ -42,6 +42,7 @@ public sealed partial class JobModel
     public void EndCommand(CommandType type, ReadOnlySpan<byte> body)
     {
         _caller = null;
+        EndQuotaCommand();
         int wanted = 1 + (body.Length / 32);
         if (type == CommandType.Tick)
         {

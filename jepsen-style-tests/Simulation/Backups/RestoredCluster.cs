@@ -98,6 +98,7 @@ internal sealed class RestoredCluster : IDisposable
         LogIndex[] start = [.. Node.Shards.Select(shard => StoreOf(shard).AppliedIndex)];
         Dictionary<JobId, LogIndex> receipts = WatchReceipts(pending);
         _cluster.RunUntil(() => Node.IsReady, "the restored cluster is ready");
+        QuotaClient.DeleteAll(_cluster);
         LiftLimits();
         AwaitQuiet();
         _cluster.AfterSlice = null;

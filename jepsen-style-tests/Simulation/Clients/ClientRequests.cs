@@ -356,6 +356,8 @@ internal sealed partial class ClientRequests(
         if (operation.IdempotencyKey is not null)
             shared.Remember(new Prepared(operation, type, body));
         Node node = _node.Node!;
+        if (workload.UsesQuotas)
+            body = node.WithRemoteUsage(operation.Shard, body, [.. workload.QueueNames.Select(Encoding.UTF8.GetBytes)]).ToArray();
         var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;
         Task<CommandOutcome> asked = node.SubmitAsync(operation.Shard, type, body, disconnect.Token).AsTask();

@@ -33,6 +33,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>One run in this many has recurring schedules.</summary>
     private const long SchedulesOneIn = 3;
 
+    /// <summary>One run in this many has quotas.</summary>
+    private const long QuotasOneIn = 4;
+
     /// <summary>One run in this many has access tokens.</summary>
     private const long TokensOneIn = 3;
 
@@ -94,6 +97,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>Whether access tokens are created and revoked during the run, and many calls are made with one.</summary>
     public bool UsesTokens { get; init; }
 
+    /// <summary>Whether small quotas are set and deleted during the run.</summary>
+    public bool UsesQuotas { get; init; }
+
     public static IReadOnlyList<string> Schedules { get; } = ["steady", "s1", "s2"];
 
     /// <summary>The queue that receives the jobs of recurring schedules.</summary>
@@ -144,6 +150,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             TakesBackups = CanBackUp(shards, generated.Settings) && streams.Open("backing up").NextBelow(2) == 0,
             // Tokens and audit entries are never removed at the end of a run, so they could keep a small state full.
             UsesTokens = generated.Settings.StateHighWaterPages == 0 && streams.Open("tokens").NextBelow(TokensOneIn) == 0,
+            UsesQuotas = generated.Settings.StateHighWaterPages == 0 && streams.Open("quotas").NextBelow(QuotasOneIn) == 0,
         };
         SplitMix64 random = streams.Open("burst");
         return random.NextBelow(BurstOneIn) == 0 && Burst.HasCapacity(generated.Settings)
@@ -252,7 +259,8 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     public override string ToString() =>
         $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps skipped, "
         + $"{(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}"
-        + $"{(TakesBackups ? "backups, " : "")}{(UsesTokens ? "tokens, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
+        + $"{(TakesBackups ? "backups, " : "")}{(UsesTokens ? "tokens, " : "")}{(UsesQuotas ? "quotas, " : "")}"
+        + $"{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
 
     /// <summary>
     /// Picks the average pause between a client's calls, in ms. One seed in four gets short pauses. In the others, clients make

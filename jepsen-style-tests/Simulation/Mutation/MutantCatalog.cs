@@ -112,6 +112,7 @@ internal static class MutantCatalog
         new(Mutant.StaleHardStateUsed, "P10", 25, Rounds(3, 10, 1_000, HardStateIsCorrupted)),
         new(Mutant.MembershipsOverlap, "P10", 25, Often(Wipe, ChangeMembers, Die)),
         new(Mutant.StepOnOneClock, "P5", 25, Often(JumpWall, Isolate)),
+        new(Mutant.QuotaIgnoresOtherShards, "P6", 20, WithQuotas(Shards(Often(3, 2_000, Die)))),
         new(Mutant.UnboundedRequests, "P11", 25, Rejecting(4, Clients(40, 20, Often(Isolate, Die)))),
         new(Mutant.RevokedTokenGetsEmptyLease, "P19", 20, WithTokens(Often(3, 2_000, Die))),
         .. MutantPages.Caught,

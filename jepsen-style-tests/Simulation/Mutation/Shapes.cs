@@ -166,6 +166,18 @@ internal static class Shapes
             };
         };
 
+    /// <summary>Adds quotas, and so many queues that every shard has one.</summary>
+    public static Func<ulong, RunCase> WithQuotas(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with
+            {
+                Plan = run.Plan with { CorruptsState = false },
+                Workload = run.Workload with { UsesQuotas = true, Queues = 5 },
+            };
+        };
+
     /// <summary>Starts every node on the previous release.</summary>
     public static Func<ulong, RunCase> OnPreviousRelease(Func<ulong, RunCase> shape) =>
         seed =>

@@ -205,6 +205,8 @@ internal sealed partial class SeedRun
                 continue;
             if (enqueue is { End: OperationEnd.Applied, Code: ResultCode.TooManyQueues })
                 return (false, "skipped: too many queues");
+            if (enqueue.End == OperationEnd.Applied && enqueue.Code.IsQuotaExceeded())
+                return (false, "skipped: a quota is exceeded");
             bool isFull = SeedEnd.IsFull(enqueue);
             if (!enqueue.IsOk && !isFull)
                 continue;

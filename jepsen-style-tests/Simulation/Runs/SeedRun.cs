@@ -29,6 +29,7 @@ internal sealed partial class SeedRun : IDisposable
     private readonly SeedEnd _end;
     private readonly BackupClient? _backups;
     private readonly TokenClient? _tokens;
+    private readonly QuotaClient? _quotas;
     private readonly long _startedAt;
     private readonly RandomStreams _streams;
     private bool _clientsContinue;
@@ -87,6 +88,9 @@ internal sealed partial class SeedRun : IDisposable
         // A revocation lists the tokens in one node's state, which could contain a flipped bit.
         if (workload.UsesTokens && !plan.CorruptsState)
             _tokens = new TokenClient(_cluster, streams.Open("token client"), Tally);
+        // A leader passes on the quotas in its own state, which could contain a flipped bit too.
+        if (workload.UsesQuotas && !plan.CorruptsState)
+            _quotas = new QuotaClient(_cluster, streams.Open("quota client"), Tally);
         var shared = new ClientShared(_tokens);
         IReadOnlyList<ClientStep> steps = workload.Steps(plan.DurationMs + (plan.HealsMajorityFirst ? MajorityMs : 0), streams);
         for (int i = 0; i < workload.AllClients; i++)
@@ -251,6 +255,7 @@ internal sealed partial class SeedRun : IDisposable
                 client.Act();
             _backups?.Act();
             _tokens?.Act();
+            _quotas?.Act();
             long next = Math.Min(end, _faults.NextMicroseconds);
             foreach (SimulatedClient client in _clients)
                 next = Math.Min(next, client.NextMicroseconds);
@@ -300,6 +305,7 @@ internal sealed partial class SeedRun : IDisposable
             "cluster time is accurate"
         );
         CompleteUpgrade();
+        _quotas?.Finish();
         _end.HealedMs = _cluster.Clock.WallUnixMs;
         _end.ProbeEveryNode();
         _end.LiftLimits();

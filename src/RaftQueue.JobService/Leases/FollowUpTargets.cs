@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 
@@ -8,6 +9,8 @@ internal sealed class FollowUpTargets
 {
     private readonly List<byte[]> _queues = [];
     private bool _hasDeadJobs;
+
+    public ReadOnlySpan<byte[]> Queues => CollectionsMarshal.AsSpan(_queues);
 
     public List<JobId> Dependencies { get; } = [];
 

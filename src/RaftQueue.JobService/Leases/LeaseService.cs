@@ -152,6 +152,8 @@ public sealed class LeaseService(Node node)
             ReadOnlyMemory<byte> command = batch.FollowUps is { Missing: { Count: > 0 } missing }
                 ? MissingDependencies.ReplaceInFollowUps(batch.Verb, body.Span, missing)
                 : body;
+            if (batch.FollowUps is { } followUps)
+                command = node.WithRemoteUsage(shard, command, followUps.Queues);
             sent.Add(
                 maySubmit
                     ? node.SubmitOwnedAsync(shard, batch.Verb.ToCommand(), command).AsTask()

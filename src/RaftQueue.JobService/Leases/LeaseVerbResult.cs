@@ -4,7 +4,7 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>The result of an ack, nack, extend, release or reschedule for one lease token.</summary>
-/// <param name="Refusal">The error, if the state is <see cref="LeaseVerbState.Invalid"/>.</param>
+/// <param name="Refusal">The error, if the state is <see cref="LeaseVerbState.Invalid"/> or a quota is exceeded.</param>
 /// <param name="ExpiresAtMs">For an extend, when the lease expires.</param>
 /// <param name="RemainingMs">For an extend, the time until the lease expires.</param>
 /// <param name="FollowUps">The ids of the follow-up jobs. See <see cref="Jobs.Views.LeaseVerbRow.FollowUps"/>.</param>

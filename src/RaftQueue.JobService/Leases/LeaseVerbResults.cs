@@ -110,11 +110,17 @@ public sealed class LeaseVerbResults
         }
 
         Invariant.That(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow finished), "a result row of a token command can be read");
-        return finished.Status == LeaseVerbStatus.Refused
-            ? new LeaseVerbResult(LeaseVerbState.Invalid, finished.Refusal, Refused: finished.Refused)
+        return finished.Status is LeaseVerbStatus.Refused or LeaseVerbStatus.Deferred
+            ? new LeaseVerbResult(StateOf(finished.Status), finished.Refusal, Refused: finished.Refused)
             : new LeaseVerbResult(StateOf(finished.Status), FollowUps: finished.FollowUps);
     }
 
     private static LeaseVerbState StateOf(LeaseVerbStatus status) =>
-        status == LeaseVerbStatus.Ok ? LeaseVerbState.Ok : LeaseVerbState.LeaseLost;
+        status switch
+        {
+            LeaseVerbStatus.Ok => LeaseVerbState.Ok,
+            LeaseVerbStatus.Refused => LeaseVerbState.Invalid,
+            LeaseVerbStatus.Deferred => LeaseVerbState.NotApplied,
+            _ => LeaseVerbState.LeaseLost,
+        };
 }

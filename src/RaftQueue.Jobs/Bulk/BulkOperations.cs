@@ -61,6 +61,10 @@ internal sealed class BulkOperations(
             return ResultCode.QueueNotFound;
         if (_operations.IsFull)
             return ResultCode.OperationsFull;
+        // The steps of a move cannot know whether a queue exists in another shard, so its creation is checked here.
+        ResultCode code = command.To.IsEmpty ? ResultCode.Ok : _state.Admission.Check(command.To, 0, _state.IsOwn(command.To));
+        if (code != ResultCode.Ok)
+            return code;
         int states = 0;
         foreach (JobState each in Enum.GetValues<JobState>())
         {

@@ -21,7 +21,8 @@ internal sealed class MovedJobs(
 {
     /// <summary>
     /// Moves a job to queue <paramref name="to"/>. Returns false if the job is already in that queue or on its way to another, if
-    /// it has dependencies or dependents, if the shard count is not known yet, or if the queue cannot be created.
+    /// it has dependencies or dependents, if the shard count is not known yet, if the queue cannot be created, or if the copy
+    /// would exceed a quota.
     /// </summary>
     public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to)
     {
@@ -36,6 +37,8 @@ internal sealed class MovedJobs(
             return false;
         using var content = new PooledBuffer();
         Write(new MessagePackWriter(content), to, queue, slot, job);
+        if (_state.Admission.Check(to, QueueBytes.PerJob + content.Length, _state.IsOwn(to)) != ResultCode.Ok)
+            return false;
         var target = new JobReference { Queue = to };
         lifecycle.Move(queue, slot, ref job, target);
         if (_state.IsOwn(to))

@@ -4,8 +4,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The first field of every client command: <c>[ key?, body?, previous?, caller?, claim? ]</c>, or nil if all are absent. The
-/// idempotency key consists of two 16-byte hashes, one of the caller, path and key, and one of the request body.
+/// The first field of every client command: <c>[ key?, body?, previous?, caller?, claim?, usage? ]</c>, or nil if all are absent.
+/// The idempotency key consists of two 16-byte hashes, one of the caller, path and key, and one of the request body.
 /// </summary>
 public ref struct CommandEnvelope
 {
@@ -31,6 +31,9 @@ public ref struct CommandEnvelope
     /// </summary>
     public NameClaim Claim;
 
+    /// <summary>The encoded <see cref="Commands.RemoteUsage"/>, or empty. A shard without quotas ignores this field.</summary>
+    public ReadOnlySpan<byte> RemoteUsage;
+
     public readonly bool HasKey => !ScopedKey.IsEmpty;
 
     /// <summary>Starts a command body, and writes this envelope as the first of its required fields.</summary>
@@ -42,12 +45,16 @@ public ref struct CommandEnvelope
     }
 
     /// <summary>Returns a copy of a well-formed command body with an encoded <see cref="CommandCaller"/>.</summary>
-    public static byte[] WithCaller(ReadOnlySpan<byte> body, ReadOnlySpan<byte> caller) => With(body, caller, claim: default);
+    public static byte[] WithCaller(ReadOnlySpan<byte> body, ReadOnlySpan<byte> caller) => With(body, new() { Caller = caller });
 
     /// <summary>Returns a copy of a well-formed command body with a claim.</summary>
-    public static byte[] WithClaim(ReadOnlySpan<byte> body, NameClaim claim) => With(body, caller: default, claim);
+    public static byte[] WithClaim(ReadOnlySpan<byte> body, NameClaim claim) => With(body, new() { Claim = claim });
 
-    private static byte[] With(ReadOnlySpan<byte> body, ReadOnlySpan<byte> caller, NameClaim claim)
+    /// <summary>Returns a copy of a well-formed command body with an encoded <see cref="Commands.RemoteUsage"/>.</summary>
+    public static byte[] WithRemoteUsage(ReadOnlySpan<byte> body, ReadOnlySpan<byte> usage) =>
+        With(body, new() { RemoteUsage = usage });
+
+    private static byte[] With(ReadOnlySpan<byte> body, CommandEnvelope added)
     {
         var reader = new MessagePackReader(body);
         bool hasHeader = reader.TryReadRecordHeader(1, out _);
@@ -58,8 +65,9 @@ public ref struct CommandEnvelope
         (
             envelope with
             {
-                Caller = caller.IsEmpty ? envelope.Caller : caller,
-                Claim = claim.IsNone ? envelope.Claim : claim,
+                Caller = added.Caller.IsEmpty ? envelope.Caller : added.Caller,
+                Claim = added.Claim.IsNone ? envelope.Claim : added.Claim,
+                RemoteUsage = added.RemoteUsage.IsEmpty ? envelope.RemoteUsage : added.RemoteUsage,
             }
         ).Write(new MessagePackWriter(head));
         byte[] copy = GC.AllocateUninitializedArray<byte>(head.Length + reader.Remaining);
@@ -81,6 +89,8 @@ public ref struct CommandEnvelope
             writer.WriteRaw(Caller);
         if (record.BeginOptional(!Claim.IsNone))
             writer.WriteUInt64(Claim.Value);
+        if (record.BeginOptional(!RemoteUsage.IsEmpty))
+            writer.WriteRaw(RemoteUsage);
     }
 
     /// <summary>
@@ -122,6 +132,7 @@ public ref struct CommandEnvelope
             && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64OrNil(out envelope.PreviousMessage))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out envelope.Caller))
             && (reader.TryReadAbsent(ref rest) || TryReadClaim(ref reader, out envelope.Claim))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out envelope.RemoteUsage))
             && envelope.BodyHash.Length == envelope.ScopedKey.Length
             && (envelope.HasKey || envelope.PreviousMessage is null)
             && reader.TryEndRecord(rest);

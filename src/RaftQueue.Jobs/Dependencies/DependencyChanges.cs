@@ -34,6 +34,7 @@ internal sealed class DependencyChanges(
         JobState? end = dependents.Track(link, recordSlot, out UnmetDependency previous);
         long slot = link.DependentSlot;
         JobRecord job = _jobs.Load(slot);
+        _state.Bytes.KeepResult(job, record.Result);
         QueueState queue = _queues.At(job.Queue);
         if (!current.TrySettleClaims(queue, slot, ref job))
             return;

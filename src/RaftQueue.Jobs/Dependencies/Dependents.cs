@@ -72,14 +72,24 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     }
 
     /// <summary>Links a job to more dependencies, and returns its new <see cref="StoredDependencies"/>.</summary>
-    /// <param name="dependent">The job.</param>
+    /// <param name="jobSlot">The job's slot.</param>
+    /// <param name="job">The job.</param>
     /// <param name="stored">The dependencies that the job already has.</param>
     /// <param name="ids">The dependencies to add. <see cref="Subscriptions"/> must have begun for those in other shards.</param>
     /// <param name="runsAfterFailure">The job has <c>onDependencyFailure: run</c>.</param>
     /// <param name="end">The state in which the job must end because a new dependency has already failed, if any.</param>
-    public byte[] Link(in JobId dependent, StoredDependencies stored, List<JobId> ids, bool runsAfterFailure, out JobState? end)
+    public byte[] Link(
+        long jobSlot,
+        in JobRecord job,
+        StoredDependencies stored,
+        List<JobId> ids,
+        bool runsAfterFailure,
+        out JobState? end
+    )
     {
         end = null;
+        var dependent = new JobId(job.Sequence, _state.Shard, jobSlot);
+        _state.Bytes.Add(job, ids.Count * QueueBytes.PerDependency);
         var records = new List<long>(ids.Count);
         var untilFinal = new List<(JobId, ulong)>();
         foreach (JobId id in ids)
@@ -101,6 +111,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
 
             var link = DependencyLink.OfJob(slot, dependent.Sequence, dependent.Slot, runsAfterFailure);
             _dependencies.AddDependent(slot, link);
+            _state.Bytes.KeepResult(job, _dependencies[slot].Result);
             _state.Successors.Add(id, dependent);
             JobState? failure = Track(link, slot, out _);
             end ??= failure;

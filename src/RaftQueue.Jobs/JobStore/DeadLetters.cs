@@ -93,8 +93,8 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     }
 
     /// <summary>
-    /// Creates the dead job's copy in the dead-letter queue. Returns false if a queue or storage limit prevents it. The copy does
-    /// not take the job's unique key in that queue, so it is never rejected as a duplicate.
+    /// Creates the dead job's copy in the dead-letter queue. Returns false if a limit or a quota prevents it. The copy does not
+    /// take the job's unique key in that queue, so it is never rejected as a duplicate.
     /// </summary>
     private bool TryDeliver(scoped in DeadLetterCommand letter, out JobReference target)
     {
@@ -104,7 +104,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
             queue is null && _queues.Count >= _state.Settings.MaxQueues ? ResultCode.TooManyQueues
             : _state.IsFull ? ResultCode.StateFull
             : queue is { Settings.MaxJobs: { } maxJobs } && queue.Unfinished >= maxJobs ? ResultCode.QueueFull
-            : ResultCode.Ok;
+            : _state.Admission.Check(letter.Queue, QueueBytes.Estimate(letter.Job, queue) + letter.Log.Length);
         _entry.MixOutcome((ulong)code);
         _entry.Output.MoveCodes.Add(code);
         if (code != ResultCode.Ok)
@@ -117,7 +117,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         JobRecord job = _jobs.Load(slot);
         int district = _jobs.DistrictOf(slot);
         job.Reason = letter.Reason;
-        job.Run = CopyAttempts(letter, district);
+        CopyAttempts(ref job, letter, district);
         RareFields rare = _jobs.Rare(job);
         rare.Origin = letter.Origin;
         rare.DiedIn = letter.DiedIn;
@@ -131,10 +131,10 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     /// Copies the attempt history and the log of a dead job. The attempts' times are capped at the current time, because the
     /// clock of the shard where the job died may be ahead, and the next attempt must not start before the copied ones.
     /// </summary>
-    private BlobRef CopyAttempts(scoped in DeadLetterCommand letter, int district)
+    private void CopyAttempts(ref JobRecord job, scoped in DeadLetterCommand letter, int district)
     {
         if (letter.AttemptCount == 0)
-            return BlobRef.None;
+            return;
         _jobs.Run.Load(BlobRef.None);
         MessagePackReader attempts = letter.Attempts;
         for (int i = 0; i < letter.AttemptCount; i++)
@@ -147,7 +147,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
 
         new JobLogs(_state).Inherit(letter.Log);
         _jobs.Run.Restart();
-        return _jobs.Run.Save(BlobRef.None, district);
+        _jobs.SaveRun(ref job, district);
     }
 
     /// <summary>

@@ -8,7 +8,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>Creates jobs, which includes applying defaults, enforcing unique keys and replacing the holder of a key.</summary>
-internal sealed class Enqueues(
+internal sealed partial class Enqueues(
     ShardState state,
     StateChanges states,
     JobLifecycle lifecycle,
@@ -52,6 +52,8 @@ internal sealed class Enqueues(
             return full;
         if (command.HasDependencies && IsAnyMissing(command))
             return ResultCode.JobNotFound;
+        if (CheckQuotas(queue, command) is not ResultCode.Ok and var exceeded)
+            return exceeded;
 
         queue ??= _queues.Create(command.Queue);
         _queues.MarkDirty(queue);
@@ -334,6 +336,7 @@ internal sealed class Enqueues(
             ProducerSettings = spec.ProducerSettings,
         };
         var id = new JobId(job.Sequence, _state.Shard, slot);
+        _state.Bytes.Add(job, QueueBytes.PerJob);
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
         RareFields rare = RareFields.Of(spec, key) with
         {
@@ -351,7 +354,7 @@ internal sealed class Enqueues(
         {
             bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
             List<JobId> dependencies = dependents.Resolve(spec.DependsOn, _earlier);
-            rare.DependsOn = dependents.Link(id, default, dependencies, runsAfterFailure, out end);
+            rare.DependsOn = dependents.Link(slot, job, default, dependencies, runsAfterFailure, out end);
         }
 
         states.Groups.Assign(queue, spec, ref job, ref rare);
@@ -372,7 +375,7 @@ internal sealed class Enqueues(
         if (end is not { } state)
             return slot;
         if (!spec.Error.IsEmpty)
-            job.Run = RecordImportedError(spec.Error, district);
+            RecordImportedError(ref job, spec.Error, district);
         // This job is enqueued already finished. If a later job in this command depends on it, keep it out of the dead-letter
         // queue, so that the dependency can still be resolved.
         if (_referenced.Contains(_earlier.Count))
@@ -388,13 +391,13 @@ internal sealed class Enqueues(
     /// Stores the error of a job that is imported as dead. The error is recorded as failed attempt number 0, so that it appears
     /// in the history without using up an attempt.
     /// </summary>
-    private BlobRef RecordImportedError(ReadOnlySpan<byte> error, int district)
+    private void RecordImportedError(ref JobRecord job, ReadOnlySpan<byte> error, int district)
     {
         _jobs.Run.Load(BlobRef.None);
         _jobs.Run.Begin(number: 0, worker: default, _entry.Now, leaseKey: 0);
         _jobs.Run.End(AttemptOutcome.Failed, error, _entry.Now);
         _jobs.Run.Restart();
-        return _jobs.Run.Save(BlobRef.None, district);
+        _jobs.SaveRun(ref job, district);
     }
 
     private void TakeKey(QueueState queue, long slot, ref JobRecord job, scoped in JobSpec spec, scoped ref RareFields rare)
@@ -448,7 +451,7 @@ internal sealed class Enqueues(
         if (added is { Count: > 0 })
         {
             var stored = new StoredDependencies(_jobs.Rare(job).DependsOn.ToArray());
-            dependsOn = dependents.Link(new JobId(job.Sequence, _state.Shard, slot), stored, added, runsAfterFailure, out end);
+            dependsOn = dependents.Link(slot, job, stored, added, runsAfterFailure, out end);
         }
 
         long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);

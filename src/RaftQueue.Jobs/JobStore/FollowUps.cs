@@ -15,7 +15,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
 {
     /// <summary>
     /// Checks whether any follow-up would be rejected as an enqueue. A full queue or shard is no reason to reject one, because
-    /// work that has started must be able to finish. Follow-ups for other shards cannot be checked here.
+    /// work that has started must be able to finish. Follow-ups for other shards are checked only against quotas.
     /// </summary>
     /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
     /// <param name="succeeding">The slot of a job whose unique key will be free by then, or 0.</param>
@@ -51,6 +51,25 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
                 return ResultCode.UniqueConflict;
         }
 
+        return _state.Admission.HasQuotas ? AdmitToQuotas(followUps, succeeding, out rejectedIndex) : ResultCode.Ok;
+    }
+
+    /// <summary>Includes the follow-ups for other shards, which cannot be refused when they arrive.</summary>
+    private ResultCode AdmitToQuotas(ReadOnlySpan<byte> followUps, long succeeding, out int rejectedIndex)
+    {
+        rejectedIndex = 0;
+        _state.Admission.Begin();
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); rejectedIndex++)
+        {
+            long bytes = enqueues.GrowthOf(_queues.Find(each.Current.Queue), each.Current.Job, succeeding);
+            ResultCode code = _state.Admission.Add(each.Current.Queue, bytes, _state.IsOwn(each.Current.Queue));
+            if (code == ResultCode.Ok)
+                continue;
+            _state.Admission.HasDeferredItem = true;
+            return code;
+        }
+
+        _state.Admission.Accept();
         return ResultCode.Ok;
     }
 

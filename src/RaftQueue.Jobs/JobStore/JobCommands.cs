@@ -121,6 +121,8 @@ internal sealed class JobCommands(
             return ResultCode.WrongState;
         if (command.Fields.HasFlag(ChangedFields.Payload) && _state.IsFull)
             return ResultCode.StateFull;
+        if (_state.Admission.Check(queue.Name, GrowthOf(job, command)) is not ResultCode.Ok and var exceeded)
+            return exceeded;
 
         JobSpec spec = command.Job;
         using var content = new PooledBuffer();
@@ -138,6 +140,15 @@ internal sealed class JobCommands(
         if (_entry.NeedsResult)
             views.WriteJobResult(command.Slot);
         return ResultCode.Ok;
+    }
+
+    private long GrowthOf(in JobRecord job, scoped in ChangeCommand command)
+    {
+        long bytes = command.Fields.HasFlag(ChangedFields.Payload) ? command.Job.Payload.Length - job.Payload.Length : 0;
+        if (!command.Fields.HasFlag(ChangedFields.Tags))
+            return bytes;
+        int before = JobContent.Find(_jobs.Rare(job).Content, ContentField.Tags).Length;
+        return bytes + JobContent.Find(command.Job.Content, ContentField.Tags).Length - before;
     }
 
     private void ChangeContent(long slot, ref JobRecord job, ChangedFields fields, scoped in JobSpec spec)

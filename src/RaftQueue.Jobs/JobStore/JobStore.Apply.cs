@@ -45,6 +45,7 @@ public sealed partial class JobStore
         _entry.Begin(header.Index, Math.Clamp(header.TimestampMs, LastTimestampMs, JobLimits.MaxTimeMs), output);
         _state.Recent.Advance(_entry.Now);
         _leases.BeginEntry();
+        _state.Bytes.BeginEntry();
         if (Root.HashSeed == 0)
             SeedHashes(entryBytes);
 
@@ -125,6 +126,7 @@ public sealed partial class JobStore
                 or CommandType.Tick
                 or CommandType.Checkpoint
                 or CommandType.ScheduleTimes
+                or CommandType.SyncQuotas
                 or CommandType.Delivered;
         // Duplicate commands are detected by request number. Lease requests are exempt, because they may wait for longer than
         // those numbers are remembered. If a duplicate lease request is granted jobs, the node that proposed it revokes those
@@ -147,6 +149,7 @@ public sealed partial class JobStore
         else
         {
             code = type == CommandType.Lease ? ExecuteLease(frame) : Execute(type, frame.Body);
+            _state.Admission.EndCommand();
             if (numbered)
                 _state.Requests.Mark(frame.Origin, frame.RequestNumber, _entry.Index);
         }
@@ -195,6 +198,7 @@ public sealed partial class JobStore
             CommandType.Tick => ApplyTick(body),
             CommandType.Checkpoint => RequestCheckpoint(),
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
+            CommandType.SyncQuotas => _state.Quotas.Sync(body),
             CommandType.Delivered => _shardMessages.ApplyDelivered(body),
             CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim)
                 ? _state.Claims.Claim(claim)
@@ -209,6 +213,8 @@ public sealed partial class JobStore
     {
         if (_state.Claims.IsSuperseded(envelope.Claim))
             return ResultCode.WrongState;
+        if (!_state.Admission.TryBeginCommand(envelope.RemoteUsage))
+            return ResultCode.InvalidCommand;
         bool isConfirmed = type.IsShardMessage() && !_state.Receipts.TryAdmit(envelope);
         if (type.IsShardMessage() && TryReplayMessage(envelope))
             return ResultCode.Ok;
@@ -250,6 +256,7 @@ public sealed partial class JobStore
             CommandType.MovedSchedule => _recurring.ApplyMoved(body),
             CommandType.DeleteSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule or CommandType.RunSchedule =>
                 _recurring.Apply(type, body),
+            CommandType.PutQuota => _state.Quotas.Put(body),
             CommandType.CreateToken => _state.Tokens.Create(body),
             CommandType.DeleteToken => _state.Tokens.Delete(body),
             CommandType.TokenUsed => _state.Tokens.MarkUsed(body),
@@ -380,6 +387,9 @@ public sealed partial class JobStore
     /// </summary>
     private void StoreResult(in CommandEnvelope envelope, CommandType type)
     {
+        // The worker must repeat an item that a quota has deferred, and a stored result would defer it again.
+        if (_state.Admission.HasDeferredItem)
+            return;
         // Commands that finish jobs are safe to repeat even without an idempotency key, so their keys are stored only while the
         // key table is less than half full.
         if (type.IsRepeatable() && _idempotency.Count >= Settings.MaxIdempotencyKeys / 2)

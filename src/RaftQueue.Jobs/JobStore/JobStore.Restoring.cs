@@ -74,6 +74,7 @@ public sealed partial class JobStore
         _idempotency.SkipTime(_entry.Now - LastTimestampMs);
         Root.IdempotencyClockOffsetMs = _idempotency.ClockOffsetMs;
         ExpireAllLeases();
+        _state.Quotas.ResumeFromBackup();
         // Start a checkpoint now, because no node has one that contains the restored cluster's membership.
         _entry.Output.CheckpointStarted = true;
         // Extend the retention of job outcomes that jobs in other shards are about to depend on. The backup may contain those

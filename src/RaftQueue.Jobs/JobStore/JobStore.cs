@@ -172,6 +172,7 @@ public sealed partial class JobStore : IDisposable
         store._state.Keys.Seed(store.Root.HashSeed);
         store._queues.Open();
         store._state.Schedules.Open();
+        store._state.Quotas.Open();
         store._state.Limits.Open();
         store._state.Tokens.Open();
         store._state.Revocations.Open();

@@ -287,7 +287,7 @@ internal sealed class LeaseVerbs(
         if (!_entry.NeedsResult)
             return true;
         RecordWriter row = writer.WriteRecordHeader(LeaseVerbRow.RequiredFields);
-        writer.WriteInt64((byte)LeaseVerbStatus.Refused);
+        writer.WriteInt64((byte)(code.IsQuotaExceeded() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused));
         row.BeginOptional(isPresent: false); // No follow-up job has an id.
         row.BeginOptional(isPresent: true);
         writer.WriteInt64((byte)code);

@@ -40,6 +40,12 @@ internal sealed class QueueCommands(
         byte[]? missing = MissingDeadLetterQueue(command);
         if (missing is not null && _queues.Count + (created ? 1 : 0) >= _state.Settings.MaxQueues)
             return ResultCode.TooManyQueues;
+        // The settings of an existing queue are never refused, because an operator needs them to get back under a quota.
+        ResultCode code = _state.Admission.Check(command.Queue, created ? merged.Length : 0);
+        if (code == ResultCode.Ok && missing is not null)
+            code = _state.Admission.Add(missing, bytes: 0);
+        if (code != ResultCode.Ok)
+            return code;
 
         queue ??= _queues.Create(command.Queue);
         if (missing is not null)
@@ -60,6 +66,8 @@ internal sealed class QueueCommands(
             return ResultCode.QueueNotFound;
         if (created && _queues.Count >= _state.Settings.MaxQueues)
             return ResultCode.TooManyQueues;
+        if (_state.Admission.Check(command.Queue, bytes: 0) is not ResultCode.Ok and var exceeded)
+            return exceeded;
         queue ??= _queues.Create(command.Queue);
         queue.Record.Paused = type == CommandType.Pause;
         if (queue.Record.Paused)

@@ -52,7 +52,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _jobs.Run.Load(job.Run);
         _jobs.Run.Begin(job.Attempt, worker, _entry.Now, leaseKey);
         _jobs.Run.ExpiresAt = expiresAt;
-        job.Run = _jobs.Run.Save(job.Run);
+        _jobs.SaveRun(ref job);
         _jobs.PushBack(ref queue.Record.Leased, slot, ref job);
         _states.Enter(queue, slot, job);
         limits.TakePermit(queue);
@@ -98,7 +98,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// Saves the run data that <see cref="EndAttempt"/> loaded and modified. <paramref name="district"/> selects the group of
     /// pages in which it is stored (see <c>ShardState.DistrictOf</c>).
     /// </summary>
-    public void SaveRun(ref JobRecord job, int district = 0) => job.Run = _jobs.Run.Save(job.Run, district);
+    public void SaveRun(ref JobRecord job, int district = 0) => _jobs.SaveRun(ref job, district);
 
     /// <summary>
     /// Moves the job to a final state. If <paramref name="runLoaded"/> is true, <see cref="JobTable.Run"/> already holds the
@@ -321,7 +321,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (!job.State.IsFinished())
             job.State = JobState.Cancelled;
         _jobs.SetPayload(ref job, PayloadKind.None, default);
-        _jobs.FreeRun(job.Run);
+        _jobs.FreeRun(job);
         job.Run = default;
         _jobs.Move(slot, ref job, district: 0, isPacked: false);
         _jobs.Save(slot, job);
@@ -335,11 +335,15 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     {
         _state.Dependencies.JobLost(job.Sequence, _entry.Now);
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
+        _state.Bytes.Add(job, -stored.Count * QueueBytes.PerDependency);
         for (int i = 0; i < stored.Count; i++)
+        {
+            _state.Bytes.DropResult(job, _state.Dependencies[stored[i]].Result);
             _state.Dependencies.RemoveDependent(
                 stored[i],
                 DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailure)
             );
+        }
     }
 
     /// <summary>Deletes a job in any state. A leased job is deleted only together with its queue.</summary>

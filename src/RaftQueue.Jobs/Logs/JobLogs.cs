@@ -73,7 +73,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
             return;
         _jobs.FreeBlob(_jobs.Run.Log);
         _jobs.Run.Log = default;
-        job.Run = _jobs.Run.Save(job.Run, district);
+        _jobs.SaveRun(ref job, district);
     }
 
     /// <summary>

@@ -27,10 +27,10 @@ internal sealed partial class RecurringJobs
         if (free <= 0 || QueuePatterns.IsAll(callerQueues) || TokenShares.IsWithinShare(_schedules.Count, 1, free))
             return free > 0;
         long held = 0;
-        for (int i = 0; i < _queues.Count; i++)
+        foreach ((byte[] queue, int count, _) in _schedules.ByQueue)
         {
-            if (QueuePatterns.Match(callerQueues, _queues[i].Name))
-                held += _schedules.CountOf(NamedQueues.HashOf(_queues[i].Name));
+            if (QueuePatterns.Match(callerQueues, queue))
+                held += count;
         }
 
         return TokenShares.IsWithinShare(held, 1, free);

@@ -21,6 +21,14 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
     private const long RetryMs = 1_000;
 
     /// <summary>
+    /// A run that a quota has refused is tried again after its lateness divided by this number, but at least once in
+    /// <see cref="MaxRetryMs"/>. No entry of this shard need mark the moment at which it fits.
+    /// </summary>
+    private const long LatenessPerRetry = 16;
+
+    private const long MaxRetryMs = 60_000;
+
+    /// <summary>
     /// Whether any schedule is running out of precomputed run times, so that the leader must add more
     /// (<see cref="CommandType.ScheduleTimes"/>).
     /// </summary>
@@ -85,6 +93,8 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         ReadOnlySpan<byte> queue = Schedules.QueueOf(command.Spec);
         if (_state.HasCapacityRules && _queues.Find(queue) is null && !_state.HasRoomForQueue)
             return ResultCode.TooManyQueues;
+        if (_state.Admission.Check(queue, GrowthOf(slot, command)) is not ResultCode.Ok and var exceeded)
+            return exceeded;
         if (_state.HasCapacityRules)
             _state.NamedQueues.Create(queue);
         if (created)
@@ -199,7 +209,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         _schedules.RunSkipped(slot, _entry.Now);
         schedule = _schedules.Load(slot);
         (schedule.ErrorAtMs, schedule.Error) = (_entry.Now, code);
-        if (_state.HasCapacityRules && code is ResultCode.StateFull or ResultCode.TooManyQueues)
+        if (code.IsQuotaExceeded() || (_state.HasCapacityRules && code is ResultCode.StateFull or ResultCode.TooManyQueues))
         {
             schedule.AddFirst(time);
             _schedules.SetPostponed(slot, ref schedule, true);
@@ -224,10 +234,26 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
                 break;
             ScheduleRecord schedule = _schedules.Load(slot);
             _schedules.SetPostponed(slot, ref schedule, false);
-            _schedules.Save(slot, ref schedule, notBeforeMs: schedule.ErrorAtMs + RetryMs);
+            _schedules.Save(slot, ref schedule, notBeforeMs: schedule.ErrorAtMs + RetryDelayMs(schedule));
         }
 
         _timers.Flush();
+    }
+
+    private static long RetryDelayMs(in ScheduleRecord schedule) =>
+        schedule.Error.IsQuotaExceeded()
+            ? Math.Clamp((schedule.ErrorAtMs - schedule.Times[0]) / LatenessPerRetry, RetryMs, MaxRetryMs)
+            : RetryMs;
+
+    /// <summary>Returns by how many bytes a put makes its queue grow. The slot is 0 for a new schedule.</summary>
+    private long GrowthOf(long slot, scoped in PutScheduleCommand command)
+    {
+        long bytes = Schedules.BytesOf(command.EncodedSpec.Length);
+        if (slot == 0 || !_state.Admission.HasQuotas)
+            return bytes;
+        ScheduleRecord before = _schedules.Load(slot);
+        bool keepsQueue = _schedules.QueueOf(before).SequenceEqual(Schedules.QueueOf(command.Spec));
+        return keepsQueue ? bytes - Schedules.BytesOf(before.Spec.Length) : bytes;
     }
 
     private void Remove(long slot)

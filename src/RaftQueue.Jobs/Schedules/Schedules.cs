@@ -10,14 +10,14 @@ namespace RaftQueue.Jobs.State;
 /// The recurring schedules of the shard. Their names are also indexed in memory, because there are at most
 /// <see cref="JobLimits.MaxSchedules"/>.
 /// </summary>
-internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Timers timers)
+internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Timers timers, Quotas quotas)
 {
     private readonly RecordSlab _slab = new(pages, PageNumber.Root, header, ScheduleRecord.StoredBytes);
     private readonly SortedSet<(byte[] Name, long Slot)> _sorted = new(
         Comparer<(byte[] Name, long)>.Create((one, other) => one.Name.AsSpan().SequenceCompareTo(other.Name))
     );
     private readonly SortedSet<long> _needingTimes = [];
-    private readonly Dictionary<long, int> _countByQueue = []; // by NamedQueues.HashOf
+    private readonly Dictionary<long, (byte[] Queue, int Count, long Bytes)> _byQueue = []; // by NamedQueues.HashOf
 
     // These two serve only monitoring. They must not affect the replicated state, because a restart forgets skipped runs.
     private readonly SlotTimes _withoutTimer = new();
@@ -26,6 +26,12 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     public int Count => _sorted.Count;
 
     public PostponedSchedules Postponed { get; } = new();
+
+    /// <summary>The number and size of the schedules, by the name of their queue, which need not exist. Unordered.</summary>
+    public IEnumerable<(byte[] Queue, int Count, long Bytes)> ByQueue => _byQueue.Values;
+
+    /// <summary>Returns what a schedule whose spec has this length counts toward its queue's quotas.</summary>
+    public static long BytesOf(int specLength) => ScheduleRecord.StoredBytes + specLength;
 
     /// <summary>The slots of the schedules that are running low on precomputed fire times.</summary>
     public IReadOnlyCollection<long> NeedingTimes => _needingTimes;
@@ -58,10 +64,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     }
 
     /// <summary>Returns whether any schedule has the queue with this <see cref="NamedQueues.HashOf"/>.</summary>
-    public bool NamesQueue(long queueHash) => _countByQueue.ContainsKey(queueHash);
-
-    /// <summary>Counts the schedules of the queue with this <see cref="NamedQueues.HashOf"/>.</summary>
-    public int CountOf(long queueHash) => _countByQueue.GetValueOrDefault(queueHash);
+    public bool NamesQueue(long queueHash) => _byQueue.ContainsKey(queueHash);
 
     /// <summary>Returns the name of the queue in which a schedule creates its jobs.</summary>
     public ReadOnlySpan<byte> QueueOf(scoped in ScheduleRecord schedule)
@@ -202,11 +205,21 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
     private long QueueHashOf(in ScheduleRecord schedule) =>
         schedule.QueueHash != 0 ? schedule.QueueHash : NamedQueues.HashOf(QueueOf(schedule));
 
-    private void CountForQueue(in ScheduleRecord schedule, int delta)
+    private void CountForQueue(in ScheduleRecord schedule, int sign)
     {
-        long queue = QueueHashOf(schedule);
-        if ((CollectionsMarshal.GetValueRefOrAddDefault(_countByQueue, queue, out _) += delta) == 0)
-            _countByQueue.Remove(queue);
+        long hash = QueueHashOf(schedule);
+        long bytes = sign * BytesOf(schedule.Spec.Length);
+        ref (byte[] Queue, int Count, long Bytes) sum = ref CollectionsMarshal.GetValueRefOrAddDefault(
+            _byQueue,
+            hash,
+            out bool exists
+        );
+        if (!exists)
+            sum.Queue = QueueOf(schedule).ToArray();
+        quotas.Count(sum.Queue, new QuotaUsage(0, bytes));
+        sum.Bytes += bytes;
+        if ((sum.Count += sign) == 0)
+            _byQueue.Remove(hash);
     }
 
     private void SetTimer(long slot, ref ScheduleRecord schedule, long time)

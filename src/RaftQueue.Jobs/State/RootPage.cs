@@ -34,6 +34,8 @@ internal struct RootPage
     public const int AuditHeader = 2432;
     public const int SuccessorsHeader = 2560;
     public const int NamedQueuesHeader = 2624;
+    public const int QuotasHeader = 2688;
+    public const int KeptResultsHeader = 2752;
 
     private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
     private const int SettingsField = 128;
@@ -83,6 +85,12 @@ internal struct RootPage
     /// The version whose rules apply to this state. Every release reads it here before anything else, so it must never move.
     /// </summary>
     public byte ClusterVersion;
+
+    /// <summary>
+    /// The sequence from which jobs count toward <see cref="QueueRecord.JobBytes"/>, or 0 in cluster version 1. Counting the jobs
+    /// that existed at the upgrade would mean reading all of them.
+    /// </summary>
+    public ulong FirstCountedSequence;
 
     public static RootPage Create(PageStore pages, ShardId shard)
     {

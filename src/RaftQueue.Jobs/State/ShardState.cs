@@ -19,12 +19,16 @@ internal sealed class ShardState
         _root = root;
         var blobs = new BlobStore(pages, PageNumber.Root, RootPage.BlobsHeader);
         Timers = new Timers(new OrderedTree(pages, PageNumber.Root, RootPage.TimersHeader));
+        Quotas = new Quotas(this, RootPage.QuotasHeader, blobs);
+        Admission = new QuotaAdmission(this);
+        Bytes = new QueueBytes(this, new OrderedTree(pages, PageNumber.Root, RootPage.KeptResultsHeader));
         Jobs = new JobTable(
             pages,
             PageNumber.Root,
             RootPage.JobsHeader,
             new BlobStore(pages, PageNumber.Root, RootPage.JobBlobsHeader),
-            () => IsLarge
+            () => IsLarge,
+            Bytes
         );
         Jobs.Run.MergesReleases = () => HasJobLogs;
         Keys = new UniqueKeys(new HashIndex(pages, PageNumber.Root, RootPage.UniqueKeysHeader), Jobs);
@@ -38,11 +42,12 @@ internal sealed class ShardState
         Queues = new QueueTable(
             pages,
             new RecordSlab(pages, PageNumber.Root, RootPage.QueuesHeader, QueueTable.DirectoryRecordSize),
-            blobs
+            blobs,
+            Quotas
         );
         Requests = new RequestWindows(pages, new PageNumber(root.RequestsPage));
         Operations = new Operations(this, RootPage.OperationsHeader);
-        Schedules = new Schedules(pages, RootPage.SchedulesHeader, blobs, Timers);
+        Schedules = new Schedules(pages, RootPage.SchedulesHeader, blobs, Timers, Quotas);
         NamedQueues = new NamedQueues(this, new OrderedTree(pages, PageNumber.Root, RootPage.NamedQueuesHeader));
         Queues.Created = name => Schedules.Postponed.QueueCreated(NamedQueues.HashOf(name));
         Messages = new Messages(pages, RootPage.MessagesHeader, blobs, Timers);
@@ -98,6 +103,12 @@ internal sealed class ShardState
     public LimitSettings Limits { get; }
 
     public LimitUses LimitUses { get; }
+
+    public Quotas Quotas { get; }
+
+    public QuotaAdmission Admission { get; }
+
+    public QueueBytes Bytes { get; }
 
     public AccessTokens Tokens { get; }
 

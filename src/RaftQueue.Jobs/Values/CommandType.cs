@@ -110,4 +110,10 @@ public enum CommandType : ushort
 
     /// <summary>Repeats a change to a named limit that another shard has accepted. It is sent by that shard's leader.</summary>
     LimitChanged = 89,
+
+    /// <summary>Sets or deletes a quota in the first shard.</summary>
+    PutQuota = 90,
+
+    /// <summary>Gives a shard the current quotas and their usage in the other shards.</summary>
+    SyncQuotas = 91,
 }

@@ -15,6 +15,7 @@ public static class CommandTypes
             >= 80 and <= 84 => clusterVersion >= ClusterVersions.AccessTokens,
             85 => clusterVersion >= ClusterVersions.Capacity,
             >= 87 and <= 89 => clusterVersion >= ClusterVersions.NameClaims,
+            90 or 91 => clusterVersion >= ClusterVersions.Quotas,
             _ => false,
         };
 
@@ -55,6 +56,8 @@ public static class CommandTypes
                 or CommandType.Pause
                 or CommandType.Resume
                 or CommandType.PutLimit
+                or CommandType.PutQuota
+                or CommandType.SyncQuotas
                 or CommandType.StopMove
                 or CommandType.CreateToken;
 

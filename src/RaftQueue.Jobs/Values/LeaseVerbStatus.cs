@@ -11,4 +11,10 @@ public enum LeaseVerbStatus : byte
     /// effect, and the lease is unchanged.
     /// </summary>
     Refused = 2,
+
+    /// <summary>
+    /// Like <see cref="Refused"/>, but only until a quota has room. The command's idempotency key is not stored, so that the
+    /// worker can repeat the call.
+    /// </summary>
+    Deferred = 3,
 }

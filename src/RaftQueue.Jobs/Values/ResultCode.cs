@@ -49,6 +49,16 @@ public enum ResultCode : byte
     /// <summary>The maximum number of named limits has been reached.</summary>
     LimitsFull = 23,
 
+    /// <summary>The command would create more queues than a quota's <c>maxQueues</c> allows.</summary>
+    QueueQuotaExceeded = 24,
+
+    /// <summary>The command would store more than a quota's <c>maxBytes</c> allows.</summary>
+    ByteQuotaExceeded = 25,
+    QuotaNotFound = 26,
+
+    /// <summary>The maximum number of quotas has been reached.</summary>
+    QuotasFull = 27,
+
     /// <summary>
     /// A backup has paused the exchange of messages with other shards. The sending node retries, so clients never see this code.
     /// </summary>

@@ -34,6 +34,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
 
     private readonly ScheduleDuty _schedules = new(replica, node);
     private readonly OutboxDuty _outbox = new(replica);
+    private readonly QuotaDuty _quotas = new(replica);
     private LogIndex _tickIndex;
     private LogIndex _settingsIndex;
     private LogIndex _checkpointIndex;
@@ -51,6 +52,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         _tickIndex = _settingsIndex = _checkpointIndex = LogIndex.Zero;
         _schedules.TermStarted();
         _outbox.TermStarted();
+        _quotas.TermStarted();
         _yieldAt = nowMicroseconds + BalanceMicroseconds;
         _handOverAt = nowMicroseconds + _handOverPause;
     }
@@ -80,6 +82,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         replica.Upgrades.Run(nowMicroseconds);
         _schedules.Run(nowMicroseconds);
         _outbox.Run(nowMicroseconds);
+        _quotas.Run(nowMicroseconds);
         if (link.Applied.SettingsDiffer && _settingsIndex <= link.AppliedIndex)
         {
             _settingsIndex = replica.Raft.LastIndex.Next;

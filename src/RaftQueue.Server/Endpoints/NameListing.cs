@@ -83,7 +83,7 @@ internal sealed class NameListing(
         byte[] buffer = new byte[Base64Url.GetMaxDecodedLength(text.Length)];
         // Use the overload that returns a status, because TryDecodeFromChars throws on invalid base64url.
         OperationStatus status = Base64Url.DecodeFromChars(text, buffer, out _, out int length);
-        if (status == OperationStatus.Done && LimitName.IsValidSettingName(buffer.AsSpan(0, length)))
+        if (status == OperationStatus.Done && QueuePatterns.IsValidPattern(buffer.AsSpan(0, length)))
             return buffer[..length];
         query.Errors.AddAt("?cursor", "Is not a valid cursor for this listing.");
         return [];

@@ -86,6 +86,7 @@ internal static class WebHosting
         OperationEndpoints.Map(app, server);
         ScheduleEndpoints.Map(app, server);
         LimitEndpoints.Map(app, server);
+        QuotaEndpoints.Map(app, server);
         ClusterEndpoints.Map(app, server);
         BackupEndpoints.Map(app, server);
         ClusterChangeEndpoints.Map(app, server);

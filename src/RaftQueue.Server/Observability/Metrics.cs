@@ -46,6 +46,8 @@ internal static class Metrics
     {
         if (instrument == QueueMetrics.Jobs)
             return QueueMetrics.MaxNames * JobStates.Count;
+        if (StartsWithAny("raftqueue.quota."))
+            return QuotaMetrics.MaxSeries;
         if (StartsWithAny("raftqueue.queue.", "raftqueue.job.", "http.server.request."))
             return QueueMetrics.MaxNames;
         // These have one series per shard, loop, bound or generation of the garbage collector. Others are labeled by error type.

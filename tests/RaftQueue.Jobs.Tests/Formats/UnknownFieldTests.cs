@@ -89,7 +89,7 @@ public sealed class UnknownFieldTests
     [Fact]
     public void AnEnvelopeWithoutAKeyCanHaveAField()
     {
-        byte[] envelope = UnknownFields.Pack(null, null, null, null, null, UnknownFields.Value);
+        byte[] envelope = UnknownFields.Pack(null, null, null, null, null, null, UnknownFields.Value);
         Assert.True(QueueCommand.TryRead(UnknownFields.Pack(envelope, "q"), out QueueCommand command));
         Assert.False(command.Envelope.HasKey);
         Assert.Equal("q"u8, command.Queue);

@@ -1,3 +1,4 @@
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
 using RaftQueue.Primitives;
@@ -28,5 +29,22 @@ internal sealed partial class ClusterWorkload
         }
 
         cluster.Run(queue, CommandType.DeleteSchedule, Bodies.Schedule("postponed"));
+    }
+
+    /// <summary>Fills a quota of both shards, which remains in the checkpoints.</summary>
+    private void ExhaustQuotas()
+    {
+        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.Quotas)
+            return;
+        cluster.Run(0, CommandType.PutQuota, QuotaBodies.Put("bounded*", maxQueues: 2, maxBytes: 1_000));
+        foreach (int shard in new[] { 1, 0 })
+        {
+            QuotaTable[] tables = [cluster.StoreOf(0).Quotas, cluster.StoreOf(1).Quotas];
+            cluster.Run(shard, CommandType.SyncQuotas, SyncQuotasCommand.For(new ShardId((ushort)shard), tables).Encode());
+            foreach (
+                string queue in new[] { QueueOf(shard, "bounded"), QueueOf(shard, "bounded"), QueueOf(shard, "bounded-too") }
+            )
+                cluster.Run(queue, CommandType.Enqueue, Bodies.Enqueue(queue, true, [new() { Payload = new string('1', 300) }]));
+        }
     }
 }

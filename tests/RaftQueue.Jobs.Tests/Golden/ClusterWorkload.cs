@@ -50,6 +50,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.ShareResults();
         workload.TakeTurns();
         workload.ExhaustCapacity();
+        workload.ExhaustQuotas();
         workload.UseAccessTokens();
         workload.RunAround(trafficSteps: 700, () =>
         {

@@ -71,6 +71,7 @@ internal static class CommandExamples
                 .Concat(version >= ClusterVersions.NameClaims ? OfClaims() : [])
                 .Concat(version >= ClusterVersions.LastingSubscriptions ? OfSubscriptions() : [])
                 .Concat(version >= ClusterVersions.FairGroups ? OfUnorderedGroups() : [])
+                .Concat(version >= ClusterVersions.Quotas ? OfQuotas() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
         ];
@@ -142,6 +143,21 @@ internal static class CommandExamples
         [
             (CommandType.ClaimName, [NameBodies.Claim(NameClaim.Of(NameClaim.BucketOf("name"u8), 2))]),
             (CommandType.DeleteSchedule, [CommandEnvelope.WithClaim(Bodies.Schedule("name"), NameClaim.Of(1, 2))]),
+        ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfQuotas() =>
+        [
+            (CommandType.PutQuota, [QuotaBodies.Put("q"), QuotaBodies.Put("q*", maxQueues: 1, maxBytes: 2)]),
+            (CommandType.SyncQuotas, [QuotaBodies.Sync(1, (new Quota("q*", 2, null), new QuotaUsage(3, 4)))]),
+            (
+                CommandType.Pause,
+                [
+                    QuotaBodies.WithUsage(
+                        Bodies.Operation("q"),
+                        new() { ByPattern = { ["q*"] = new(1, 2) }, MissingQueues = { "r" } }
+                    ),
+                ]
+            ),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfOtherResources() =>

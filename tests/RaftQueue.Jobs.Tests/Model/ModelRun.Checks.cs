@@ -45,6 +45,7 @@ public sealed partial class ModelRun
             Assert.Equal(_model.Operation(id.Number)?.ToString(), _local.Operation(id));
         Assert.Equal(_model.Schedules.Select(schedule => schedule.ToString()), _local.Schedules());
         CompareAccess();
+        CompareQuotas();
         CompareNextDue();
         AssertSamePages(_local, _follower);
     }
@@ -86,6 +87,7 @@ public sealed partial class ModelRun
         BulkChecker.CheckOrderAndPace(_model.AllOperations, queueCount: QueueNames.Length);
         Assert.Equal(long.MaxValue, _local.Store.NextDueMs);
         Assert.Equal(0, _local.Store.JobCount);
+        Assert.All(_local.Store.Quotas.Rows, row => Assert.Equal(0, row.Local.Bytes));
         using var fresh = new Replica();
         var commands = _model
             .Queues.Select(
@@ -109,8 +111,10 @@ public sealed partial class ModelRun
         long audit = _model.AuditEntries.Any() ? 4 : 0;
         // The latest claim on each bucket of names is permanent.
         long claims = _model.HasNameClaims ? 1 : 0;
+        // The quotas and their version need two pages each for their record and their blob.
+        long quotas = _model.QuotaVersion > 0 ? 4 : 0;
         Assert.True(
-            _local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts + audit + claims,
+            _local.Pages.AllocatedPages <= fresh.Pages.AllocatedPages + marked + receipts + audit + claims + quotas,
             "pages were leaked"
         );
     }

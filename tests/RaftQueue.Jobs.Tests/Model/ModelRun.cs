@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
@@ -17,7 +18,7 @@ namespace RaftQueue.Jobs.Tests.Model;
 public sealed partial class ModelRun : IDisposable
 {
     /// <summary>The highest <see cref="RawStep.Verb"/> that selects an action of its own.</summary>
-    public const int MaxVerb = 29;
+    public const int MaxVerb = 30;
 
     private static readonly string[] QueueNames = ["a", "b", "c", "d"];
     private static readonly ReplicatedSettings Settings = new()
@@ -83,6 +84,9 @@ public sealed partial class ModelRun : IDisposable
         {
             run._hasLimits = steps.Count > 0 && steps[0].Seed % 2 == 0;
             run._hasCallers = steps.Count > 0 && steps[0].Seed % 3 == 0;
+            run._hasQuotas = steps.Count > 0 && steps[0].Seed % 5 < 2;
+            if (run.HasQuotas)
+                run.PutQuota(new Quota("*", MaxQueues: null, MaxBytes: 4_000));
             if (steps.Count > 0 && steps[0].Seed % 8 == 0)
                 run.EnqueueBacklog();
             foreach (RawStep step in steps)
@@ -139,12 +143,14 @@ public sealed partial class ModelRun : IDisposable
             27 => ReceiveFromOtherShard,
             28 when _hasLimits => PutLimit,
             29 when HasCallers => ManageAccess,
+            30 when HasQuotas => ManageQuotas,
             _ => choices =>
                 Add(CommandType.Tick, Bodies.Tick(1 + choices.Below(400)), () => ResultText.Head(ResultCode.Ok, false, _index)),
         };
         _caller = HasCallers ? AnyCaller(new Choices(~step.Seed)) : null;
+        _remoteUsage = HasQuotas ? AnyRemoteUsage(new Choices(step.Seed / 2)) : null;
         run(new Choices(step.Seed));
-        _caller = null;
+        (_caller, _remoteUsage) = (null, null);
     }
 
     /// <summary>Enqueues enough long-delayed jobs into one queue that operations on it span many entries.</summary>
@@ -501,6 +507,7 @@ public sealed partial class ModelRun : IDisposable
                 is CommandType.Lease
                     or CommandType.Tick
                     or CommandType.ScheduleTimes
+                    or CommandType.SyncQuotas
                     or CommandType.Delivered
         )
             return;
@@ -509,10 +516,20 @@ public sealed partial class ModelRun : IDisposable
 
     private void Add(CommandType type, byte[] body, Func<string> expected, bool single = false)
     {
-        bool isOfLeader = type is CommandType.Tick or CommandType.ScheduleTimes or CommandType.Delivered || type.IsShardMessage();
+        bool isOfLeader =
+            type is CommandType.Tick or CommandType.ScheduleTimes or CommandType.SyncQuotas or CommandType.Delivered
+            || type.IsShardMessage();
         PlainCaller? caller = isOfLeader ? null : _caller;
+        RemoteUsage? usage = isOfLeader || type == CommandType.ClaimName ? null : _remoteUsage;
+        body = usage is null ? body : QuotaBodies.WithUsage(body, usage);
         var command = new Command(type, Replica.Local, ++_number, caller?.AddTo(body) ?? body);
-        _pending.Add((command, () => _model.Authenticate(caller) ?? expected(), single));
+        _pending.Add((command, Expected, single));
+
+        string Expected()
+        {
+            _model.RemoteUsage = usage;
+            return _model.Authenticate(caller) ?? expected();
+        }
     }
 
     private void Flush()
@@ -534,6 +551,7 @@ public sealed partial class ModelRun : IDisposable
             _ids[id.Sequence] = id;
         foreach (ResultCode code in _local.Output.FireCodes)
             _model.FireCodes.Enqueue(code);
+        _local.Output.ByteQuotaVerdicts.ForEach(_model.ByteQuotaVerdicts.Enqueue);
         _model.EndsFull = _local.Output.IsStateFull;
         _model.Index = _index;
         _model.RaiseClusterVersion(_local.Store.ClusterVersion);

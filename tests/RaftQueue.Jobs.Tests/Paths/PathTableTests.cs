@@ -9,12 +9,15 @@ public sealed class PathTableTests
     /// Returns one test case per cell of the table in docs/consistency.md: its row (an operation such as a retry), its column (a
     /// job property) and the first word of its text.
     /// </summary>
-    public static TheoryData<string, string, string> Cells()
+    public static TheoryData<string, string, string> Cells() => CellsOf("| path |");
+
+    /// <summary>Returns the cells of the table whose first line starts with <paramref name="header"/>.</summary>
+    internal static TheoryData<string, string, string> CellsOf(string header)
     {
         string[][] rows =
         [
             .. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "consistency.md"))
-                .SkipWhile(line => !line.StartsWith("| path |", StringComparison.Ordinal))
+                .SkipWhile(line => !line.StartsWith(header, StringComparison.Ordinal))
                 .TakeWhile(line => line.StartsWith('|'))
                 .Select(line => line.Split('|', StringSplitOptions.TrimEntries)[1..^1]),
         ];

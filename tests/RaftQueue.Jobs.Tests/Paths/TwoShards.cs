@@ -1,5 +1,6 @@
 using System.Text;
 using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
 
@@ -46,6 +47,20 @@ internal sealed class TwoShards : IDisposable
     public JobDetails Read(JobId id) => _shards[id.Shard.Value].Replica.Snapshot(id)!;
 
     public bool Exists(string queue) => ShardOf(queue).Replica.Queue(queue) is not null;
+
+    /// <summary>Sets or deletes a quota, and passes it on as a node does.</summary>
+    public void PutQuota(string pattern, long? maxQueues = null, long? maxBytes = null)
+    {
+        Apply(_shards[0], CommandType.PutQuota, QuotaBodies.Put(pattern, maxQueues, maxBytes));
+        Settle();
+    }
+
+    /// <summary>Returns a quota's usage in both shards, after comparing it with a recount.</summary>
+    public QuotaUsage UsageOf(string pattern)
+    {
+        Array.ForEach(_shards, shard => Capacity.ByteRecount.Check(shard.Replica));
+        return QuotaTable.Sum(_shards.Select(shard => shard.Store.Quotas), pattern);
+    }
 
     public void Upgrade()
     {
@@ -107,6 +122,13 @@ internal sealed class TwoShards : IDisposable
                 Assert.StartsWith("Ok", Apply(target, message.Type, message.Body), StringComparison.Ordinal);
                 Apply(busy, CommandType.Delivered, Bodies.Delivered(message.From, target.Ids is [var copy] ? copy : null));
             }
+        }
+
+        foreach (Shard shard in _shards.Reverse())
+        {
+            SyncQuotasCommand sync = SyncQuotasCommand.For(shard.Store.Shard, [.. _shards.Select(each => each.Store.Quotas)]);
+            if (sync.IsNeededBy(shard.Store.Quotas))
+                Apply(shard, CommandType.SyncQuotas, sync.Encode());
         }
     }
 }

@@ -31,6 +31,7 @@ internal sealed class MatrixResources(SecuredCluster cluster, ApiClient producer
         {
             "$schedule" => (await Admin.OkAsync($"PUT /v1/schedules/{name}", Schedule))["name"],
             "$limit" => (await Admin.OkAsync($"PUT /v1/limits/{name}", Limit))["name"],
+            "$quota" => (await Admin.OkAsync($"PUT /v1/quotas/{name}", """{"maxQueues":2}"""))["pattern"],
             "$token" => (await Admin.OkAsync("POST /v1/tokens", ApiClient.TokenBody(name, "read")))["name"],
             "$finishedTask" => await FinishTaskAsync(),
             _ => await CreateFromJobAsync(kind, name),

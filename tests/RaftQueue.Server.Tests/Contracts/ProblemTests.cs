@@ -19,7 +19,7 @@ public sealed class ProblemTests
             412 version_mismatch
             413 payload_too_large
             415 unsupported_media_type
-            429 queue_full too_many_operations too_many_queues too_many_schedules
+            429 queue_full quota_exceeded too_many_operations too_many_queues too_many_schedules
             500 internal
             501 not_implemented
             503 no_leader overloaded removed

@@ -20,6 +20,7 @@ internal static class CommandText
             (model.Authenticate(AccessText.CallerOf(type, frame.Body)) ?? AccessText.Run(model, type, frame.Body)) is { } response
         )
             return response;
+        model.RemoteUsage = RemoteUsageOf(type, frame.Body);
         if (
             type is CommandType.PutLimit or CommandType.PutSchedule or CommandType.DeleteSchedule
             && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope claimed)
@@ -37,6 +38,16 @@ internal static class CommandText
         return model.ReplayMessage(key, key - (ulong)key + previous) ?? model.KeepReceipt(key, Execute(model, frame));
     }
 
+    private static RemoteUsage? RemoteUsageOf(CommandType type, ReadOnlySpan<byte> body) =>
+        !ShardGroundTruth.IsInternalCommand(type) && CommandEnvelope.TryRead(body, out CommandEnvelope envelope)
+            ? RemoteUsage.Read(envelope.RemoteUsage)
+            : null;
+
+    private static string OnQuotas(JobModel model, CommandType type, ReadOnlySpan<byte> body) =>
+        type == CommandType.PutQuota
+            ? model.PutQuota(PutQuotaCommand.Read(body)!)
+            : model.SyncQuotas(SyncQuotasCommand.Read(body)!);
+
     private static string Execute(JobModel model, in CommandFrame frame)
     {
         var type = (CommandType)frame.Type;
@@ -45,6 +56,8 @@ internal static class CommandText
             case CommandType.PauseDelivery:
                 Require.Readable(PauseDeliveryCommand.TryRead(frame.Body, out PauseDeliveryCommand delivery));
                 return model.PauseDelivery(delivery.Holder, delivery.DurationMs);
+            case CommandType.PutQuota or CommandType.SyncQuotas:
+                return OnQuotas(model, type, frame.Body);
             case CommandType.Tick or CommandType.Checkpoint:
                 return ResultText.Head(ResultCode.Ok, false, model.Index);
             case CommandType.Settings:

@@ -60,10 +60,10 @@ public static class ResultText
         {
             rows.Add(Secret(ref body));
         }
-        else if (type == CommandType.PutLimit)
+        else if (type is CommandType.PutLimit or CommandType.PutQuota)
         {
             Require.Readable(body.TryReadRecordHeader(2, out rest));
-            rows.Add(Limit(ref body));
+            rows.Add(type == CommandType.PutLimit ? Limit(ref body) : QuotaAfterPut(ref body));
         }
         else if (type is CommandType.PutSchedule or CommandType.PauseSchedule or CommandType.ResumeSchedule)
         {
@@ -79,6 +79,12 @@ public static class ResultText
 
         Require.Readable(body.TryEndRecord(rest) && body.IsAtEnd);
         return head + string.Concat(rows.Select(row => "\n  " + row));
+    }
+
+    private static string QuotaAfterPut(ref MessagePackReader body)
+    {
+        Require.Readable(body.TryReadBool(out bool created));
+        return $"{created} {Quota.Read(ref body)}";
     }
 
     public static string Head(ResultCode code, bool replayed, long index) => $"{code}{(replayed ? " replayed" : "")} at {index}";
@@ -193,7 +199,7 @@ public static class ResultText
 
     private static string Token(LeaseVerbRow token, List<JobId>? ids)
     {
-        if (token.Status == LeaseVerbStatus.Refused)
+        if (token.Status is LeaseVerbStatus.Refused or LeaseVerbStatus.Deferred)
             return $"{token.Status} {token.Refusal} {token.Refused}";
         if (token.FollowUps is null)
             return token.Status.ToString();

@@ -19,6 +19,7 @@ internal sealed class JobTable : IDisposable
 
     private readonly JobLocations _locations;
     private readonly Func<bool> _isLarge; // Whether the state is so large that changes of locations are buffered.
+    private readonly QueueBytes _bytes;
     private readonly ScratchBuffer _rare = new();
     private readonly ScratchBuffer _limits = new();
     private readonly ScratchBuffer _filteredRare = new();
@@ -26,12 +27,13 @@ internal sealed class JobTable : IDisposable
     private readonly PooledBuffer _rareOut = new();
     private long _recordAccesses;
 
-    public JobTable(PageStore pages, PageNumber root, int locationsHeader, BlobStore blobs, Func<bool> isLarge)
+    public JobTable(PageStore pages, PageNumber root, int locationsHeader, BlobStore blobs, Func<bool> isLarge, QueueBytes bytes)
     {
         Invariant.That(BitConverter.IsLittleEndian, "the platform is little endian, like the records in pages");
         Invariant.That(Unsafe.SizeOf<JobRecord>() == JobRecord.RecordSize, "JobRecord has its declared size");
         _locations = new JobLocations(pages, root, locationsHeader);
         _isLarge = isLarge;
+        _bytes = bytes;
         Blobs = blobs;
         Run = new RunData(blobs);
         _filteredRun = new RunData(blobs);
@@ -90,7 +92,8 @@ internal sealed class JobTable : IDisposable
     {
         FreeBlob(job.Payload);
         FreeBlob(job.Rare);
-        FreeRun(job.Run);
+        _bytes.Add(job, -(QueueBytes.PerJob + job.Payload.Length + job.Rare.Length));
+        FreeRun(job);
         Blobs.Free(LocationOf(slot));
         _locations.Free(slot);
     }
@@ -118,11 +121,21 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public int DistrictOf(long slot) => Blobs.DistrictOf(LocationOf(slot));
 
-    /// <summary>Frees a job's run data and the log that it references.</summary>
-    public void FreeRun(BlobRef run)
+    /// <summary>Stores <see cref="Run"/>, which must have been loaded from this job. The caller must save the job.</summary>
+    public void SaveRun(ref JobRecord job, int district = 0)
     {
-        FreeBlob(Run.LogOf(run));
-        FreeBlob(run);
+        int before = Run.StoredBytes;
+        job.Run = Run.Save(job.Run, district);
+        _bytes.Add(job, Run.StoredBytes - before);
+    }
+
+    /// <summary>Frees a job's run data and the log that it references.</summary>
+    public void FreeRun(in JobRecord job)
+    {
+        BlobRef log = Run.LogOf(job.Run);
+        _bytes.Add(job, -(job.Run.Length + log.Length));
+        FreeBlob(log);
+        FreeBlob(job.Run);
     }
 
     public void FreeBlob(BlobRef blob)
@@ -225,6 +238,7 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public void SetRare(ref JobRecord job, scoped in RareFields fields, int district = 0)
     {
+        _bytes.Add(job, -job.Rare.Length);
         FreeBlob(job.Rare);
         _rareOut.Clear();
         var writer = new MessagePackWriter(_rareOut);
@@ -239,12 +253,15 @@ internal sealed class JobTable : IDisposable
             writer.WriteUInt64(fields.Owner);
         JobIdEncoding.WriteOptional(ref record, writer, fields.Parent);
         job.Rare = Blobs.Write(_rareOut.WrittenSpan, district);
+        _bytes.Add(job, job.Rare.Length);
     }
 
     public void SetPayload(ref JobRecord job, PayloadKind kind, ReadOnlySpan<byte> payload, int district = 0)
     {
+        int before = job.Payload.Length;
         FreeBlob(job.Payload);
         job.Payload = kind == PayloadKind.None ? BlobRef.None : Blobs.Write(payload, district);
+        _bytes.Add(job, job.Payload.Length - before);
         job.PayloadKind = kind;
     }
 

@@ -58,6 +58,9 @@ internal sealed class RunData(BlobStore blobs)
     /// <summary>The blob that holds the job's log. See <see cref="JobLogs"/>.</summary>
     public BlobRef Log { get; set; }
 
+    /// <summary>The bytes that the data and its log took up when the data was last loaded or saved.</summary>
+    public int StoredBytes { get; private set; }
+
     /// <summary>
     /// Returns whether consecutive releases are merged, and releases are displaced from a full history before other attempts.
     /// </summary>
@@ -106,6 +109,7 @@ internal sealed class RunData(BlobStore blobs)
         AttemptCount = 0;
         _progress = default;
         _result = default;
+        StoredBytes = 0;
         if (blob.IsNone)
             return;
         int length = blobs.Length(blob);
@@ -113,6 +117,7 @@ internal sealed class RunData(BlobStore blobs)
         blobs.Read(blob, _bytes);
         _used = length;
         Decode();
+        StoredBytes = length + Log.Length;
     }
 
     /// <summary>Returns the log that a blob of run data references, without loading the data.</summary>
@@ -236,6 +241,7 @@ internal sealed class RunData(BlobStore blobs)
         ReadOnlySpan<byte> encoded = Encode();
         if (!old.IsNone)
             blobs.Free(old);
+        StoredBytes = encoded.Length + Log.Length;
         return blobs.Write(encoded, district);
     }
 

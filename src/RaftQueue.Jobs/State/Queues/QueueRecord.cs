@@ -86,6 +86,9 @@ internal struct QueueRecord
     /// <summary>Whether the queue has ever had a job with a <see cref="JobSpec.UnorderedGroup"/>.</summary>
     public bool HasUnorderedGroups;
 
+    /// <summary>The bytes that the queue's jobs store, in any state (see <see cref="QueueBytes"/>).</summary>
+    public long JobBytes;
+
     [InlineArray(QueueState.Priorities)]
     public struct ReadyLists
     {

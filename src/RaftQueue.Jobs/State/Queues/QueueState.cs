@@ -115,6 +115,9 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// </summary>
     public long Deliverable => Count(JobState.Ready) - (Record.ReadyLimited > 0 && !Limited.AnyOpen ? Record.ReadyLimited : 0);
 
+    /// <summary>What the queue counts toward its quotas, apart from its schedules, which can outlive it.</summary>
+    public QuotaUsage Usage => new(1, Record.JobBytes + Record.Settings.Length);
+
     public long KeptFinished => Count(JobState.Succeeded) + Count(JobState.Cancelled);
 
     public long Unfinished =>

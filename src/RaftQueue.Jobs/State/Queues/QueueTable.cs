@@ -13,7 +13,8 @@ namespace RaftQueue.Jobs.State;
 /// of its name (1 byte) and the zero-padded name. A deleted queue has no name.
 /// </param>
 /// <param name="blobs">Stores the queues' settings.</param>
-internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStore blobs)
+/// <param name="quotas">Counts the queues and their settings.</param>
+internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStore blobs, Quotas quotas)
 {
     public const int DirectoryRecordSize = NameField + QueueName.MaxLength;
 
@@ -31,6 +32,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     private static ReadOnlySpan<byte> EmptyMap => [0x80];
 
     private readonly Dictionary<byte[], QueueState> _byName = new(new NameComparer());
+    private readonly Lock _namesGate = new(); // held while _byName is changed, or read by another thread
     private readonly Dictionary<uint, QueueState> _byPage = [];
     private readonly List<QueueState> _sorted = [];
     private readonly List<QueueState> _dirty = [];
@@ -49,6 +51,16 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
 
     /// <summary>Gets the queue at an index in the ordinal order of the names.</summary>
     public QueueState this[int index] => Loaded(_sorted[index]);
+
+    /// <summary>Returns the name of the queue at an index without reading the queue's page.</summary>
+    public byte[] NameAt(int index) => _sorted[index].Name;
+
+    /// <summary>Returns whether a queue has this name. Safe to call from any thread.</summary>
+    public bool Exists(ReadOnlySpan<byte> name)
+    {
+        lock (_namesGate)
+            return _byName.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(name);
+    }
 
     /// <summary>Reads the names of all queues.</summary>
     public void Open()
@@ -109,6 +121,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         QueueState queue = Index(page, name.ToArray(), slot);
         _sorted.Insert(IndexAfter(name), queue);
         MarkDirty(queue);
+        quotas.Count(queue.Name, new QuotaUsage(Queues: 1, Bytes: 0));
         Created?.Invoke(queue.Name);
         return Loaded(queue);
     }
@@ -173,9 +186,11 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     /// </summary>
     public void SetSettings(QueueState queue, ReadOnlySpan<byte> map)
     {
-        if (!queue.Record.Settings.IsNone)
-            blobs.Free(queue.Record.Settings);
+        BlobRef before = queue.Record.Settings;
+        if (!before.IsNone)
+            blobs.Free(before);
         queue.Record.Settings = map.IsEmpty || map.SequenceEqual(EmptyMap) ? BlobRef.None : blobs.Write(map);
+        quotas.Count(queue.Name, new QuotaUsage(0, queue.Record.Settings.Length - before.Length));
         queue.EvictSettings();
         MarkDirty(queue);
         bool waitsWhenFull = queue.Settings.WaitsWhenFull;
@@ -247,7 +262,11 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     {
         var queue = new QueueState(this, pages, page, name) { DirectorySlot = directorySlot };
         if (!queue.IsDeleted)
-            _byName.Add(name, queue);
+        {
+            lock (_namesGate)
+                _byName.Add(name, queue);
+        }
+
         _byPage.Add(page.Value, queue);
         CountBytes(BytesPerQueue + name.Length);
         return queue;
@@ -258,6 +277,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     private void Remove(QueueState queue)
     {
         Invariant.That(queue.Record.Settings.IsNone, "a queue with settings is never removed");
+        Invariant.That(queue.Record.JobBytes == 0, "a queue without jobs counts no bytes for them");
         directory.Free(queue.DirectorySlot);
         if (!queue.IsDeleted)
             RemoveName(queue);
@@ -269,21 +289,9 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
     private void RemoveName(QueueState queue)
     {
         _sorted.RemoveAt(IndexAfter(queue.Name) - 1);
-        _byName.Remove(queue.Name);
+        lock (_namesGate)
+            _byName.Remove(queue.Name);
+        quotas.Count(queue.Name, new QuotaUsage(-1, -queue.Usage.Bytes));
         CountBytes(-queue.Name.Length);
-    }
-
-    /// <summary>Compares names by content, so that a span of a command can be used as the lookup key.</summary>
-    private sealed class NameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
-    {
-        public bool Equals(byte[]? one, byte[]? other) => one.AsSpan().SequenceEqual(other);
-
-        public int GetHashCode(byte[] name) => GetHashCode(name.AsSpan());
-
-        public bool Equals(ReadOnlySpan<byte> name, byte[] other) => name.SequenceEqual(other);
-
-        public int GetHashCode(ReadOnlySpan<byte> name) => (int)StableHash.Hash64(name);
-
-        public byte[] Create(ReadOnlySpan<byte> name) => name.ToArray();
     }
 }

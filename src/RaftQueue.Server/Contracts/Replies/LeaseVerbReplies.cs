@@ -55,6 +55,8 @@ internal static class LeaseVerbReplies
                 _ => "unknown",
             }
         );
+        if (result.Refusal.IsQuotaExceeded())
+            WriteDeferral(reply, Outcomes.Refused(result.Refusal)!, result.Refused);
         if (result.FollowUps is { } ids)
             WriteIds(reply, ids);
         if (result.MayFinish)
@@ -83,6 +85,13 @@ internal static class LeaseVerbReplies
         }
 
         reply.EndArray();
+    }
+
+    private static void WriteDeferral(ReplyWriter reply, Problem problem, int? followUp)
+    {
+        reply.Member("retryAfterMs"u8, problem.RetryAfterMs!.Value);
+        reply.Member("code"u8, problem.Code.Text);
+        reply.Member("detail"u8, $"/then/{followUp}: {problem.Detail}");
     }
 
     private static void WriteInvalid(ReplyWriter reply, Problem problem)

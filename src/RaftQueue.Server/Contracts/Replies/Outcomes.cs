@@ -106,6 +106,17 @@ internal static class Outcomes
                 IsFinal = true,
             },
             ResultCode.TooManyQueues => new Problem(ProblemCode.TooManyQueues, "The maximum number of queues has been reached."),
+            ResultCode.QueueQuotaExceeded => new Problem(
+                ProblemCode.QuotaExceeded,
+                "A new queue would exceed the maxQueues of a quota. Delete unused queues, or raise the quota (GET /v1/quotas)."
+            ),
+            ResultCode.ByteQuotaExceeded => new Problem(
+                ProblemCode.QuotaExceeded,
+                "This would exceed the maxBytes of a quota. Delete jobs, including finished and dead ones, "
+                    + "or raise the quota (GET /v1/quotas)."
+            ),
+            ResultCode.QuotaNotFound => new Problem(ProblemCode.NotFound, "No quota with this exact pattern exists."),
+            ResultCode.QuotasFull => Problem.Invalid($"The maximum of {JobLimits.MaxQuotas:N0} quotas has been reached."),
             ResultCode.IdempotencyFull => Busy(
                 "The maximum number of stored idempotency keys has been reached; nothing was applied."
             ),

@@ -28,6 +28,7 @@ public sealed record ProblemCode(string Text, int Status, string Title)
     public static readonly ProblemCode UnsupportedMediaType = new("unsupported_media_type", 415, "Unsupported media type");
     public static readonly ProblemCode QueueFull = new("queue_full", 429, "The queue is full");
     public static readonly ProblemCode TooManyQueues = new("too_many_queues", 429, "Too many queues");
+    public static readonly ProblemCode QuotaExceeded = new("quota_exceeded", 429, "A quota is exceeded");
     public static readonly ProblemCode TooManySchedules = new("too_many_schedules", 429, "Too many schedules");
     public static readonly ProblemCode TooManyOperations = new("too_many_operations", 429, "Too many operations");
     public static readonly ProblemCode Internal = new("internal", 500, "Internal error; the outcome is unknown");

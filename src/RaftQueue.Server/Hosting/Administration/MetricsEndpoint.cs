@@ -19,6 +19,7 @@ internal static class MetricsEndpoint
         IMeterFactory scope = app.Services.GetRequiredService<IMeterFactory>();
         NodeMetrics.Add(scope.Create("RaftQueue"), server);
         MaintenanceMetrics.Add(scope.Create("RaftQueue"), server);
+        QuotaMetrics.Add(scope.Create("RaftQueue"), server.Services.Quotas);
         new CapacityMonitor(server.Capacity, server.Logger).AddMetrics(scope.Create("RaftQueue"));
         var queues = new QueueMetrics(server, scope);
         app.Lifetime.ApplicationStopped.Register(queues.Dispose);
@@ -31,7 +32,7 @@ internal static class MetricsEndpoint
             }));
     }
 
-    /// <summary>Responds with all series except those of queues that the caller may not use.</summary>
+    /// <summary>Responds with all series except those of other callers' queues and quotas.</summary>
     private static async Task ScrapeRestrictedAsync(RequestContext context, RequestDelegate scrape)
     {
         // A request without headers gets the uncompressed text format, which has one series per line.
@@ -52,5 +53,9 @@ internal static class MetricsEndpoint
     }
 
     private static bool IsVisible(Caller caller, string line) =>
-        line.Split("queue=\"") is not [_, string rest, ..] || caller.MayUse(Encoding.UTF8.GetBytes(rest.Split('"')[0]));
+        (LabelOf(line, "queue") is not { } queue || caller.MayUse(Encoding.UTF8.GetBytes(queue)))
+        && (LabelOf(line, "quota") is not { } pattern || QuotaService.IsVisible(caller, pattern));
+
+    private static string? LabelOf(string line, string name) =>
+        line.Split($"{name}=\"") is [_, string rest, ..] ? rest.Split('"')[0] : null;
 }

@@ -1,0 +1,119 @@
+using System.Text;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>
+/// Quotas. The model counts queues itself. It does not know the store's encoding, so it takes the verdicts on bytes from the
+/// store, and requires exactly one wherever new work meets a quota with <c>maxBytes</c>.
+/// </summary>
+public sealed partial class JobModel
+{
+    private readonly SortedDictionary<string, (Quota Quota, long RemoteQueues)> _quotas = new(StringComparer.Ordinal);
+
+    // The queues that the work being checked would create, and those that the current command has asked other shards to create.
+    private readonly HashSet<string> _wantedQueues = [];
+    private readonly HashSet<string> _sentQueues = [];
+    private ulong _quotaVersion;
+    private bool _hasDeferredItem;
+
+    /// <summary>The store's <see cref="ApplyOutput.ByteQuotaVerdicts"/> for the current entry. The caller sets them.</summary>
+    public Queue<bool> ByteQuotaVerdicts { get; } = [];
+
+    /// <summary>What the next command's envelope says about the other shards. The caller sets this.</summary>
+    public RemoteUsage? RemoteUsage { get; set; }
+
+    public ulong QuotaVersion => _quotaVersion;
+
+    /// <summary>The quotas in the order of their patterns, each with the number of this shard's queues that match it.</summary>
+    public IEnumerable<(Quota Quota, long Queues)> Quotas =>
+        _quotas.Values.Select(each => (each.Quota, (long)_queues.Keys.Count(queue => Applies(each.Quota, queue))));
+
+    public string PutQuota(Quota quota)
+    {
+        Last = new ModelEffect();
+        bool exists = _quotas.TryGetValue(quota.Pattern, out (Quota Quota, long RemoteQueues) before);
+        if (quota.MaxQueues is not null || quota.MaxBytes is not null)
+            _quotas[quota.Pattern] = (quota, before.RemoteQueues);
+        else if (!_quotas.Remove(quota.Pattern))
+            return Head(ResultCode.QuotaNotFound);
+        _quotaVersion++;
+        return Accept(null, Rows([$"{!exists} {quota}"]));
+    }
+
+    public string SyncQuotas(SyncQuotasCommand command)
+    {
+        if (command.Version < _quotaVersion)
+            return Head(ResultCode.Ok);
+        _quotaVersion = command.Version;
+        _quotas.Clear();
+        foreach ((Quota quota, QuotaUsage remote) in command.Rows)
+            _quotas.Add(quota.Pattern, (quota, remote.Queues));
+        return Head(ResultCode.Ok);
+    }
+
+    private static bool Applies(Quota quota, string queue) =>
+        QueuePatterns.Match(Encoding.ASCII.GetBytes(quota.Pattern), Encoding.ASCII.GetBytes(queue));
+
+    /// <summary>Checks work that adds to these queues, and returns the first refusal with the position of its queue.</summary>
+    /// <param name="queues">The queues, in the order of the work's parts.</param>
+    /// <param name="anyShard">Whether the queues may belong to other shards.</param>
+    private (ResultCode Code, int Position)? ExceededQuota(IEnumerable<string> queues, bool anyShard = false)
+    {
+        _wantedQueues.Clear();
+        foreach ((int position, string queue) in queues.Index())
+        {
+            bool isMissing =
+                anyShard && !IsOwn(queue) ? RemoteUsage?.MissingQueues.Contains(queue) == true : Queue(queue) is null;
+            bool creates = isMissing && !_sentQueues.Contains(queue) && _wantedQueues.Add(queue);
+            Quota[] quotas = [.. _quotas.Values.Select(each => each.Quota).Where(quota => Applies(quota, queue))];
+            ResultCode code =
+                creates && quotas.Any(quota => QueuesWithWanted(quota) > quota.MaxQueues) ? ResultCode.QueueQuotaExceeded
+                : quotas.Any(quota => quota.MaxBytes is not null) && NextByteVerdict(queue) ? ResultCode.ByteQuotaExceeded
+                : ResultCode.Ok;
+            if (code == ResultCode.Ok)
+                continue;
+            Coverage.Add(
+                code == ResultCode.QueueQuotaExceeded ? "work beyond a quota of queues" : "work beyond a quota of bytes"
+            );
+            return (code, position);
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the refusal of the first follow-up job that exceeds a quota, or null if all are admitted.</summary>
+    private (ResultCode Code, int Position)? AdmitFollowUps(IReadOnlyList<ModelFollowUp> followUps)
+    {
+        if (ExceededQuota(followUps.Select(each => each.Queue), anyShard: true) is var (code, position))
+        {
+            _hasDeferredItem = true;
+            Coverage.Add("follow-up jobs deferred by a quota");
+            return (code, position);
+        }
+
+        _sentQueues.UnionWith(_wantedQueues.Where(queue => !IsOwn(queue)));
+        return null;
+    }
+
+    private long QueuesWithWanted(Quota quota) =>
+        _queues.Keys.Concat(_sentQueues).Concat(_wantedQueues).Count(queue => Applies(quota, queue))
+        + (
+            RemoteUsage?.ByPattern.TryGetValue(quota.Pattern, out QuotaUsage usage) == true
+                ? usage.Queues
+                : _quotas[quota.Pattern].RemoteQueues
+        );
+
+    private bool NextByteVerdict(string queue)
+    {
+        Require.That(ByteQuotaVerdicts.TryDequeue(out bool isExceeded), $"the store added to {queue} without checking its quota");
+        return isExceeded;
+    }
+
+    private void EndQuotaCommand()
+    {
+        (RemoteUsage, _hasDeferredItem) = (null, false);
+        _sentQueues.Clear();
+    }
+}

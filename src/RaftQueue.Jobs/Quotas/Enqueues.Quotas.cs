@@ -1,0 +1,43 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs;
+
+internal sealed partial class Enqueues
+{
+    /// <summary>
+    /// Estimates by how many bytes a job makes its queue grow. A duplicate adds nothing, and a replacement only what exceeds the
+    /// job that it replaces. This does not modify the state, so a unique key that has just expired may still count as taken.
+    /// </summary>
+    /// <param name="queue">The job's queue, or null if it does not exist in this shard.</param>
+    /// <param name="spec">The job.</param>
+    /// <param name="freed">The slot of a job whose unique key will be free by then, or 0.</param>
+    public long GrowthOf(QueueState? queue, scoped in JobSpec spec, long freed = 0)
+    {
+        ReadOnlySpan<byte> key = KeyOf(queue, spec);
+        long holder = queue is null || key.IsEmpty ? 0 : _keys.Find(queue.Page.Value, key);
+        if (holder == 0 || holder == freed)
+            return QueueBytes.Estimate(spec, queue) + key.Length;
+        JobRecord job = _jobs.Load(holder);
+        if (spec.OnConflict != ConflictChoice.Replace || job.State == JobState.Leased || job.State.IsFinished())
+            return 0;
+        return Math.Max(0, QueueBytes.OfContent(spec) - job.Payload.Length - _jobs.Rare(job).Content.Length);
+    }
+
+    private ResultCode CheckQuotas(QueueState? queue, scoped in EnqueueCommand command)
+    {
+        if (!_state.Admission.AppliesTo(command.Queue))
+            return ResultCode.Ok;
+        long bytes = 0;
+        MessagePackReader jobs = command.Jobs;
+        for (int i = 0; i < command.Count; i++)
+        {
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
+            bytes += GrowthOf(queue, spec);
+        }
+
+        return _state.Admission.Check(command.Queue, bytes);
+    }
+}

@@ -1,0 +1,11 @@
+namespace RaftQueue.Jobs;
+
+/// <summary>What a node needs to compare the quotas of its shards. See docs/decisions/0029-quotas.md.</summary>
+public sealed partial class JobStore
+{
+    /// <summary>The shard's copy of the quotas, with their usage in this shard. Thread-safe.</summary>
+    public QuotaTable Quotas => _state.Quotas.Table;
+
+    /// <summary>Returns whether the shard has a queue with this name. Thread-safe.</summary>
+    public bool HasQueue(ReadOnlySpan<byte> name) => _queues.Exists(name);
+}

@@ -1,0 +1,98 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Maintains <see cref="QueueRecord.JobBytes"/>. Every queue is counted, whether or not a quota applies, so that a new quota
+/// needs no scan of the jobs.
+/// </summary>
+/// <param name="state">The shard.</param>
+/// <param name="keptResults">
+/// The jobs that keep the result of a dependency. Each entry is (location of the result, the job's queue, the job's sequence).
+/// </param>
+internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
+{
+    /// <summary>What a job's record and its index entries count as.</summary>
+    public const int PerJob = 128;
+
+    /// <summary>What the links from a job to one dependency count as.</summary>
+    public const int PerDependency = 64;
+
+    // Covers the framing of a job's rare fields, and those that are numbers.
+    private const int RareFieldsAllowance = 64;
+
+    private QueueState? _last; // Consecutive changes usually concern one queue.
+
+    /// <summary>Estimates what a new job will count as before it has run, apart from its unique key.</summary>
+    /// <param name="job">The job, to which the defaults have not been applied.</param>
+    /// <param name="queue">The job's queue, or null if it does not exist in this shard.</param>
+    public static long Estimate(scoped in JobSpec job, QueueState? queue)
+    {
+        JobDefaults defaults = queue?.Settings.Defaults ?? JobDefaults.None;
+        long bytes = PerJob + RareFieldsAllowance + OfContent(job);
+        bytes += job.ContentType.Length + job.Error.Length + job.Group.Length + job.UnorderedGroup.Length + job.Limits.Length;
+        return bytes + defaults.Content.Length + defaults.ContentType.Length + defaults.Group.Length;
+    }
+
+    /// <summary>Returns the bytes of what a job can also give to a job that it replaces.</summary>
+    public static long OfContent(scoped in JobSpec job)
+    {
+        long bytes = job.Payload.Length + job.Content.Length;
+        for (var each = new DependencyList(job.DependsOn); each.MoveNext(); )
+            bytes += PerDependency + sizeof(long);
+        return bytes;
+    }
+
+    /// <summary>Starts counting with the next job, if the cluster version has quotas. Called before each entry.</summary>
+    public void BeginEntry()
+    {
+        _last = null; // The previous entry may have removed the queue.
+        if (state.Root.FirstCountedSequence == 0 && state.Supports(ClusterVersions.Quotas))
+            state.Root.FirstCountedSequence = state.Root.LastSequence + 1;
+    }
+
+    public void Add(in JobRecord job, long bytes)
+    {
+        if (bytes == 0 || !IsCounted(job))
+            return;
+        QueueState queue = _last?.Page.Value == job.Queue ? _last : _last = state.Queues.At(job.Queue);
+        queue.Record.JobBytes += bytes;
+        state.Queues.MarkDirty(queue);
+        state.Quotas.Count(queue.Name, new QuotaUsage(0, bytes));
+    }
+
+    /// <summary>
+    /// Records that a job keeps a dependency's result, unless there is none. The result is stored once, so it counts once in each
+    /// queue, however many of the queue's jobs keep it. Repeating the call has no effect.
+    /// </summary>
+    public void KeepResult(in JobRecord job, BlobRef result)
+    {
+        if (result.IsNone || !IsCounted(job))
+            return;
+        TreeEntry entry = EntryOf(job, result);
+        if (!IsKeptInQueue(entry))
+            Add(job, result.Length);
+        keptResults.Insert(entry);
+    }
+
+    /// <summary>Undoes <see cref="KeepResult"/>, if it was called.</summary>
+    public void DropResult(in JobRecord job, BlobRef result)
+    {
+        if (!result.IsNone && EntryOf(job, result) is var entry && keptResults.Remove(entry) && !IsKeptInQueue(entry))
+            Add(job, -result.Length);
+    }
+
+    private bool IsCounted(in JobRecord job) =>
+        state.Root.FirstCountedSequence != 0 && job.Sequence >= state.Root.FirstCountedSequence;
+
+    private bool IsKeptInQueue(in TreeEntry entry) =>
+        keptResults.TryNext(entry with { Value = 0 }, out TreeEntry first)
+        && (first.Major, first.Minor) == (entry.Major, entry.Minor);
+
+    // The low bits of a reference hold its page and cell, which identify the blob.
+    private static TreeEntry EntryOf(in JobRecord job, BlobRef result) =>
+        new((long)(result.Value & TreeEntry.MaxMajor), job.Queue, Dependencies.Key(job.Sequence));
+}

@@ -1,0 +1,126 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using RaftQueue.Jobs.Commands;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Decides whether new work fits into its quotas. Work that must be accepted or refused as a whole starts with
+/// <see cref="Begin"/>, and adds its demands one queue at a time.
+/// </summary>
+internal sealed class QuotaAdmission(ShardState state)
+{
+    private readonly Demand _wanted = new();
+    private readonly Demand _wantedRemotely = new();
+
+    // What the current command has already sent to other shards, and which no usage includes yet.
+    private readonly Demand _sent = new();
+    private RemoteUsage? _remote;
+
+    /// <summary>Whether the current command has an item that must be repeated once its quota has room.</summary>
+    public bool HasDeferredItem { get; set; }
+
+    public bool HasQuotas => !state.Quotas.Table.IsEmpty;
+
+    /// <summary>Takes the envelope's <see cref="RemoteUsage"/>, if any. Returns false if it is malformed.</summary>
+    public bool TryBeginCommand(ReadOnlySpan<byte> remoteUsage) =>
+        remoteUsage.IsEmpty || !HasQuotas || (_remote = RemoteUsage.Read(remoteUsage)) is not null;
+
+    public void EndCommand()
+    {
+        (_remote, HasDeferredItem) = (null, false);
+        _sent.Clear();
+    }
+
+    /// <summary>Returns whether any quota applies to a queue, so that callers can skip estimating their demand.</summary>
+    public bool AppliesTo(ReadOnlySpan<byte> queue) => HasQuotas && state.Quotas.Table.Matching(queue).Length > 0;
+
+    /// <summary>Checks work that concerns one queue. See <see cref="Add"/>.</summary>
+    public ResultCode Check(ReadOnlySpan<byte> queue, long bytes, bool isLocal = true)
+    {
+        Begin();
+        return Add(queue, bytes, isLocal);
+    }
+
+    public void Begin()
+    {
+        _wanted.Clear();
+        _wantedRemotely.Clear();
+    }
+
+    /// <summary>
+    /// Demands bytes in a queue, and the queue itself if it does not exist. A demand for nothing is accepted even if the quota is
+    /// already exceeded.
+    /// </summary>
+    /// <param name="queue">The queue's name.</param>
+    /// <param name="bytes">The estimated growth, which may be negative.</param>
+    /// <param name="isLocal">Whether the queue belongs to this shard.</param>
+    public ResultCode Add(ReadOnlySpan<byte> queue, long bytes, bool isLocal = true)
+    {
+        if (!HasQuotas || state.Quotas.Table.Matching(queue) is not { Length: > 0 } rows)
+            return ResultCode.Ok;
+        string? created = CreatedQueue(queue, isLocal);
+        var demand = new QuotaUsage(created is null ? 0 : 1, Math.Max(0, bytes));
+        _wanted.Add(rows, demand, created);
+        if (!isLocal)
+            _wantedRemotely.Add(rows, demand, created);
+        (bool hasByteBound, bool exceedsBytes) = (false, false);
+        foreach (QuotaRow row in rows)
+        {
+            QuotaUsage total = row.Local + RemoteUsageOf(row) + _sent.Of(row) + _wanted.Of(row);
+            if (demand.Queues > 0 && total.Queues > row.Quota.MaxQueues)
+                return ResultCode.QueueQuotaExceeded;
+            hasByteBound |= row.Quota.MaxBytes is not null;
+            exceedsBytes |= demand.Bytes > 0 && total.Bytes > row.Quota.MaxBytes;
+        }
+
+        if (hasByteBound)
+            state.Entry.Output.ByteQuotaVerdicts.Add(exceedsBytes);
+        return exceedsBytes ? ResultCode.ByteQuotaExceeded : ResultCode.Ok;
+    }
+
+    /// <summary>Records that the work since <see cref="Begin"/> takes effect. Its local part will count by itself.</summary>
+    public void Accept()
+    {
+        foreach ((QuotaRow row, QuotaUsage demand) in _wantedRemotely.ByQuota)
+            _sent.Add([row], demand, created: null);
+        _sent.Queues.UnionWith(_wantedRemotely.Queues);
+    }
+
+    /// <summary>Returns the queue's name if this demand is the first that would create the queue, or else null.</summary>
+    private string? CreatedQueue(ReadOnlySpan<byte> queue, bool isLocal)
+    {
+        if (isLocal ? state.Queues.Find(queue) is not null : _remote is not { MissingQueues.Count: > 0 })
+            return null;
+        string name = Encoding.ASCII.GetString(queue);
+        bool isMissing = isLocal || _remote!.MissingQueues.Contains(name);
+        return isMissing && !_wanted.Queues.Contains(name) && !_sent.Queues.Contains(name) ? name : null;
+    }
+
+    private QuotaUsage RemoteUsageOf(QuotaRow row) =>
+        _remote is not null && _remote.ByPattern.TryGetValue(row.Quota.Pattern, out QuotaUsage usage) ? usage : row.Remote;
+
+    /// <summary>Sums by quota, and the queues to be created. No result depends on the order of either collection.</summary>
+    private sealed class Demand
+    {
+        public Dictionary<QuotaRow, QuotaUsage> ByQuota { get; } = [];
+
+        public HashSet<string> Queues { get; } = [];
+
+        public QuotaUsage Of(QuotaRow row) => ByQuota.GetValueOrDefault(row);
+
+        public void Add(ReadOnlySpan<QuotaRow> rows, QuotaUsage demand, string? created)
+        {
+            foreach (QuotaRow row in rows)
+                CollectionsMarshal.GetValueRefOrAddDefault(ByQuota, row, out _) += demand;
+            if (created is not null)
+                Queues.Add(created);
+        }
+
+        public void Clear()
+        {
+            ByQuota.Clear();
+            Queues.Clear();
+        }
+    }
+}

@@ -1,0 +1,65 @@
+using System.Text;
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Commands;
+
+/// <summary>
+/// What the node that received a request knows about the other shards, for the quotas that apply to the request:
+/// <c>[ [ [ pattern, queues, bytes ], … ], [ queue, … ] ]</c>. It travels in the <see cref="CommandEnvelope"/>, and is more
+/// recent than the last <see cref="SyncQuotasCommand"/>.
+/// </summary>
+public sealed class RemoteUsage
+{
+    private const int RequiredFields = 2;
+    private const int RequiredRowFields = 3;
+
+    /// <summary>The usage in all other shards, by the pattern of its quota.</summary>
+    public SortedDictionary<string, QuotaUsage> ByPattern { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The queues of other shards that the request would create.</summary>
+    public SortedSet<string> MissingQueues { get; } = new(StringComparer.Ordinal);
+
+    public void Write(in MessagePackWriter writer)
+    {
+        writer.WriteRecordHeader(RequiredFields);
+        writer.WriteArrayHeader(ByPattern.Count);
+        foreach ((string pattern, QuotaUsage usage) in ByPattern)
+        {
+            writer.WriteRecordHeader(RequiredRowFields);
+            writer.WriteString(Encoding.ASCII.GetBytes(pattern));
+            usage.Write(writer);
+        }
+
+        writer.WriteArrayHeader(MissingQueues.Count);
+        foreach (string queue in MissingQueues)
+            writer.WriteString(Encoding.ASCII.GetBytes(queue));
+    }
+
+    /// <summary>Returns null if the encoding is malformed.</summary>
+    public static RemoteUsage? Read(ReadOnlySpan<byte> encoded)
+    {
+        var read = new RemoteUsage();
+        var reader = new MessagePackReader(encoded);
+        if (!reader.TryReadRecordHeader(RequiredFields, out int rest) || !reader.TryReadArrayHeader(out int quotas))
+            return null;
+        for (int i = 0; i < quotas; i++)
+        {
+            if (!reader.TryReadRecordHeader(RequiredRowFields, out int rowRest) || !reader.TryReadText(out string? pattern))
+                return null;
+            if (!QuotaUsage.TryRead(ref reader, out QuotaUsage usage) || !reader.TryEndRecord(rowRest))
+                return null;
+            read.ByPattern[pattern!] = usage;
+        }
+
+        if (!reader.TryReadArrayHeader(out int queues))
+            return null;
+        for (int i = 0; i < queues; i++)
+        {
+            if (!reader.TryReadText(out string? queue))
+                return null;
+            read.MissingQueues.Add(queue!);
+        }
+
+        return reader.TryEndRecord(rest) ? read : null;
+    }
+}

@@ -1,0 +1,64 @@
+using System.Text;
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Runtime;
+
+/// <summary>Makes quotas count across shards, by the state that this node has applied.</summary>
+public static class QuotaCommands
+{
+    /// <summary>
+    /// Adds the <see cref="RemoteUsage"/> to a command that adds work to <paramref name="queues"/>, if a quota applies. The shard
+    /// makes the decision, because only it can recognize a repeated request or a duplicate job, neither of which is new work.
+    /// </summary>
+    public static ReadOnlyMemory<byte> WithRemoteUsage(
+        this Node node,
+        ShardId shard,
+        ReadOnlyMemory<byte> body,
+        params ReadOnlySpan<byte[]> queues
+    )
+    {
+        if (node.Shards.Count == 1 || node.QuotasOf(shard) is not { IsEmpty: false } table)
+            return body;
+        var usage = new RemoteUsage();
+        QuotaTable[] others = [.. node.Shards.Where(other => other != shard).Select(node.QuotasOf)];
+        foreach (byte[] queue in queues)
+        {
+            QuotaRow[] rows = table.Matching(queue);
+            foreach (QuotaRow row in rows.Where(row => !usage.ByPattern.ContainsKey(row.Quota.Pattern)))
+                usage.ByPattern.Add(row.Quota.Pattern, QuotaTable.Sum(others, row.Quota.Pattern));
+            bool countsQueues = Array.Exists(rows, static row => row.Quota.MaxQueues is not null);
+            if (countsQueues && QueueName.ShardOf(queue, node.Shards.Count) != shard && !node.HasQueue(queue))
+                usage.MissingQueues.Add(Encoding.ASCII.GetString(queue));
+        }
+
+        if (usage.ByPattern.Count == 0)
+            return body;
+        using var encoded = new PooledBuffer(256);
+        usage.Write(new MessagePackWriter(encoded));
+        return CommandEnvelope.WithRemoteUsage(body.Span, encoded.WrittenSpan);
+    }
+
+    /// <summary>
+    /// Checks work in advance that takes several commands, and that must therefore not be refused halfway. It needs each of the
+    /// distinct <paramref name="queues"/> to exist, and <paramref name="bytes"/> in the quotas of any of them.
+    /// </summary>
+    public static ResultCode CheckQuotas(this Node node, long bytes, params byte[][] queues)
+    {
+        QuotaTable[] tables = [.. node.Shards.Select(node.QuotasOf)];
+        var byQuota = queues.SelectMany(queue => tables[0].Matching(queue).Select(row => (row.Quota, Queue: queue)));
+        foreach (IGrouping<Quota, byte[]> matches in byQuota.GroupBy(match => match.Quota, match => match.Queue))
+        {
+            QuotaUsage used = QuotaTable.Sum(tables, matches.Key.Pattern);
+            int created = matches.Count(queue => !node.HasQueue(queue));
+            if (created > 0 && used.Queues + created > matches.Key.MaxQueues)
+                return ResultCode.QueueQuotaExceeded;
+            if (bytes > 0 && used.Bytes + bytes > matches.Key.MaxBytes)
+                return ResultCode.ByteQuotaExceeded;
+        }
+
+        return ResultCode.Ok;
+    }
+}

@@ -1,0 +1,59 @@
+using System.Text;
+using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Jobs.Tests.Support;
+
+namespace RaftQueue.Jobs.Tests.Capacity;
+
+/// <summary>Counts the bytes of each quota by reading every job and schedule, which the store never does.</summary>
+internal static class ByteRecount
+{
+    /// <summary>Requires that the counts match. No notification of a dependent may be pending.</summary>
+    public static void Check(Replica replica)
+    {
+        if (replica.Store.Quotas.IsEmpty)
+            return;
+        var state = new ShardState(replica.Pages, RootPage.Open(replica.Pages));
+        state.Queues.Open();
+        state.Schedules.Open();
+        List<(byte[] Queue, long Bytes)> parts = [.. OfJobs(state)];
+        for (int i = 0; i < state.Queues.Count; i++)
+            parts.Add((state.Queues[i].Name, state.Queues.ReadSettings(state.Queues[i]).Length));
+        foreach (ScheduleRecord schedule in state.Schedules.After([]).Select(state.Schedules.Load))
+            parts.Add((state.Schedules.QueueOf(schedule).ToArray(), ScheduleRecord.StoredBytes + schedule.Spec.Length));
+        foreach (QuotaRow row in replica.Store.Quotas.Rows)
+        {
+            byte[] pattern = Encoding.ASCII.GetBytes(row.Quota.Pattern);
+            long bytes = parts
+                .Where(part => part.Queue.Length > 0 && QueuePatterns.Match(pattern, part.Queue))
+                .Sum(part => part.Bytes);
+            Assert.Equal((row.Quota, bytes), (row.Quota, row.Local.Bytes));
+        }
+
+        state.Jobs.Dispose();
+        state.Entry.Dispose();
+    }
+
+    private static List<(byte[] Queue, long Bytes)> OfJobs(ShardState state)
+    {
+        List<(byte[], long)> parts = [];
+        HashSet<(uint Queue, BlobRef Result)> results = [];
+        for (long slot = 0; (slot = state.Jobs.Next(slot, state.Jobs.HighWater)) != 0; )
+        {
+            JobRecord job = state.Jobs.Load(slot);
+            if (job.Sequence < state.Root.FirstCountedSequence)
+                continue;
+            long bytes = 128 + job.Payload.Length + job.Rare.Length + job.Run.Length + state.Jobs.Run.LogOf(job.Run).Length;
+            var dependencies = new StoredDependencies(state.Jobs.Rare(job).DependsOn);
+            for (int i = 0; i < dependencies.Count && !job.Has(JobFlags.Ghost); i++)
+            {
+                BlobRef result = state.Dependencies[dependencies[i]].Result;
+                bytes += 64 + (results.Add((job.Queue, result)) ? result.Length : 0);
+            }
+
+            parts.Add((state.Queues.At(job.Queue).Name, bytes));
+        }
+
+        return parts;
+    }
+}

@@ -1,0 +1,64 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Tests.Capacity;
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.Primitives;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Jobs.Tests.Model;
+
+/// <summary>Generates quotas and the usage in other shards, and compares the usage in this one with a recount.</summary>
+public sealed partial class ModelRun
+{
+    private static readonly string[] QuotaPatterns = ["*", "a", "b*", "c*"];
+
+    private bool _hasQuotas;
+    private RemoteUsage? _remoteUsage;
+
+    private bool HasQuotas => _hasQuotas && _local.Store.ClusterVersion >= ClusterVersions.Quotas;
+
+    private void ManageQuotas(Choices choices)
+    {
+        if (_model.QuotaVersion > 0 && choices.OneIn(3))
+        {
+            Flush();
+            var sync = new SyncQuotasCommand(
+                _model.QuotaVersion - (choices.OneIn(4) ? 1UL : 0),
+                [.. _model.Quotas.Select(each => (each.Quota, AnyUsage(choices)))]
+            );
+            Add(CommandType.SyncQuotas, sync.Encode(), () => _model.SyncQuotas(sync));
+            return;
+        }
+
+        PutQuota(
+            new Quota(choices.Of(QuotaPatterns), choices.Of<long?>(null, null, 1, 2), choices.Of<long?>(null, 0, 900, 2_500))
+        );
+    }
+
+    private void PutQuota(Quota quota) => Add(CommandType.PutQuota, QuotaBodies.Put(quota), () => _model.PutQuota(quota));
+
+    private static QuotaUsage AnyUsage(Choices choices) => new(choices.Of(0, 0, 1), choices.Of(0, 0, 600));
+
+    private static RemoteUsage? AnyRemoteUsage(Choices choices)
+    {
+        if (choices.OneIn(3))
+            return null;
+        var usage = new RemoteUsage();
+        usage.ByPattern.Add(choices.Of(QuotaPatterns), AnyUsage(choices));
+        usage.MissingQueues.UnionWith(QueueNames.Where(_ => choices.OneIn(2)));
+        return usage;
+    }
+
+    /// <summary>Compares the follower too, whose usage is regularly rebuilt from its pages.</summary>
+    private void CompareQuotas()
+    {
+        Assert.Empty(_model.ByteQuotaVerdicts);
+        Assert.Equal(_model.Quotas, _local.Store.Quotas.Rows.Select(row => (row.Quota, row.Local.Queues)));
+        Assert.Equal(
+            _local.Store.Quotas.Rows.Select(row => (row.Quota, row.Local, row.Remote)),
+            _follower.Store.Quotas.Rows.Select(row => (row.Quota, row.Local, row.Remote))
+        );
+        if (!_local.Store.HasDueWork)
+            ByteRecount.Check(_local);
+    }
+}

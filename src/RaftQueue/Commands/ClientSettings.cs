@@ -174,6 +174,7 @@ internal sealed class ClientSettings
             "unauthorized" => TokenHint,
             "forbidden" => PermissionHint,
             "upgrade_required" => UpgradeHint,
+            "quota_exceeded" => "'raftqueue quotas' shows the quotas and their usage.",
             "unreachable" => exception.GetBaseException() is AuthenticationException ? CertificateHint : UnreachableHint,
             _ => null,
         };

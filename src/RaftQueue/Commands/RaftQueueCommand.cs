@@ -110,6 +110,7 @@ internal static class RaftQueueCommand
             JobsCommand.Build(),
             QueuesCommand.Build(),
             LimitsCommand.Build(),
+            QuotasCommand.Build(),
             SchedulesCommand.Build(),
             ClusterCommand.Build(),
             TokensCommand.Build(),

@@ -91,6 +91,13 @@ internal static class Examples
             "raftqueue limits cancel-holders 'customer:*' --queue reports",
         ],
         ["raftqueue limits delete"] = ["raftqueue limits delete stripe", "raftqueue limits delete 'customer:*'"],
+        ["raftqueue quotas"] = ["raftqueue quotas", "raftqueue quotas --json"],
+        ["raftqueue quotas set"] =
+        [
+            "raftqueue quotas set 'billing-*' --max-queues 100 --max-bytes 10GiB",
+            "raftqueue quotas set 'billing-*' --max-queues none",
+        ],
+        ["raftqueue quotas delete"] = ["raftqueue quotas delete 'billing-*'", "raftqueue quotas delete thumbnails"],
         ["raftqueue schedules"] = ["raftqueue schedules", "raftqueue schedules --json"],
         ["raftqueue schedules set"] =
         [

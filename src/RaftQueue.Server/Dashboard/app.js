@@ -13,6 +13,7 @@ import { Job } from './views/job.js';
 import { Flow } from './views/flow.js';
 import { Schedules } from './views/schedules.js';
 import { NamedLimits } from './views/named-limits.js';
+import { Quotas } from './views/quotas.js';
 import { Workers } from './views/workers.js';
 import { Cluster } from './views/cluster.js';
 import { Tokens } from './views/tokens.js';
@@ -32,6 +33,7 @@ const views = [
   },
   { view: 'schedules', title: 'Schedules', Page: Schedules },
   { view: 'limits', title: 'Limits', Page: NamedLimits },
+  { view: 'quotas', title: 'Quotas', Page: Quotas },
   { view: 'workers', title: 'Workers', Page: Workers },
   { view: 'cluster', title: 'Cluster', Page: Cluster },
   { view: 'tokens', title: 'Tokens', Page: Tokens, isAllowed: () => may('admin'), requires: 'the admin role' },

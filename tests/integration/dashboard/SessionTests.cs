@@ -45,7 +45,7 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await SignInAsync(page, viewer);
             await Expect(page.GetByLabel("Account")).ToContainTextAsync("viewer");
             await Expect(page.GetByLabel("Views").GetByRole(AriaRole.Listitem))
-                .ToHaveTextAsync(["Overview", "Queues", "Jobs", "Schedules", "Limits", "Workers", "Cluster"]);
+                .ToHaveTextAsync(["Overview", "Queues", "Jobs", "Schedules", "Limits", "Quotas", "Workers", "Cluster"]);
 
             await ExpectButtonsAsync(page, "overview", "Jobs per second in the whole cluster");
             await ExpectButtonsAsync(page, "queues", "Longest wait", awaitedRow: "billing-eu");
@@ -53,6 +53,8 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await ExpectButtonsAsync(page, "jobs?state=dead&queue=billing-eu", "1 job", "Payload hidden", ["Add filter"]);
             await ExpectButtonsAsync(page, $"jobs/{id}", "this token may not read payloads", buttons: ["Copy"]);
             await ExpectButtonsAsync(page, "schedules", "Next 24 hours");
+            await cluster.PutAsync("v1/quotas/billing-*", """{"maxQueues":1000}""");
+            await ExpectButtonsAsync(page, "quotas", "Pattern", awaitedRow: "billing-*");
             await ExpectButtonsAsync(page, "tokens", "requires a token with the admin role");
             await ExpectButtonsAsync(page, "audit", "requires a token with access to all queues");
 

@@ -131,6 +131,34 @@ groups:
           summary: A job in queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has waited for {{ $value | humanizeDuration }}.
           runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
 
+      # A limit of 0 blocks queues on purpose, so it fires neither of these two alerts.
+      - alert: RaftQueueQuotaNearlyFull
+        expr: |
+          max by (raftqueue_cluster, quota, resource) (
+            raftqueue_quota_used / (raftqueue_quota_limit > 0)
+            and ignoring (quota, resource) raftqueue_ready == 1
+          ) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Quota {{ $labels.quota }} of cluster {{ $labels.raftqueue_cluster }} uses {{ $value | humanizePercentage }} of its {{ $labels.resource }}.
+          runbook: docs/operations/runbooks.md#18-a-quota-is-running-out
+
+      # A job that does not fit is rejected, so the bytes usually stop just below the limit.
+      - alert: RaftQueueQuotaFull
+        expr: |
+          max by (raftqueue_cluster, quota, resource) (
+            raftqueue_quota_used / (raftqueue_quota_limit > 0)
+            and ignoring (quota, resource) raftqueue_ready == 1
+          ) > 0.99
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Quota {{ $labels.quota }} of cluster {{ $labels.raftqueue_cluster }} has no room for more {{ $labels.resource }}.
+          runbook: docs/operations/runbooks.md#18-a-quota-is-running-out
+
       - alert: RaftQueueQueueNearlyFull
         expr: |
           max by (raftqueue_cluster, queue) (

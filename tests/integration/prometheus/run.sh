@@ -76,13 +76,14 @@ start_prometheus() {
 create_token() { raftqueue tokens create prometheus --role metrics >"$scratch/raftqueue.token"; }
 
 # Leaves a full queue whose jobs keep waiting, a dead job, a schedule that is blocked by its first job, as many queues as
-# MaxQueues allows, and a backup.
+# MaxQueues allows, a full quota, and a backup.
 create_data() {
   raftqueue enqueue waiting '{}' &&
     raftqueue queues set waiting --max-jobs 2 &&
     raftqueue schedules set blocked --every 1s --overlap skip --queue waiting &&
     post /v1/queues/failing/jobs '{"state":"dead","error":"invalid"}' &&
     raftqueue schedules set steady --every 1s --queue steady &&
+    raftqueue quotas set 'wait*' --max-queues 1 --max-bytes 1GiB &&
     raftqueue backup "$scratch/backup.rq"
 }
 
@@ -135,7 +136,7 @@ check "every alert links to its runbook" holds runbooks
 check "every metric in a rule or a dashboard query exists" eventually metrics
 check "every dashboard query returns data" eventually dashboard
 check "every rule is evaluated without an error" eventually evaluated
-for alert in QueueDelayed QueueNearlyFull DeadJobs ScheduleStopped CapacityLow CapacityReached; do
+for alert in QueueDelayed QueueNearlyFull DeadJobs ScheduleStopped CapacityLow CapacityReached QuotaNearlyFull QuotaFull; do
   check "RaftQueue$alert fires" eventually returns "$(firing "$alert")"
 done
 check "every bound is in the runbook" holds bounds

@@ -11,6 +11,9 @@ public sealed partial class SharedClusterTests : IAsyncLifetime, IAsyncDisposabl
     private const int Shards = 4;
     private const string TeamRoles = "read enqueue work operate";
 
+    /// <summary>Team A's long polls must outlast the checks, even on a slow machine.</summary>
+    private const int GreedyWaitMs = 600_000;
+
     /// <summary>A value that is large enough to count toward the memory for request bodies.</summary>
     private static readonly string LargeText = new('x', 40_000);
 
@@ -27,6 +30,7 @@ public sealed partial class SharedClusterTests : IAsyncLifetime, IAsyncDisposabl
         _cluster.Settings["HttpLimits:MaxConnections"] = $"{MaxConnections}";
         _cluster.Settings["HttpLimits:BodyGraceMs"] = "600000";
         _cluster.Settings["MaxPendingRequests"] = $"{MaxPendingRequests}";
+        _cluster.Settings["Limits:WaitMs"] = $"{GreedyWaitMs}";
         _cluster.Settings["MaxPendingMiB"] = "1";
         _cluster.Settings["MaxIdempotencyKeys"] = $"{MaxIdempotencyKeys}";
         await _cluster.InitializeAsync();
@@ -47,7 +51,7 @@ public sealed partial class SharedClusterTests : IAsyncLifetime, IAsyncDisposabl
 
     private static (string, string) NewKey() => ("Idempotency-Key", $"{Guid.NewGuid()}");
 
-    private static string LeaseBody(string[] queues, int waitMs = 60_000) =>
+    private static string LeaseBody(string[] queues, int waitMs = GreedyWaitMs) =>
         JsonSerializer.Serialize(
             new
             {
@@ -58,7 +62,7 @@ public sealed partial class SharedClusterTests : IAsyncLifetime, IAsyncDisposabl
         );
 
     private static async Task<JsonNode> LeaseAsync(ApiClient client, string queue) =>
-        Assert.Single((await client.OkAsync("POST /v1/leases", LeaseBody([queue])))["jobs"]!.AsArray())!;
+        Assert.Single((await client.OkAsync("POST /v1/leases", LeaseBody([queue], waitMs: 60_000)))["jobs"]!.AsArray())!;
 
     /// <summary>Acks or nacks a job with a large value in the given field.</summary>
     private static async Task FinishAsync(ApiClient client, string verb, JsonNode job, string field)

@@ -150,6 +150,11 @@ public sealed class SearchTests(Chromium chromium, LocalCluster cluster) : IClas
             if (width == Phone)
                 await Chromium.AssertAccessibleAsync(page);
 
+            await row.GetByRole(AriaRole.Link, new() { Name = "1 of 1" }).ClickAsync();
+            await Expect(page.GetByText($"Held limit: {limit}")).ToBeVisibleAsync();
+            await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = queue })).ToHaveCountAsync(1);
+            await page.GoBackAsync();
+
             await row.GetByRole(AriaRole.Link, new() { Name = queue }).ClickAsync();
             await Expect(page.GetByText($"The named limit {limit} holds back 2 jobs.")).ToBeVisibleAsync();
             await Expect(page.GetByRole(AriaRole.Img, new() { Name = $"Jobs per second in {queue}" })).ToBeVisibleAsync();

@@ -265,8 +265,10 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         TreeEntry last = default;
         while (!IsOverBudget(search) && queue.TryNext(stage, last, out TreeEntry next))
         {
+            // The head of a subqueue was already examined in an earlier stage.
+            bool isHead = stage == OperationStage.Subqueues && (last == default || !Subqueues.AreTogether(last, next));
             last = next;
-            if (stage == OperationStage.Subqueues && Subqueues.IsHead(next))
+            if (isHead)
                 continue;
             if (includeSlotHolders || !_jobs.Load(next.Value).Has(JobFlags.HasGroupSlot))
                 Examine(ref search, queue, next.Value);

@@ -27,7 +27,7 @@ internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobSto
         if (job.IsLimited)
             limited.Count(queue, job, 1);
         long turn = ++queue.Record.LastTurn;
-        if (queue.Subqueues.TryFirst(key, out _))
+        if (!queue.Subqueues.IsEmpty(key))
         {
             job.Previous = turn;
             queue.Subqueues.AddToBacklog(key, slot, job);
@@ -49,11 +49,13 @@ internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobSto
     /// </param>
     public bool TryLeave(QueueState queue, long slot, ref JobRecord job, bool usesTurn)
     {
-        if (!TryFindHead(queue, job, out Subqueues.Key key, out TreeEntry head))
+        Span<TreeEntry> firstTwo = stackalloc TreeEntry[2];
+        int count = CopyFirst(queue, job, out Subqueues.Key key, firstTwo);
+        if (count == 0)
             return false;
-        if (head.Value == slot)
+        if (firstTwo[0].Value == slot)
         {
-            LeaveAsHead(queue, key, head, ref job, usesTurn);
+            LeaveAsHead(queue, key, firstTwo[..count], ref job, usesTurn);
         }
         else
         {
@@ -77,8 +79,9 @@ internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobSto
         JobRecord job = _jobs.Load(limitedSlot);
         JobRecord plain = _jobs.Load(plainSlot);
         int order = RankOf(job).CompareTo(RankOf(plain));
-        if (order == 0 && TryFindHead(queue, plain, out _, out TreeEntry head) && head.Value == plainSlot)
-            order = ((long)job.Previous).CompareTo(Subqueues.TurnOf(head));
+        Span<TreeEntry> head = stackalloc TreeEntry[1];
+        if (order == 0 && CopyFirst(queue, plain, out _, head) > 0 && head[0].Value == plainSlot)
+            order = ((long)job.Previous).CompareTo(Subqueues.TurnOf(head[0]));
         if (order == 0)
             order = (job.Next != 0 ? ((long)job.Next, ulong.MaxValue) : AgeOf(job)).CompareTo(AgeOf(plain));
         return order < 0 ? limitedSlot : plainSlot;
@@ -102,20 +105,21 @@ internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobSto
         return new Subqueues.Key(job.IsLimited ? (group ^ _state.NumberOf(rare.Limits)) | 1 : group & ~1, job.Priority);
     }
 
-    /// <summary>Finds the head of the subqueue that a ready job may be in.</summary>
-    private bool TryFindHead(QueueState queue, in JobRecord job, out Subqueues.Key key, out TreeEntry head)
+    /// <summary>Copies the first jobs of the subqueue that a ready job may be in, and returns their number.</summary>
+    private int CopyFirst(QueueState queue, in JobRecord job, out Subqueues.Key key, Span<TreeEntry> into)
     {
-        (key, head) = (default, default);
+        key = default;
         if (queue.Record.JobsInSubqueues == 0 || job.Has(JobFlags.Returned) || !MayHaveGroup(queue, job))
-            return false;
+            return 0;
         if (KeyOf(job) is not { } found)
-            return false;
+            return 0;
         key = found;
-        return queue.Subqueues.TryFirst(key, out head);
+        return queue.Subqueues.CopyFirst(key, into);
     }
 
-    private void LeaveAsHead(QueueState queue, Subqueues.Key key, in TreeEntry head, ref JobRecord job, bool usesTurn)
+    private void LeaveAsHead(QueueState queue, Subqueues.Key key, Span<TreeEntry> firstTwo, ref JobRecord job, bool usesTurn)
     {
+        TreeEntry head = firstTwo[0];
         var place = new Place(Subqueues.TurnOf(head), JoinedAt: job.Next, After: job.Previous);
         queue.Subqueues.RemoveHead(head, job);
         if (job.IsLimited)
@@ -129,7 +133,7 @@ internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobSto
             _jobs.Unlink(ref queue.Ready(job.Priority), ref job);
         }
 
-        if (!queue.Subqueues.TryFirst(key, out TreeEntry first))
+        if (firstTwo is not [_, var first])
             return;
         if (usesTurn)
             place = new Place(++queue.Record.LastTurn, _entry.Now, queue.Ready(job.Priority).Tail);
@@ -137,7 +141,10 @@ internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobSto
         // The job may move to a position that a bulk operation's scan has already passed, or has yet to reach.
         _operations.BeforeChange(first.Value, next);
         _operations.CountArrival(next.Queue);
-        queue.Subqueues.Promote(key, first, place.Turn);
+        // A head's turn is compared only with the turns of jobs that have limits. If none is ready, they will all get later
+        // turns, so the job's earlier turn gives the same order and saves two changes to the tree.
+        if (queue.Record.ReadyLimited > 0)
+            queue.Subqueues.SetTurn(key, first, place.Turn);
         Link(queue, first.Value, ref next, place);
         _jobs.Save(first.Value, next);
     }

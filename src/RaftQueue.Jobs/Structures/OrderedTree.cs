@@ -227,6 +227,25 @@ public sealed partial class OrderedTree(PageStore pages, PageNumber headerPage, 
         return TryFirstOf(next, out entry);
     }
 
+    /// <summary>
+    /// Copies the smallest entries greater than <paramref name="after"/>, as many as fit, and returns their number.
+    /// </summary>
+    public int CopyAfter(in TreeEntry after, Span<TreeEntry> into)
+    {
+        TreeKey key = TreeKey.From(after);
+        int copied = 0;
+        for (uint page = Find(key); page != 0 && copied < into.Length; )
+        {
+            using PageHandle handle = Pages.Pin(new PageNumber(page), PageIntent.Read);
+            TreeNode leaf = new(handle);
+            for (int i = leaf.CountThrough(key); i < leaf.Count && copied < into.Length; i++)
+                into[copied++] = leaf.Key(i).ToEntry();
+            page = leaf.Next;
+        }
+
+        return copied;
+    }
+
     /// <summary>Finds the largest entry through <paramref name="major"/>. Returns false if there is none.</summary>
     public bool TryLastThrough(long major, out TreeEntry entry)
     {

@@ -12,7 +12,8 @@ internal sealed class Subqueues(PageStore pages, PageNumber queue, int headerOff
 {
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
 
-    // Layout of a position: 4 bits of priority, 1 bit that is set for the backlog, and 51 bits for the job's turn.
+    // Layout of a position: 4 bits of priority, 1 bit that is set if the turn is the one at which the job joined the backlog, and
+    // 51 bits for the turn. The first entry of a subqueue is its head.
     private const int PriorityShift = 52;
     private const long BacklogBit = 1L << 51;
 
@@ -28,14 +29,23 @@ internal sealed class Subqueues(PageStore pages, PageNumber queue, int headerOff
     /// <summary>The earliest due time of the jobs that joined a backlog, or null if there are none.</summary>
     public long? OldestRunAt => _byAge.TryFirst(out TreeEntry oldest) ? oldest.Major : null;
 
-    public static bool IsHead(in TreeEntry entry) => (entry.Minor & BacklogBit) == 0;
+    /// <summary>Returns whether two entries belong to the same subqueue.</summary>
+    public static bool AreTogether(in TreeEntry one, in TreeEntry other) =>
+        one.Major == other.Major && one.Minor >> PriorityShift == other.Minor >> PriorityShift;
 
     public static long TurnOf(in TreeEntry entry) => entry.Minor & (BacklogBit - 1);
 
-    public bool TryFirst(Key key, out TreeEntry first) =>
-        _jobs.TryNext(EntryOf(key, position: 0, slot: 0), out first)
-        && first.Major == key.Hash
-        && first.Minor >> PriorityShift == key.Priority;
+    public bool IsEmpty(Key key) => CopyFirst(key, stackalloc TreeEntry[1]) == 0;
+
+    /// <summary>Copies the first jobs of a subqueue, as many as fit, and returns their number.</summary>
+    public int CopyFirst(Key key, Span<TreeEntry> into)
+    {
+        TreeEntry start = EntryOf(key, position: 0, slot: 0);
+        int count = _jobs.CopyAfter(start, into);
+        while (count > 0 && !AreTogether(start, into[count - 1]))
+            count--;
+        return count;
+    }
 
     /// <summary>Finds the job that follows <c>after</c>, even if <c>after</c> has since been removed.</summary>
     public bool TryNext(in TreeEntry after, out TreeEntry next) => _jobs.TryNext(after, out next);
@@ -49,11 +59,11 @@ internal sealed class Subqueues(PageStore pages, PageNumber queue, int headerOff
         _byAge.Remove(AgeOf(job, head.Value));
     }
 
-    /// <summary>Makes the first job of a backlog the head, with a new turn. The subqueue must have no head.</summary>
-    public void Promote(Key key, in TreeEntry first, long turn)
+    /// <summary>Gives the head of a subqueue a new turn, which keeps it ahead of the backlog.</summary>
+    public void SetTurn(Key key, in TreeEntry head, long turn)
     {
-        _jobs.Remove(first);
-        AddHead(key, turn, first.Value);
+        _jobs.Remove(head);
+        AddHead(key, turn, head.Value);
     }
 
     /// <summary>Adds a job to a backlog, which is ordered by the turn in <see cref="JobRecord.Previous"/>.</summary>

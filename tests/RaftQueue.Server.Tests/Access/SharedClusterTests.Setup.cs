@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
 using RaftQueue.Runtime;
+using RaftQueue.Server.Observability;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Access;
@@ -27,6 +28,8 @@ public sealed partial class SharedClusterTests : IAsyncLifetime, IAsyncDisposabl
     public async Task InitializeAsync()
     {
         _cluster.Settings["Shards"] = $"{Shards}";
+        _cluster.Settings["MaxStateMiB"] = $"{MaxStateMiB}";
+        _cluster.Settings["MaxQueues"] = $"{MaxQueues}";
         _cluster.Settings["HttpLimits:MaxConnections"] = $"{MaxConnections}";
         _cluster.Settings["HttpLimits:BodyGraceMs"] = "600000";
         _cluster.Settings["MaxPendingRequests"] = $"{MaxPendingRequests}";
@@ -36,6 +39,8 @@ public sealed partial class SharedClusterTests : IAsyncLifetime, IAsyncDisposabl
         await _cluster.InitializeAsync();
         _teamA = await Admin.CreateTokenAsync("team-a", TeamRoles, "a.*");
         _teamB = await Admin.CreateTokenAsync("team-b", TeamRoles, "b.*");
+        string quota = $$"""{"maxQueues":{{QueueMetrics.MaxQueues + 50}},"maxBytes":{{(MaxStateMiB << 20) / 4}} }""";
+        await Admin.OkAsync("PUT /v1/quotas/a.*", quota);
         await _teamB.OkAsync("PUT /v1/queues/b.idle", """{"maxJobs":1}""");
     }
 

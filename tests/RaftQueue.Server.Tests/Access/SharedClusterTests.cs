@@ -6,7 +6,6 @@ using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
-using RaftQueue.Server.Observability;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Access;
@@ -17,6 +16,8 @@ namespace RaftQueue.Server.Tests.Access;
 /// </summary>
 public sealed partial class SharedClusterTests
 {
+    private const int MaxStateMiB = 64;
+    private const int MaxQueues = 1_400;
     private const int MaxConnections = 100;
     private const int MaxPendingRequests = 200;
     private const int MaxIdempotencyKeys = 500;
@@ -26,13 +27,14 @@ public sealed partial class SharedClusterTests
     {
         await AssertOthersWorkAsync();
         await HoldASharedLimitAsync();
-        await TakeMetricSeriesAsync();
+        await TakeBytesAsync();
         await TakeRunningOperationsAsync();
         await TakeIdempotencyKeysAsync();
         await TakePendingRequestsAsync();
         await TakePendingBytesAsync();
         await TakeBodyMemoryAsync();
         await TakeLimitsAsync();
+        await TakeQueuesAndMetricSeriesAsync();
         await TakeConnectionsUntilRevokedAsync();
     }
 
@@ -55,13 +57,38 @@ public sealed partial class SharedClusterTests
         await LeaseAsync(_teamB, other);
     }
 
-    /// <summary>Each of team A's queues is busier than the idle queue of team B.</summary>
-    private async Task TakeMetricSeriesAsync()
+    /// <summary>Without the quota, these payloads would fill the state of the first shard.</summary>
+    private async Task TakeBytesAsync()
     {
-        await Parallel.ForAsync(0, QueueMetrics.MaxQueues, new ParallelOptions { MaxDegreeOfParallelism = 20 }, async (i, _) =>
-            await _teamA.OkAsync($"POST /v1/queues/a.many{i}/jobs", "{}")
+        string queue = QueueOf("a.large", 0);
+        string job = $$"""{"payload":"{{new string('x', 1 << 18)}}"}""";
+        string outcome = "ok";
+        for (int i = 0; i <= 4 * MaxStateMiB && outcome == "ok"; i++)
+            outcome = await _teamA.OutcomeAsync($"POST /v1/queues/{queue}/jobs", job);
+        await AssertOthersWorkAsync();
+        Assert.Equal("quota_exceeded", outcome);
+        string schedule = $$"""{"everyMs":1000,"queue":"{{queue}}","job":{{job}} }""";
+        Assert.Equal("quota_exceeded", await _teamA.OutcomeAsync("PUT /v1/schedules/a.large", schedule));
+        await AssertFollowUpWaitsAsync(await LeaseAsync(_teamA, queue), $$"""{"queue":"{{queue}}",{{job[1..]}}""");
+        await Admin.OkAsync($"DELETE /v1/queues/{queue}?force=true");
+    }
+
+    /// <summary>Team A gets more queues than the metrics report, and each is busier than the idle queue of team B.</summary>
+    private async Task TakeQueuesAndMetricSeriesAsync()
+    {
+        await Parallel.ForAsync(0, MaxQueues * 3 / 2, new ParallelOptions { MaxDegreeOfParallelism = 20 }, async (i, _) =>
+            await _teamA.SendAsync($"POST /v1/queues/a.many{i}/jobs", "{}")
         );
         await AssertOthersWorkAsync();
+        Assert.Equal("quota_exceeded", await _teamA.OutcomeAsync("POST /v1/queues/a.another/jobs", "{}"));
+        await AssertFollowUpWaitsAsync(await LeaseAsync(_teamA, "a.many0"), """{"queue":"a.another"}""");
+    }
+
+    private async Task AssertFollowUpWaitsAsync(JsonNode job, string followUp)
+    {
+        string ack = $$"""{"acks":[{"token":"{{job["lease"]!["token"]}}","then":[{{followUp}}]}]}""";
+        JsonNode result = (await _teamA.OkAsync("POST /v1/leases/ack", ack))["results"]![0]!;
+        Assert.Equal("not_applied quota_exceeded", $"{result["status"]} {result["code"]}");
     }
 
     private async Task TakeRunningOperationsAsync()
@@ -146,15 +173,14 @@ public sealed partial class SharedClusterTests
         Reply reply;
         while ((reply = await _teamA.SendAsync($"PUT /v1/limits/a.limit{limits:D5}", """{"concurrency":1}""")).Status == 201)
             Assert.InRange(++limits, 0, Share);
-        AssertRefused("this token's share", reply);
+        AssertRefused("share of it", reply);
         await _teamA.OkAsync($"PUT /v1/limits/a.limit{limits - 1:D5}", """{"concurrency":2}""");
         await AssertOthersWorkAsync();
     }
 
     private async Task TakeConnectionsUntilRevokedAsync()
     {
-        await _teamA.OkAsync("POST /v1/queues/a.running/jobs", "{}");
-        JsonNode running = await LeaseAsync(_teamA, "a.running");
+        JsonNode running = await LeaseAsync(_teamA, "a.many1");
         using RawConnection upload = await BeginUploadAsync("/v1/queues/a.slow/jobs");
         using HttpClient http = NewConnections();
         ApiClient greedy = _teamA with { Http = http };

@@ -46,6 +46,7 @@ public sealed partial class HelpTests
     [Theory]
     [InlineData("job change", "<ID> [<PAYLOAD>] [options]")]
     [InlineData("jobs retry", "[<QUEUE>] [options]")]
+    [InlineData("limits cancel-holders", "<NAME> [options]")]
     public async Task UsageHasEachArgumentOnce(string command, string rest) =>
         Assert.Contains(
             $"Usage:\n  raftqueue {command} {rest}\n",

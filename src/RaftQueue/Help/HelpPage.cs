@@ -65,7 +65,9 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
     private static string WithoutArgumentsOfParents(string page, string name)
     {
         string last = name[(name.LastIndexOf(' ') + 1)..];
-        int start = page.IndexOf("raftqueue ", StringComparison.Ordinal);
+
+        // The description precedes the usage line, and may mention another command.
+        int start = page.IndexOf("\n  raftqueue ", StringComparison.Ordinal) + "\n  ".Length;
         int end = page.IndexOf(last + " ", start, StringComparison.Ordinal) + last.Length;
         return page[..start] + name + page[end..];
     }

@@ -23,8 +23,7 @@ public sealed class JobsService(Node node)
         ShardId shard = ShardOf(jobs.Queue);
         ReadOnlyMemory<byte> body = jobs.BodyFor(caller);
         caller.RequireQueue(jobs.Queue);
-        if (jobs.HasDeadJobs)
-            caller.Require(Roles.Admin, "Enqueuing a dead job");
+        jobs.Privileges.Authorize(caller);
         List<(int Job, JobId Id)>? missing = null;
         IEnumerable<JobId>? held = null;
         // The command does not require that the dependencies of a duplicate exist. If the duplicate's key is freed and the job is

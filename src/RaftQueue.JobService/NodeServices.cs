@@ -42,5 +42,9 @@ public sealed class NodeServices(Node node) : IDisposable
 
     public AuditService Audit { get; } = new(node);
 
-    public void Dispose() => Lists.Dispose();
+    public void Dispose()
+    {
+        Lists.Dispose();
+        Audit.Dispose();
+    }
 }

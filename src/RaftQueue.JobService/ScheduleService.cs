@@ -21,7 +21,7 @@ public sealed class ScheduleService(Node node)
     /// </summary>
     public Task<ReadOutcome?> FindUnsupportedAsync(Caller caller, ScheduleDefinition schedule)
     {
-        caller.RequireQueue(schedule.Queue);
+        schedule.Authorize(caller);
         ShardId home = QueueName.ShardOf(schedule.Queue, node.Shards.Count);
         return ShardVersions.FindOlderAsync(node, [home], schedule.MinClusterVersion);
     }
@@ -33,15 +33,17 @@ public sealed class ScheduleService(Node node)
     public Task<ShardOutcomes> PutAsync(Caller caller, ScheduleDefinition schedule)
     {
         (byte[] name, byte[] queue, byte[] command) = (schedule.Name, schedule.Queue, schedule.Body.ToArray());
-        caller.RequireQueue(queue);
+        schedule.Authorize(caller);
         return new SharedName(node, name).ChangeAsync(
             claim => PutClaimedAsync(caller, claim, queue, name, command),
             () => PutUnclaimedAsync(caller, queue, name, command)
         );
     }
 
-    public Task<ShardOutcomes> DeleteAsync(Caller caller, byte[] name) =>
-        new SharedName(node, name).ChangeAsync(
+    public Task<ShardOutcomes> DeleteAsync(Caller caller, byte[] name)
+    {
+        caller.RequireName("schedule", name);
+        return new SharedName(node, name).ChangeAsync(
             async claim =>
             {
                 CommandOutcome[] outcomes = await DeleteAsync(caller, name, node.Shards, claim).ConfigureAwait(false);
@@ -54,6 +56,7 @@ public sealed class ScheduleService(Node node)
             },
             async () => new(await DeleteAsync(caller, name, node.Shards).ConfigureAwait(false))
         );
+    }
 
     public async Task<ResourceOutcome> PauseAsync(Caller caller, byte[] name, IdempotencyKey? key) =>
         new(await ControlAsync(caller, CommandType.PauseSchedule, name, key).ConfigureAwait(false));
@@ -191,6 +194,7 @@ public sealed class ScheduleService(Node node)
 
     private async Task<CommandOutcome> ControlAsync(Caller caller, CommandType type, byte[] name, IdempotencyKey? key)
     {
+        caller.RequireName("schedule", name);
         byte[] command = Body(name, key);
         (CommandOutcome outcome, bool isDefinite) = await new SharedName(node, name)
             .FindAsync(

@@ -75,6 +75,12 @@ public ref struct JobFilter
 
     public readonly bool HasText => !PayloadContains.IsEmpty || !ErrorContains.IsEmpty;
 
+    /// <summary>Whether the jobs that match reveal something about their payloads.</summary>
+    public readonly bool SearchesPayloads => !PayloadContains.IsEmpty || MayBeDerivedKey(UniqueKey);
+
+    /// <summary>Returns whether a unique key has the form of one that <c>uniqueBy</c> derives from a payload.</summary>
+    public static bool MayBeDerivedKey(ReadOnlySpan<byte> key) => State.DerivedKey.HasForm(key);
+
     /// <summary>The cluster version that a shard must have before a command may contain this filter.</summary>
     public readonly byte MinClusterVersion => HasText || !Ids.IsEmpty ? ClusterVersions.SearchFilters : ClusterVersions.None;
 

@@ -138,4 +138,7 @@ public static class JobLimits
     public const int MaxSecrets = 2_000;
 
     public const int MaxAuditEntries = 10_000;
+
+    /// <summary>The part of the audit log that clients without a valid token can occupy.</summary>
+    public const int MaxAuditEntriesWithoutToken = 1_000;
 }

@@ -67,7 +67,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         }
     }
 
-    /// <summary>Admits and executes an action, and records it in the audit log if its policy requires that.</summary>
+    /// <summary>Admits and executes an action, and records it in the audit log if it is privileged or was denied.</summary>
     private async Task<Action<ReplyWriter>> RunAsync(SqsAction action, ActionContext context)
     {
         string outcome = "outcome_unknown";
@@ -76,25 +76,29 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
             if (!await requests.TryAdmitAsync(context.Caller, action.Policy, context.CallerGone))
                 throw new SqsException(SqsError.NoLeader);
             Action<ReplyWriter> reply = await action.RunAsync(context);
-            outcome = "ok";
+            outcome = context.IsDenied ? SqsError.AccessDenied("").Name : AuditService.Success;
             return reply;
         }
         catch (AccessDeniedException denied)
         {
             SqsError error = denied.IsRevoked ? SqsError.InvalidToken : SqsError.AccessDenied(denied.Message);
-            outcome = error.Name;
+            (outcome, context.IsDenied) = (error.Name, true);
             throw new SqsException(error);
         }
         catch (SqsException exception)
         {
             outcome = exception.Error.Name;
+            context.IsDenied |= exception.Error.Status == 403;
             throw;
         }
         finally
         {
-            if (action.Policy.IsAudited)
+            if (action.Policy.IsAudited || context.IsDenied)
             {
-                var audited = new AuditedRequest("SQS", context.Request.Worker, action.Name, context.DescribeTarget(action.Name));
+                var audited = new AuditedRequest("SQS", context.Request.Worker, action.Name, context.DescribeTarget(action.Name))
+                {
+                    IsDenied = context.IsDenied,
+                };
                 await requests.Services.Audit.RecordAsync(context.Caller, action.Policy, audited, outcome);
             }
         }

@@ -34,12 +34,11 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
         AssertFails("expired or was revoked", await RunAsync(second, "enqueue shop-mail 1"));
         AssertFails("there is no token shop", await AsAdminAsync("tokens rotate shop"));
         await Run.UntilAsync("the audit log lists the revocation", async () =>
-            (await _admin.ListAuditAsync().FirstAsync()) is { Action: "DELETE /v1/tokens/shop", Outcome: "ok" }
+            await _admin.ListAuditAsync().AnyAsync(entry => entry is { Action: "DELETE /v1/tokens/shop", Outcome: "ok" })
         );
-        Assert.Matches(
-            @"AdminToken +127\.0\.0\.1 +HTTP +DELETE /v1/tokens/shop +ok",
-            (await AsAdminAsync("audit --limit 1")).Lines[^1]
-        );
+        string audit = (await AsAdminAsync("audit")).Ok();
+        Assert.Matches(@"AdminToken +127\.0\.0\.1 +HTTP +DELETE /v1/tokens/shop +ok", audit);
+        Assert.Matches(@" - +127\.0\.0\.1 +HTTP +POST /v1/queues/shop-mail/jobs +unauthorized", audit);
     }
 
     [Fact]
@@ -50,24 +49,24 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
     }
 
     [Fact]
-    public async Task ABackupNeedsOnlyTheBackupRole()
+    public async Task ABackupNeedsOnlyTheBackupRoleAndItsRestoreNamesTheTokens()
     {
+        using var scratch = new Scratch();
+        string file = scratch.Path("backup.rq");
         string secret = (await AsAdminAsync("tokens create nightly --role backup")).Ok();
-        DirectoryInfo directory = Directory.CreateTempSubdirectory();
-        try
-        {
-            Assert.Contains(
-                " bytes, as of ",
-                (await RunAsync(secret, $"backup {directory}/a.rq")).Ok(),
-                StringComparison.Ordinal
-            );
-        }
-        finally
-        {
-            directory.Delete(recursive: true);
-        }
-
+        (await node.CommandAsync(secret, "backup", file)).Ok();
         AssertFails("requires the role read", await RunAsync(secret, "queues"));
+
+        string Config(string name) =>
+            UsageTests.Config(scratch, name, Scratch.FreePorts(2), settings =>
+                settings["DataDirectory"] = scratch.Path($"data-{name}")
+            );
+        Run.Result with = await Run.ToEndAsync("restore", file, "--config", Config("with"));
+        Run.Result without = await Run.ToEndAsync("restore", "--without-tokens", file, "--config", Config("without"));
+
+        Assert.Equal((0, 0), (with.Code, without.Code));
+        Assert.Matches("warning: these access tokens are valid again.*: .*nightly.*--without-tokens", with.Error);
+        Assert.Matches("these access tokens were left out: .*nightly", without.Error);
     }
 
     [Fact]
@@ -124,7 +123,7 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
     {
         string token = await CreateAsync("operator", "reports", TokenRole.Operate);
         string id = (await _admin.EnqueueAsync("reports", new NewJob())).Id;
-        await _admin.PutScheduleAsync("weekly", new NewSchedule("reports") { Every = TimeSpan.FromDays(7) });
+        await _admin.PutScheduleAsync("reports", new NewSchedule("reports") { Every = TimeSpan.FromDays(7) });
         Assert.Equal("reports paused", (await RunAsync(token, "queues pause reports")).Ok());
         Assert.Contains(
             "\"concurrency\":5",
@@ -138,7 +137,7 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
         );
         Assert.Contains(
             "\"paused\":true",
-            (await RunAsync(token, "schedules pause weekly --json")).Ok(),
+            (await RunAsync(token, "schedules pause reports --json")).Ok(),
             StringComparison.Ordinal
         );
         (await RunAsync(token, "queues purge reports")).Ok();
@@ -150,11 +149,11 @@ public sealed class TokenCommandTests(SecuredNode node) : IClassFixture<SecuredN
         string token = await CreateAsync("support", "salaries", TokenRole.Read, TokenRole.Operate);
         NewJob job = NewJob.Of("confidential");
         string id = (await _admin.EnqueueAsync("salaries", job)).Id;
-        await _admin.PutScheduleAsync("monthly", new NewSchedule("salaries") { Every = TimeSpan.FromDays(30), Job = job });
+        await _admin.PutScheduleAsync("salaries", new NewSchedule("salaries") { Every = TimeSpan.FromDays(30), Job = job });
         Assert.Matches("payload: +hidden", (await RunAsync(token, $"job {id}")).Ok());
-        Assert.Matches("payload: +hidden", (await RunAsync(token, "schedules show monthly")).Ok());
-        Run.Result update = await RunAsync(token, "schedules set monthly --every 31d");
-        Assert.Contains("confidential", (await _admin.GetScheduleAsync("monthly"))!.Job?.Text, StringComparison.Ordinal);
+        Assert.Matches("payload: +hidden", (await RunAsync(token, "schedules show salaries")).Ok());
+        Run.Result update = await RunAsync(token, "schedules set salaries --every 31d");
+        Assert.Contains("confidential", (await _admin.GetScheduleAsync("salaries"))!.Job?.Text, StringComparison.Ordinal);
         AssertFails("--payloads", update);
     }
 

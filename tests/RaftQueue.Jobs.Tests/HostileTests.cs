@@ -83,7 +83,11 @@ public sealed class HostileTests
         [
             entry with
             {
-                Role = Roles.Read,
+                Role = Roles.Read | Roles.Work,
+            },
+            entry with
+            {
+                Count = 0,
             },
             entry with
             {

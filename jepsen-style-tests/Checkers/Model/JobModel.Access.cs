@@ -90,12 +90,14 @@ public sealed partial class JobModel
         return Accept(null, "");
     }
 
-    /// <summary>Appends an entry. A full log first drops the oldest entry of the token and role with the most entries.</summary>
+    /// <summary>Appends an entry. If the log or its part without tokens is full, a frequent entry makes way.</summary>
     public string Audit(AuditEntry entry)
     {
         Last = new ModelEffect();
-        if (_audit.Count == JobLimits.MaxAuditEntries)
-            _audit.Remove(_audit.GroupBy(each => (each.Token, each.Role)).MaxBy(source => source.Count())!.First());
+        if (entry.Token.Length == 0 && _audit.Count(each => each.Token.Length == 0) == JobLimits.MaxAuditEntriesWithoutToken)
+            DropMostFrequent(_audit.Where(each => each.Token.Length == 0));
+        else if (_audit.Count == JobLimits.MaxAuditEntries)
+            DropMostFrequent(Largest(_audit, each => each.Token));
         _audit.Add(entry with { Id = ++_sequence, AtMs = Now });
         return Accept(null, "");
     }
@@ -103,12 +105,33 @@ public sealed partial class JobModel
     /// <summary>After taking another entry of a table, a restricted caller may hold at most four times what is free.</summary>
     private bool ExceedsShare(long held, long free) => _caller is { Queues: not "*" } && held > 0 && held + 1 > 4 * (free - 1);
 
+    /// <summary>Returns the largest group of entries. Among several, it is the one with the oldest entry.</summary>
+    private static IGrouping<TKey, AuditEntry> Largest<TKey>(IEnumerable<AuditEntry> entries, Func<AuditEntry, TKey> keyOf) =>
+        entries.GroupBy(keyOf).MaxBy(group => group.Count())!;
+
+    private void DropMostFrequent(IEnumerable<AuditEntry> ofToken) =>
+        _audit.Remove(Largest(Largest(ofToken, each => (each.Role, each.Kind)), each => (each.Action, each.Detail)).First());
+
     private bool IsForbidden(string queue) => _caller?.MayUse(queue) == false;
 
     private bool IsForbidden(ulong sequence) => Find(sequence) is { } job && IsForbidden(job.Queue.Name);
 
     private bool HasForbiddenDependency(PlainJob job) =>
         job.DependsOn.Any(one => one.Slot != 0 && IsOwn(one) && IsForbidden(one.Sequence));
+
+    private bool AddsForbiddenLimit(ModelQueue? queue, ModelMap patch) =>
+        ((patch["defaults"] as ModelMap)?["limits"] as string[] ?? [])
+            .Except(queue?.Settings.DefaultLimits ?? [])
+            .Any(IsForbidden);
+
+    /// <summary>Changes a queue's settings. Headers that the caller cannot see remain unless the patch names them.</summary>
+    private void ChangeSettings(ModelSettings settings, bool replaceAll, ModelMap patch)
+    {
+        ModelMap? headers = settings.DefaultHeaders;
+        settings.Change(replaceAll, patch);
+        if (headers is not null && _caller is { KeepsHeaders: true } && (patch["defaults"] as ModelMap)?.Has("headers") != true)
+            settings.Change(replaceAll: false, new ModelMap { ["defaults"] = new ModelMap { ["headers"] = headers } });
+    }
 
     private bool IsForbidden(ModelItem item) => IsForbidden(item.Token.Job.Sequence);
 

@@ -207,6 +207,8 @@ public sealed partial class JobModel
         bool created = Queue(name) is null;
         if (created && _queues.Count >= Settings.MaxQueues)
             return Head(ResultCode.TooManyQueues);
+        if (AddsForbiddenLimit(Queue(name), patch))
+            return Forbidden();
         string? target = patch["deadLetterQueue"] as string;
         bool createsTarget = HasCapacityRules && target is not null && target != name && IsOwn(target) && Queue(target) is null;
         if (createsTarget && _queues.Count + (created ? 2 : 1) > Settings.MaxQueues)
@@ -219,7 +221,7 @@ public sealed partial class JobModel
         long previousConcurrency = queue.Settings.GroupConcurrency;
         IReadOnlyList<string> limits = queue.Settings.DefaultLimits;
         string? previousTarget = queue.Settings.DeadLetterQueue;
-        queue.Settings.Change(replaceAll, patch);
+        ChangeSettings(queue.Settings, replaceAll, patch);
         ChangeDeadLetterQueue(queue, previousTarget);
         queue.FormerGroupConcurrency.Add((previousConcurrency, Now));
         ChangeLimits(queue, limits);

@@ -59,7 +59,7 @@ internal sealed class TokenClient(SimulatedCluster cluster, SplitMix64 random, R
             !isRevoked ? Any(_unrevoked).Id
             : random.NextBelow(2) == 0 ? _revoked[^1]
             : Any(_revoked);
-        return new PlainCaller(id, Any(Patterns), Owner: (ulong)random.NextBelow(3));
+        return new PlainCaller(id, Any(Patterns), Owner: (ulong)random.NextBelow(3), KeepsHeaders: id % 2 == 0);
     }
 
     /// <summary>Checks P19, after the replay of the logs has resolved the calls whose outcome was unknown.</summary>

@@ -11,14 +11,18 @@ internal sealed class Login
     private const int SaltCharacters = 32;
 
     private readonly AccessService _access;
+    private readonly AuditService _audit;
     private readonly FaktoryPassword _password;
     private readonly string _salt;
 
     // A node without state does not know the cluster's salt, so it can verify only the AdminToken.
     private static readonly string LocalSalt = RandomNumberGenerator.GetHexString(SaltCharacters, lowercase: true);
 
-    public Login(AccessService access, FaktoryPassword password) =>
-        (_access, _password, _salt) = (access, password, access.Salt is { Length: > 0 } salt ? salt : LocalSalt);
+    public Login(NodeServices services, FaktoryPassword password)
+    {
+        (_access, _audit, _password) = (services.Access, services.Audit, password);
+        _salt = _access.Salt is { Length: > 0 } salt ? salt : LocalSalt;
+    }
 
     /// <summary>The hash iteration count and the salt, as JSON members for the greeting.</summary>
     public string Challenge =>
@@ -51,6 +55,7 @@ internal sealed class Login
         }
 
         client.ReportFailedLogin(isPasswordMissing: string.IsNullOrEmpty(passwordHash));
+        await _audit.RecordUnidentifiedAsync(AccessPolicy.AnyToken, new AuditedRequest("Faktory", client.Address, "HELLO"));
         throw new FaktoryException("Invalid password");
     }
 }

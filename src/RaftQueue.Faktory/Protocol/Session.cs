@@ -20,9 +20,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
     private static readonly TimeSpan LineTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LineReader _lines = new(client.Transport.Input);
-    private readonly Login? _login = frontEnd.Password is { } password
-        ? new Login(frontEnd.Requests.Services.Access, password)
-        : null;
+    private readonly Login? _login = frontEnd.Password is { } password ? new Login(frontEnd.Requests.Services, password) : null;
     private byte[] _worker = [];
     private Caller _caller = Caller.Anonymous;
     private bool _isRevoked;
@@ -128,22 +126,23 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         }
     }
 
-    /// <summary>Admits and executes a command, and records it in the audit log if its policy requires that.</summary>
+    /// <summary>Admits and executes a command, and records it in the audit log if it is privileged or was denied.</summary>
     private async Task<ReadOnlyMemory<byte>> RunAsync(string verb, Command command, CommandContext context)
     {
         AccessPolicy policy = command.PolicyFor(context);
         string outcome = "outcome_unknown";
+        string? denial = null;
         try
         {
             if (!await frontEnd.Requests.TryAdmitAsync(_caller, policy, client.Closed))
                 throw FaktoryException.Of(ReadOutcome.Undecided(default), frontEnd.Requests.IsStopping);
             ReadOnlyMemory<byte> response = await command.RunAsync(context);
-            outcome = "ok";
+            outcome = AuditService.Success;
             return response;
         }
         catch (AccessDeniedException denied)
         {
-            _isRevoked = denied.IsRevoked;
+            (_isRevoked, denial) = (denied.IsRevoked, denied.Message);
             outcome = denied.IsRevoked ? "unauthorized" : "forbidden";
             throw new FaktoryException(denied.Message);
         }
@@ -154,9 +153,11 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         }
         finally
         {
-            if (policy.IsAudited)
+            if (policy.IsAudited || denial is not null)
             {
-                var audited = new AuditedRequest("Faktory", client.Address, verb, string.Join(' ', context.Words()));
+                // The arguments of the other commands may contain payloads.
+                string detail = policy.IsAudited ? string.Join(' ', context.Words()) : denial!;
+                var audited = new AuditedRequest("Faktory", client.Address, verb, detail) { IsDenied = denial is not null };
                 await frontEnd.Requests.Services.Audit.RecordAsync(_caller, policy, audited, outcome);
             }
         }

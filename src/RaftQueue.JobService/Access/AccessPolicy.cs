@@ -5,9 +5,12 @@ namespace RaftQueue.JobService;
 /// <summary>Who may make one kind of request. Every HTTP route, SQS action and Faktory command declares its policy.</summary>
 /// <param name="Roles">The roles of which the caller needs at least one, or <see cref="Roles.None"/> for a public route.</param>
 /// <param name="Check">How a revocation that this node has not applied yet is detected.</param>
-/// <param name="IsAudited">Whether the request is recorded in the audit log.</param>
+/// <param name="IsAudited">Whether the request is recorded in the audit log even if it is allowed.</param>
 public sealed record AccessPolicy(Roles Roles, RevocationCheck Check = RevocationCheck.Leader, bool IsAudited = false)
 {
+    /// <summary>The role that an audit entry names: the first that suffices, or none if any token does.</summary>
+    public Roles AuditedRole => Roles == Roles.Any ? Roles.None : (Roles)((int)Roles & -(int)Roles);
+
     public static AccessPolicy Public { get; } = new(Roles.None, RevocationCheck.Local);
 
     /// <summary>A request that any valid token may make, and that reveals nothing about the state.</summary>

@@ -6,9 +6,12 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Records and lists the uses of the <c>operate</c> and <c>admin</c> roles. Thread-safe.</summary>
-public sealed class AuditService(Node node)
+/// <summary>Records and lists privileged and denied requests. Thread-safe.</summary>
+public sealed class AuditService : IDisposable
 {
+    /// <summary>The outcome of a request that succeeded.</summary>
+    public const string Success = "ok";
+
     /// <summary>Enough of a text to fill an entry even if it consists of secrets, each of which shrinks to an eighth.</summary>
     private const int MaxExaminedLength = 16 * AuditEntry.MaxTextLength;
 
@@ -17,31 +20,44 @@ public sealed class AuditService(Node node)
     /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan ThrottleInterval = TimeSpan.FromMinutes(1);
+
+    private readonly Node _node;
+    private readonly AuditThrottle _throttle = new();
+    private readonly Timer _timer;
+
+    public AuditService(Node node)
+    {
+        _node = node;
+        _timer = new Timer(state => _ = FlushAsync(), null, ThrottleInterval, ThrottleInterval);
+    }
+
     private static ShardId Home => default;
 
     /// <summary>
-    /// Writes an entry to the node's log and, if the cluster version allows it, to the replicated audit log. Call this before
-    /// responding, so that the client finds the entry. Does nothing if the policy is not audited or the caller is anonymous.
+    /// Records a request that was denied or whose policy is audited, unless the cluster requires no token. Call this before
+    /// responding, so that the client finds the entry.
     /// </summary>
-    /// <param name="outcome"><c>ok</c>, or the error code of the response.</param>
-    public async Task RecordAsync(Caller caller, AccessPolicy policy, AuditedRequest request, string outcome)
+    /// <param name="outcome"><see cref="Success"/>, or the error code of the response.</param>
+    public Task RecordAsync(Caller caller, AccessPolicy policy, AuditedRequest request, string outcome)
     {
-        if (!policy.IsAudited || caller == Caller.Anonymous)
-            return;
-        var entry = new AuditEntry(
-            caller.Name,
-            policy.Roles,
-            Printable(request.Address),
-            request.Protocol,
-            Printable(request.Action),
-            Printable(request.Detail),
-            Printable(outcome)
-        );
-        string line = $"audit: {entry.Token} from {entry.Address} over {entry.Protocol}: {entry.Action} {entry.Detail}".TrimEnd();
-        node.Log.Info($"{line} -> {entry.Outcome}");
-        if (node.ClusterVersionOf(Home) >= ClusterVersions.AccessTokens)
-            await AppendAsync(entry, line).WaitAsync(MaxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!(policy.IsAudited || request.IsDenied) || caller == Caller.Anonymous)
+            return Task.CompletedTask;
+        string result =
+            request.IsDenied ? "denied"
+            : outcome == Success ? Success
+            : "failed";
+        return RecordAsync(caller.Name, policy, request, outcome, $"{request.Protocol} {request.Operation} {result}");
     }
+
+    /// <summary>Records a request without a valid token. Anyone can send these, so each protocol has one budget.</summary>
+    public Task RecordUnidentifiedAsync(AccessPolicy policy, AuditedRequest request) =>
+        RecordAsync("", policy, request with { Operation = "various requests" }, "unauthorized", request.Protocol);
+
+    /// <summary>Writes the counts of the requests that were not recorded individually, and starts a new interval.</summary>
+    public Task FlushAsync() => Task.WhenAll(_throttle.EndInterval().Select(WriteAsync));
+
+    public void Dispose() => _timer.Dispose();
 
     /// <summary>Reads the entries before an id, newest first. The list is empty if the read failed.</summary>
     public async Task<(ReadOutcome Read, IReadOnlyList<AuditEntry> Entries)> ListAsync(
@@ -52,7 +68,8 @@ public sealed class AuditService(Node node)
     )
     {
         caller.RequireQueue([]);
-        ReadOutcome read = await node.ReadAsync(Home, consistency, (beforeId, limit), static (store, page, into) =>
+        ReadOutcome read = await _node
+            .ReadAsync(Home, consistency, (beforeId, limit), static (store, page, into) =>
             {
                 store.WriteAuditEntries(page.beforeId, page.limit, into);
                 return true;
@@ -85,12 +102,45 @@ public sealed class AuditService(Node node)
                 ),
         ]);
 
+    private Task RecordAsync(string token, AccessPolicy policy, AuditedRequest request, string outcome, string kind)
+    {
+        var entry = new AuditEntry(
+            token,
+            policy.AuditedRole,
+            Printable(request.Address),
+            request.Protocol,
+            Printable(request.Action),
+            Printable(request.Detail),
+            Printable(outcome)
+        )
+        {
+            Kind = kind,
+        };
+        return _throttle.TryAdmit(entry, request.Operation) ? WriteAsync(entry) : Task.CompletedTask;
+    }
+
+    /// <summary>
+    /// Writes an entry to the node's log and, if the cluster version allows it, to the replicated audit log. The server logs
+    /// failed authentication separately, without any text that the client sent.
+    /// </summary>
+    private async Task WriteAsync(AuditEntry entry)
+    {
+        string line =
+            entry.Token.Length == 0
+                ? $"audit: a request without a valid token over {entry.Protocol}"
+                : $"audit: {entry.Token} from {entry.Address} over {entry.Protocol}: {entry.Action} {entry.Detail}".TrimEnd();
+        if (entry.Token.Length > 0)
+            _node.Log.Info($"{line} -> {entry.Outcome}{(entry.Count > 1 ? $" ({entry.Count} times)" : "")}");
+        if (_node.ClusterVersionOf(Home) >= ClusterVersions.AccessTokens)
+            await AppendAsync(entry, line).WaitAsync(MaxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     private async Task AppendAsync(AuditEntry entry, string line)
     {
         using var body = new PooledBuffer();
         AuditCommand.Write(new MessagePackWriter(body), entry);
-        CommandOutcome outcome = await node.SubmitAsync(Home, CommandType.Audit, body).ConfigureAwait(false);
+        CommandOutcome outcome = await _node.SubmitAsync(Home, CommandType.Audit, body).ConfigureAwait(false);
         if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
-            node.Log.Warning($"{line}: this entry may be missing from the cluster's audit log");
+            _node.Log.Warning($"{line}: this entry may be missing from the cluster's audit log");
     }
 }

@@ -34,6 +34,7 @@ public sealed class Caller
             TokenId = token.Id,
             Queues = Queues,
             Owner = _owner,
+            KeepsHeaders = Has(Roles.Operate) && !ReadsPayloads,
         }.Write(new MessagePackWriter(encoded));
         Encoded = encoded.WrittenSpan.ToArray();
     }
@@ -101,11 +102,20 @@ public sealed class Caller
             throw Outside(queue.IsEmpty ? "A request for all queues" : $"The name '{Encoding.UTF8.GetString(queue)}'");
     }
 
+    /// <summary>Requires that the name of a limit or a schedule matches the caller's patterns, as a queue's name must.</summary>
+    internal void RequireName(string kind, ReadOnlySpan<byte> name)
+    {
+        if (!MayUse(name))
+            throw Outside($"The {kind} name '{Encoding.UTF8.GetString(name)}'");
+    }
+
     /// <summary>Requires that the caller may read payloads, because the results of a search reveal their content.</summary>
     internal void RequirePayloadSearch()
     {
         if (!ReadsPayloads)
-            throw AccessDeniedException.Forbidden($"The token '{Name}' may not read payloads, so it cannot search them.");
+            throw AccessDeniedException.Forbidden(
+                $"The token '{Name}' may not read payloads, so it cannot search them or the unique keys derived from them."
+            );
     }
 
     internal bool HasEnqueued(scoped in JobView job) => _owner != 0 && job.Owner == _owner;

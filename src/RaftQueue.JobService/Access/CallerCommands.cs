@@ -49,5 +49,5 @@ internal static class CallerCommands
     public static CommandOutcome ThrowIfDenied(this Caller caller, CommandOutcome outcome) =>
         !outcome.IsDenial() ? outcome
         : outcome.Code == ResultCode.Unauthorized ? throw AccessDeniedException.Revoked()
-        : throw caller.Outside("A job, schedule or operation in this request");
+        : throw caller.Outside("A job, schedule, limit or operation in this request");
 }

@@ -8,7 +8,9 @@ namespace RaftQueue.JobService;
 internal sealed class FollowUpTargets
 {
     private readonly List<byte[]> _queues = [];
-    private bool _hasDeadJobs;
+    private JobPrivileges _privileges;
+
+    public bool HasDeadJobs => _privileges.HasDeadJobs;
 
     public ReadOnlySpan<byte[]> Queues => CollectionsMarshal.AsSpan(_queues);
 
@@ -23,7 +25,7 @@ internal sealed class FollowUpTargets
         {
             if (_queues.Count == 0 || !each.Current.Queue.SequenceEqual(_queues[^1]))
                 _queues.Add(each.Current.Queue.ToArray());
-            _hasDeadJobs |= each.Current.Job.IsDead;
+            _privileges.Add(each.Current.Job);
             for (var list = new DependencyList(each.Current.Job.DependsOn); list.MoveNext(); )
             {
                 Primitives.Invariant.That(list.Current.Shard >= 0, "the dependency of a follow-up names its shard");
@@ -36,8 +38,7 @@ internal sealed class FollowUpTargets
     public void Authorize(Caller caller)
     {
         caller.Require(Roles.Enqueue, "A follow-up job (then)");
-        if (_hasDeadJobs)
-            caller.Require(Roles.Admin, "Enqueuing a dead job");
+        _privileges.Authorize(caller);
         foreach (byte[] queue in _queues)
             caller.RequireQueue(queue);
     }

@@ -29,6 +29,9 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     /// <summary>What the batch's follow-up jobs refer to, or null if it has none.</summary>
     internal FollowUpTargets? FollowUps { get; private set; }
 
+    /// <summary>Whether a follow-up job is enqueued as dead, which requires the <c>admin</c> role.</summary>
+    public bool HasDeadJobs => FollowUps is { HasDeadJobs: true };
+
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
     public void Add(ReadOnlySpan<byte> token, scoped in LeaseUpdate update)
     {

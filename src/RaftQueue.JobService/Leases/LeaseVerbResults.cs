@@ -45,6 +45,9 @@ public sealed class LeaseVerbResults
 
     public bool AreOk => Array.TrueForAll(_tokens, static token => token.State == LeaseVerbState.Ok);
 
+    /// <summary>Whether a shard rejected its tokens because a job is outside the caller's queues.</summary>
+    public bool HasForbidden => Array.Exists(Decided, static outcome => outcome.Code == ResultCode.Forbidden);
+
     internal void Replace(int index, LeaseVerbResult result) => _tokens[index] = result;
 
     private static CommandOutcome? FindCommonFailure(LeaseVerbBatch batch, IReadOnlyList<CommandOutcome> outcomes)

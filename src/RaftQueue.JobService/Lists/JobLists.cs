@@ -89,7 +89,7 @@ public sealed class JobLists(Node node) : IDisposable
     {
         if (query.Queue.Length > 0)
             caller.RequireQueue(query.Queue);
-        if (!new SearchCriteria(query.Filter, caller.Queues).Decode().PayloadContains.IsEmpty)
+        if (new SearchCriteria(query.Filter, caller.Queues).Decode().SearchesPayloads)
             caller.RequirePayloadSearch();
         return node.ShardsOf(query.Queue);
     }

@@ -12,7 +12,7 @@ public sealed class BulkChange : EncodedRequest
         : base(buffer)
     {
         (Queue, To) = (filter.Queue.ToArray(), to ?? []);
-        (SearchesPayloads, MinClusterVersion) = (!filter.PayloadContains.IsEmpty, filter.MinClusterVersion);
+        (SearchesPayloads, MinClusterVersion) = (filter.SearchesPayloads, filter.MinClusterVersion);
         buffer.Clear();
         BulkCommand.Write(new MessagePackWriter(buffer), IdempotencyKey.EnvelopeOf(key), action, filter, to);
     }

@@ -16,7 +16,7 @@ public ref struct EnqueueBuilder
     private readonly int _header;
     private List<(int Job, JobId Id)>? _dependencies;
     private int _count;
-    private bool _hasDeadJobs;
+    private JobPrivileges _privileges;
     private bool _hasReplacements;
 
     /// <summary>Starts a request in an empty buffer.</summary>
@@ -46,7 +46,7 @@ public ref struct EnqueueBuilder
         }
 
         _count++;
-        _hasDeadJobs |= job.IsDead;
+        _privileges.Add(job);
         _hasReplacements |= job.OnConflict == ConflictChoice.Replace;
     }
 
@@ -56,7 +56,7 @@ public ref struct EnqueueBuilder
             MessagePackPatching.SetCount(_buffer, _header, _count);
         return new NewJobs(_buffer, _queue, _isSingle, _dependencies)
         {
-            HasDeadJobs = _hasDeadJobs,
+            Privileges = _privileges,
             MayFreeKeys = _hasReplacements && _count > 1,
         };
     }

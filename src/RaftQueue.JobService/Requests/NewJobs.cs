@@ -12,11 +12,14 @@ public sealed class NewJobs : EncodedRequest
     internal NewJobs(PooledBuffer buffer, byte[] queue, bool isSingle, List<(int Job, JobId Id)>? dependencies)
         : base(buffer) => (Queue, IsSingle, _dependencies) = (queue, isSingle, dependencies);
 
+    /// <summary>Whether a job is enqueued as dead, which requires the <c>admin</c> role.</summary>
+    public bool HasDeadJobs => Privileges.HasDeadJobs;
+
     internal byte[] Queue { get; }
 
     internal bool IsSingle { get; }
 
-    internal bool HasDeadJobs { get; init; }
+    internal JobPrivileges Privileges { get; init; }
 
     /// <summary>Whether a job may end the holder of a unique key by replacing it, which frees the key for a later job.</summary>
     internal bool MayFreeKeys { get; init; }

@@ -7,6 +7,8 @@ namespace RaftQueue.JobService;
 /// <summary>A recurring schedule to create or replace.</summary>
 public sealed class ScheduleDefinition : EncodedRequest
 {
+    private readonly JobPrivileges _privileges;
+
     /// <summary>Encodes the schedule into <paramref name="buffer"/>.</summary>
     /// <param name="name">A valid name.</param>
     /// <param name="queue">The queue that receives the schedule's jobs.</param>
@@ -15,6 +17,7 @@ public sealed class ScheduleDefinition : EncodedRequest
         : base(buffer)
     {
         (Name, Queue) = (name, queue);
+        _privileges.Add(job);
         using var enqueue = new PooledBuffer();
         new EnqueueBuilder(enqueue, queue, key: null, isSingle: true).Add(job);
         buffer.Clear();
@@ -31,6 +34,14 @@ public sealed class ScheduleDefinition : EncodedRequest
     internal byte[] Name { get; }
 
     internal byte[] Queue { get; }
+
+    /// <exception cref="AccessDeniedException">The caller may not use the name, the queue or the job.</exception>
+    internal void Authorize(Caller caller)
+    {
+        caller.RequireName("schedule", Name);
+        caller.RequireQueue(Queue);
+        _privileges.Authorize(caller);
+    }
 
     /// <summary>Reads the queue of a stored schedule. Returns false if the schedule cannot be decoded.</summary>
     public static bool TryReadQueue(ScheduleSpec spec, out ReadOnlySpan<byte> queue)

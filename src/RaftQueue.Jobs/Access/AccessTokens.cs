@@ -95,6 +95,14 @@ internal sealed class AccessTokens(ShardState state, int header, BlobStore blobs
         return ResultCode.Ok;
     }
 
+    /// <summary>Deletes every secret without informing the other shards. No request may be in flight.</summary>
+    public void Clear()
+    {
+        foreach (AccessToken token in _published.Tokens)
+            Remove(token);
+        Publish();
+    }
+
     public ResultCode MarkUsed(ReadOnlySpan<byte> body)
     {
         if (!TokenUsedCommand.TryRead(body, out ulong id))

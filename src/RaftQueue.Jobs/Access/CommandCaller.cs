@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// The access token on whose behalf a command runs: <c>[ tokenId, queues, owner? ]</c>. The command carries the token's queue
-/// patterns, so that every shard can authorize it although only the first shard stores tokens.
+/// The access token on whose behalf a command runs: <c>[ tokenId, queues, owner?, keepsHeaders? ]</c>. The command carries the
+/// token's queue patterns, so that every shard can authorize it although only the first shard stores tokens.
 /// </summary>
 public ref struct CommandCaller
 {
@@ -19,6 +19,11 @@ public ref struct CommandCaller
     /// <summary>The number to store with the jobs that the command enqueues, so that the caller can read them, or 0.</summary>
     public ulong Owner;
 
+    /// <summary>
+    /// Whether the caller cannot see a queue's default headers. A change of the settings then keeps them unless it names them.
+    /// </summary>
+    public bool KeepsHeaders;
+
     public readonly void Write(in MessagePackWriter writer)
     {
         RecordWriter record = writer.WriteRecordHeader(RequiredFields);
@@ -26,6 +31,8 @@ public ref struct CommandCaller
         writer.WriteString(Queues);
         if (record.BeginOptional(Owner != 0))
             writer.WriteUInt64(Owner);
+        if (record.BeginOptional(KeepsHeaders))
+            writer.WriteBool(true);
     }
 
     /// <summary>Reads only the <see cref="TokenId"/>. Returns 0 if there is no caller.</summary>
@@ -44,6 +51,7 @@ public ref struct CommandCaller
             && reader.TryReadString(out caller.Queues)
             && QueuePatterns.IsValid(caller.Queues)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64(out caller.Owner))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadBool(out caller.KeepsHeaders))
             && reader.TryEndRecord(rest);
     }
 }

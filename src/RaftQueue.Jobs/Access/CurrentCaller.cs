@@ -26,17 +26,36 @@ internal sealed class CurrentCaller(ShardState state)
     /// <summary>A nonzero hash of <see cref="Queues"/>, or 0 if the caller is not restricted.</summary>
     public ulong QueuesHash => IsRestricted ? StableHash.Hash64(Queues) | 1 : 0;
 
+    /// <inheritdoc cref="CommandCaller.KeepsHeaders"/>
+    public bool KeepsHeaders { get; private set; }
+
     public void Begin(scoped in CommandCaller caller)
     {
         if (_queues.Length < caller.Queues.Length)
             _queues = new byte[caller.Queues.Length];
         caller.Queues.CopyTo(_queues);
         (_length, IsRestricted, Owner) = (caller.Queues.Length, !QueuePatterns.IsAll(caller.Queues), caller.Owner);
+        KeepsHeaders = caller.KeepsHeaders;
     }
 
-    public void End() => (IsRestricted, Owner, _lastAllowed) = (false, 0, null);
+    public void End() => (IsRestricted, Owner, KeepsHeaders, _lastAllowed) = (false, 0, false, null);
 
     public bool IsForbidden(ReadOnlySpan<byte> queue) => IsRestricted && !QueuePatterns.Match(Queues, queue);
+
+    /// <summary>
+    /// Returns whether a queue's new <see cref="LimitNames"/> add a name outside the caller's patterns. The names that an
+    /// administrator has put there may stay.
+    /// </summary>
+    public bool AddsForbiddenLimit(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    {
+        for (var names = new LimitNames(after); names.MoveNext(); )
+        {
+            if (IsForbidden(names.Current) && !LimitNames.Contains(before, names.Current))
+                return true;
+        }
+
+        return false;
+    }
 
     /// <summary>Returns whether this shard has such a job in a queue that the caller may not use.</summary>
     public bool IsForbiddenJob(long slot, ulong sequence)

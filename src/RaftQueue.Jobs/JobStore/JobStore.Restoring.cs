@@ -58,6 +58,14 @@ public sealed partial class JobStore
         Root.Save(_pages);
     }
 
+    /// <summary>Deletes all access tokens of a restored state. Called before the new log starts.</summary>
+    public void DeleteTokensAfterRestore()
+    {
+        _pages.BeginStep();
+        _state.Tokens.Clear();
+        Root.Save(_pages);
+    }
+
     private static bool IsFirstEntryAfterRestore(ReadOnlySpan<byte> commands) =>
         CommandFrame.TryTake(ref commands, out CommandFrame frame) && frame.Type == CommandFrame.RestoredMembershipType;
 
@@ -80,6 +88,7 @@ public sealed partial class JobStore
         // Extend the retention of job outcomes that jobs in other shards are about to depend on. The backup may contain those
         // shards' subscription messages, which could not be delivered until now.
         _state.Dependencies.RenewHolds(_entry.Now + JobLimits.DependencyHoldMs);
+        _state.Audit.RecordRestore(LastTimestampMs, _state.Tokens.Published.Tokens.Count);
     }
 
     /// <summary>

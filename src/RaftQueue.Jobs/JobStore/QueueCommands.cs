@@ -31,12 +31,16 @@ internal sealed class QueueCommands(
         using var merged = new PooledBuffer();
         if (!MapMerge.TryMerge(before, command.Settings, new MessagePackWriter(merged)))
             return ResultCode.InvalidCommand;
-        if (merged.Length > JobLimits.MaxSettingsBytes)
-            return ResultCode.InvalidCommand;
         if (!QueueSettings.TryParse(merged.WrittenSpan, out QueueSettings parsed))
             return ResultCode.InvalidCommand;
         if (parsed.GroupConcurrency > JobLimits.MaxGroupConcurrencyInVersion1 && !_state.Supports(ClusterVersions.FairGroups))
             return ResultCode.InvalidCommand;
+        if (queue is not null && _state.Caller.KeepsHeaders && DefaultHeaders.Find(command.Settings).IsEmpty)
+            KeepHeaders(queue, merged);
+        if (merged.Length > JobLimits.MaxSettingsBytes)
+            return ResultCode.InvalidCommand;
+        if (_state.Caller.AddsForbiddenLimit(queue?.Settings.Defaults.Limits, parsed.Defaults.Limits))
+            return ResultCode.Forbidden;
         byte[]? missing = MissingDeadLetterQueue(command);
         if (missing is not null && _queues.Count + (created ? 1 : 0) >= _state.Settings.MaxQueues)
             return ResultCode.TooManyQueues;
@@ -110,6 +114,17 @@ internal sealed class QueueCommands(
         && !command.Queue.SequenceEqual(name)
             ? name
             : null;
+
+    /// <summary>Adds the queue's current default headers to its new settings.</summary>
+    private void KeepHeaders(QueueState queue, PooledBuffer settings)
+    {
+        ReadOnlySpan<byte> headers = DefaultHeaders.Find(_queues.ReadSettings(queue));
+        if (headers.IsEmpty)
+            return;
+        byte[] complete = DefaultHeaders.With(settings.WrittenSpan, headers);
+        settings.Clear();
+        settings.Write(complete);
+    }
 
     /// <summary>Replaces a queue's settings.</summary>
     /// <param name="map">The new settings as a valid encoded map, or empty for none.</param>

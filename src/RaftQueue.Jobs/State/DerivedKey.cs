@@ -21,6 +21,13 @@ internal sealed class DerivedKey : IDisposable
     private readonly PooledBuffer _key = new();
     private readonly ScratchBuffer _token = new();
 
+    private static ReadOnlySpan<byte> DigestPrefix => "sha256:"u8;
+
+    /// <summary>Returns whether <see cref="Derive"/> could have returned the key.</summary>
+    public static bool HasForm(ReadOnlySpan<byte> key) =>
+        key is [(byte)'[', .., (byte)']']
+        || (key.StartsWith(DigestPrefix) && key.Length == DigestPrefix.Length + (2 * SHA256.HashSizeInBytes));
+
     /// <summary>Returns the key for a payload. The span is valid until the next call.</summary>
     public ReadOnlySpan<byte> Derive(IReadOnlyList<byte[]> pointers, PayloadKind kind, ReadOnlySpan<byte> payload)
     {
@@ -55,7 +62,7 @@ internal sealed class DerivedKey : IDisposable
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(_key.WrittenSpan, hash);
         _key.Clear();
-        _key.Write("sha256:"u8);
+        _key.Write(DigestPrefix);
         foreach (byte value in hash)
         {
             Append("0123456789abcdef"u8[value >> 4]);

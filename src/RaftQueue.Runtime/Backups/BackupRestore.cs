@@ -1,3 +1,4 @@
+using RaftQueue.Jobs;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 using RaftQueue.Storage;
@@ -12,10 +13,18 @@ public static class BackupRestore
 {
     private const string MarkerFileName = "restoring"; // marker file that exists during a restore
 
-    /// <summary>Restores a backup into an empty directory and returns the number of jobs.</summary>
+    /// <summary>Restores a backup into an empty directory.</summary>
+    /// <param name="withoutTokens">Whether to leave out the access tokens. All nodes must make the same choice.</param>
     /// <exception cref="NodeStartException">The backup does not match the node's settings.</exception>
     /// <exception cref="BackupCorruptException">The backup's contents are invalid.</exception>
-    public static long Run(BackupFile backup, NodeOptions options, IDisk disk, IClock clock, IRandomSource random)
+    public static RestoreReport Run(
+        BackupFile backup,
+        NodeOptions options,
+        IDisk disk,
+        IClock clock,
+        IRandomSource random,
+        bool withoutTokens = false
+    )
     {
         ArgumentNullException.ThrowIfNull(backup);
         ArgumentNullException.ThrowIfNull(options);
@@ -35,12 +44,12 @@ public static class BackupRestore
             throw new IOException($"the disk that holds '{directory}' is full.");
         OpenedDirectory.OpenIdentity(options, disk, random);
         OpenedDirectory.OpenLog(options, disk, clock).Dispose();
-        long jobs = 0;
-        for (int shard = 0; shard < options.Shards; shard++)
-            jobs += RestoreShard(backup, new ShardId((ushort)shard), options, disk);
+        var shards = new RestoreReport[options.Shards];
+        for (int shard = 0; shard < shards.Length; shard++)
+            shards[shard] = RestoreShard(backup, new ShardId((ushort)shard), options, disk, withoutTokens);
         disk.Delete(Path.Combine(directory, MarkerFileName));
         disk.SyncDirectory(directory);
-        return jobs;
+        return new RestoreReport(shards.Sum(static shard => shard.Jobs), shards[0].Secrets);
     }
 
     /// <summary>Throws <see cref="NodeStartException"/> if <see cref="Run"/> was interrupted in this directory.</summary>
@@ -54,7 +63,13 @@ public static class BackupRestore
         );
     }
 
-    private static long RestoreShard(BackupFile backup, ShardId shard, NodeOptions options, IDisk disk)
+    private static RestoreReport RestoreShard(
+        BackupFile backup,
+        ShardId shard,
+        NodeOptions options,
+        IDisk disk,
+        bool withoutTokens
+    )
     {
         string directory = options.DataDirectory;
         string shardDirectory = Path.Combine(directory, $"shard-{shard.Value}");
@@ -72,19 +87,22 @@ public static class BackupRestore
             installer.Commit();
         }
 
-        return RewriteForNewCluster(file, options.MaxClusterVersion);
+        return RewriteForNewCluster(file, options.MaxClusterVersion, withoutTokens);
     }
 
     /// <summary>
     /// Writes a new checkpoint in which sequence numbers skip ahead, because the new cluster must not reuse those that the old
-    /// cluster issued after the backup. Returns the number of jobs.
+    /// cluster issued after the backup.
     /// </summary>
-    private static long RewriteForNewCluster(CheckpointFile file, byte maxClusterVersion)
+    private static RestoreReport RewriteForNewCluster(CheckpointFile file, byte maxClusterVersion, bool withoutTokens)
     {
         (OpenShard state, CheckpointInfo info) = ShardOpening.Load(file, new PageStoreOptions(), maxClusterVersion);
         using (state.Pages)
         using (state.Store)
         {
+            IReadOnlyList<AccessToken> secrets = state.Store.AccessTokens.Tokens;
+            if (withoutTokens)
+                state.Store.DeleteTokensAfterRestore();
             state.Store.SkipNumbersAfterRestore();
             using CheckpointWriter writer = file.BeginWrite(state.Pages.Freeze(info with { Index = state.Store.AppliedIndex }));
             while (writer.Outcome == CheckpointOutcome.Writing && writer.RunOnce()) { }
@@ -92,7 +110,7 @@ public static class BackupRestore
             if (writer.Outcome != CheckpointOutcome.Ready)
                 throw new IOException($"the state could not be written: {writer.Outcome}.");
             writer.Commit();
-            return state.Store.JobCount;
+            return new RestoreReport(state.Store.JobCount, secrets);
         }
     }
 

@@ -143,13 +143,14 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
                 return false;
             if (!response.BlankShards[shard.Value])
                 return false;
-            if ((response.States.Count == 0 ? 0 : response.States[shard.Value]) != _states[shard.Value])
+            if (HasOtherState(response))
             {
                 if (_warned.Add($"state of {member.Id}"))
                 {
                     node.Log.Error(
-                        $"this node and node {member.Id} were not restored from the same backup; the cluster cannot start."
-                            + " Run 'raftqueue restore' with the same file for every node"
+                        $"this node and node {member.Id} were not restored from the same backup with the same options; "
+                            + "the cluster cannot start. Run 'raftqueue restore' with the same file for every node, "
+                            + "and pass --without-tokens for all of them or for none"
                     );
                 }
 
@@ -159,6 +160,19 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
 
         return true;
     }
+
+    /// <summary>
+    /// Returns whether any shard that is blank on both nodes has a different restored state. No shard starts then, because a node
+    /// can be restored again only as a whole.
+    /// </summary>
+    private bool HasOtherState(BootstrapResponse response) =>
+        Enumerable
+            .Range(0, _states.Length)
+            .Any(shard =>
+                response.BlankShards[shard]
+                && IsBlank(new ShardId((ushort)shard))
+                && (response.States.Count == 0 ? 0 : response.States[shard]) != _states[shard]
+            );
 
     private void Begin(ReplicaLoop loop, ShardReplica shard, long nowMicroseconds)
     {

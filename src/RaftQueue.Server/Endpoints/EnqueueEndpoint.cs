@@ -29,13 +29,15 @@ internal static class EnqueueEndpoint
         var request = new EnqueueRequest(context.Server.Limits, context.Scratch, queue, key, trace);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (request.Jobs!.HasDeadJobs)
+            RequestAudit.NoteDeadJobs(context);
 
         // A request that waits on a full queue keeps its body in memory. If there is no capacity for the body, the request does
         // not wait.
         JobsService jobs = context.Services.Jobs;
         if (jobs.WaitsWhenFull(context.Caller, queue) && !context.TryRetainBody())
             waitMs = 0;
-        ValueTask<EnqueueOutcome> sent = jobs.EnqueueAsync(context.Caller, request.Jobs!, waitMs, context.Http.RequestAborted);
+        ValueTask<EnqueueOutcome> sent = jobs.EnqueueAsync(context.Caller, request.Jobs, waitMs, context.Http.RequestAborted);
         context.ReleaseScratch();
         EnqueueOutcome result = await sent;
         if (Outcomes.Undecided(result.Outcome) is { } undecided)

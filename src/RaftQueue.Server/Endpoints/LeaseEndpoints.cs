@@ -25,6 +25,8 @@ internal static class LeaseEndpoints
         using var request = new LeaseRequest(context.Server.Limits, context.Scratch, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (request.Finish?.Any(static verb => verb.Batch.HasDeadJobs) == true)
+            RequestAudit.NoteDeadJobs(context);
         // While this node is stopping, send lease requests to another node. A request with an idempotency key is still served,
         // because it may be a retry of one that was already granted jobs.
         if (key is null && context.Server.Stopping.IsCancellationRequested)
@@ -39,6 +41,8 @@ internal static class LeaseEndpoints
         );
         context.ReleaseScratch();
         LeaseOutcome outcome = await sent;
+        if (outcome.Finished.Any(static verb => verb.HasForbidden))
+            RequestAudit.NoteForbiddenLeases(context);
         clientLeft.ThrowIfCancellationRequested();
 
         CommandOutcome leased = outcome.Leased;

@@ -29,10 +29,14 @@ internal static class LeaseVerbEndpoints
         using var request = new LeaseVerbRequest(context.Server.Limits, context.Scratch, verb, context.Server.Shards, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (request.Batch.HasDeadJobs)
+            RequestAudit.NoteDeadJobs(context);
 
         Task<LeaseVerbResults> submitted = context.Services.Leases.FinishForWorkerAsync(context.Caller, request.Batch);
         context.ReleaseScratch();
         LeaseVerbResults results = await submitted;
+        if (results.HasForbidden)
+            RequestAudit.NoteForbiddenLeases(context);
         context.MarkDecided(results.Decided);
         if (Outcomes.Refused(results) is { } refused)
             return refused;

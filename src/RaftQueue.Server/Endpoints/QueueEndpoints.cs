@@ -28,8 +28,8 @@ internal static class QueueEndpoints
         "queues",
         static (context, consistency, after, limit) =>
             context.Services.Queues.ListAsync(context.Caller, consistency, after, limit),
-        static (ReplyWriter reply, Caller _, ShardId _, scoped ref MessagePackReader row, long nowMs) =>
-            QueueReplies.TryWriteQueue(reply, ref row, nowMs)
+        static (ReplyWriter reply, Caller caller, ShardId _, scoped ref MessagePackReader row, long nowMs) =>
+            QueueReplies.TryWriteQueue(reply, caller, ref row, nowMs)
     );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)

@@ -219,6 +219,7 @@ public sealed class RaftQueueHost : IAsyncDisposable
         // Stop the HTTP server and the node concurrently, so that requests that arrived before the stop still complete while
         // leadership is transferred.
         Task http = _app.StopAsync();
+        await _server.Services.Audit.FlushAsync();
         await Node.StopAsync(TimeSpan.FromMilliseconds(_server.Options.DrainMs));
         await http;
         ServerLog.Stopped(_server.Logger);

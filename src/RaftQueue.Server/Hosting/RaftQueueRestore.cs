@@ -8,9 +8,14 @@ namespace RaftQueue.Server.Hosting;
 /// <summary>Implements <c>raftqueue restore</c>, which creates one node's data directory from a backup.</summary>
 public static class RaftQueueRestore
 {
-    /// <summary>Restores a backup and prints one line with the result or the error.</summary>
+    /// <summary>The option that leaves out the backup's access tokens.</summary>
+    public const string WithoutTokensOption = "--without-tokens";
+
+    /// <summary>Restores a backup, and prints one line with the result or the error and one that names its tokens.</summary>
     /// <param name="file">The path of the backup.</param>
-    /// <param name="args">The node's settings, as for <see cref="RaftQueueServer"/>.</param>
+    /// <param name="args">
+    /// The node's settings, as for <see cref="RaftQueueServer"/>, and optionally <see cref="WithoutTokensOption"/>.
+    /// </param>
     /// <returns>The exit code: 0 on success, 1 on failure, or 2 for invalid settings or a directory that is not empty.</returns>
     public static int Run(string file, string[] args)
     {
@@ -18,11 +23,11 @@ public static class RaftQueueRestore
         try
         {
             ServerOptions options = SettingsReader.Read(
-                ConfigurationSources.Build(args),
+                ConfigurationSources.Build([.. args.Where(static arg => arg != WithoutTokensOption)]),
                 listens: false,
                 CgroupMemory.ReadLimitMiB()
             );
-            Console.Out.WriteLine(Restore(file, options));
+            Restore(file, options, withoutTokens: args.Contains(WithoutTokensOption));
             return 0;
         }
         catch (UnsupportedVersionException exception)
@@ -38,7 +43,7 @@ public static class RaftQueueRestore
         }
     }
 
-    private static string Restore(string file, ServerOptions options)
+    private static void Restore(string file, ServerOptions options, bool withoutTokens)
     {
         if (Directory.Exists(file))
             throw new NodeStartException(
@@ -59,23 +64,48 @@ public static class RaftQueueRestore
                 $"DataDirectory '{directory}' is not empty; nothing was changed. Move it aside or choose another directory."
             );
         using BackupFile backup = BackupFile.Open(file);
-        long jobs = BackupRestore.Run(
+        RestoreReport report = BackupRestore.Run(
             backup,
             NodeStartup.ToNodeOptions(options),
             SystemDisk.Create(),
             new SystemClock(),
-            new SystemRandomSource()
+            new SystemRandomSource(),
+            withoutTokens
         );
         DateTimeOffset taken = DateTimeOffset.FromUnixTimeMilliseconds(backup.TakenAtMs);
         string next =
             options.Members.Count == 1
                 ? "Start it."
-                : $"Run this with the same file for each of the nodes "
+                : $"Run this with the same file{(withoutTokens ? " and option" : "")} for each of the nodes "
                     + $"{string.Join(", ", options.Members.Select(member => member.Id))}, then start them.";
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"restored {jobs} jobs of cluster '{backup.ClusterId}' as of {taken:yyyy-MM-dd HH:mm:ss} UTC, "
-                + $"{Age(DateTimeOffset.UtcNow - taken)} ago, for node {options.NodeId} into {directory}. {next}"
+        Console.Out.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"restored {report.Jobs} jobs of cluster '{backup.ClusterId}' as of {taken:yyyy-MM-dd HH:mm:ss} UTC, "
+                    + $"{Age(DateTimeOffset.UtcNow - taken)} ago, for node {options.NodeId} into {directory}. {next}"
+            )
+        );
+        ReportTokens(report, withoutTokens);
+    }
+
+    private static void ReportTokens(RestoreReport report, bool withoutTokens)
+    {
+        long nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        string names = string.Join(
+            ", ",
+            report
+                .Secrets.Where(secret => !(secret.ExpiresAtMs <= nowMs))
+                .Select(static secret => secret.Name)
+                .Distinct()
+                .Order(StringComparer.Ordinal)
+        );
+        if (names.Length == 0)
+            return;
+        Console.Error.WriteLine(
+            withoutTokens
+                ? $"raftqueue: these access tokens were left out: {names}. Use the AdminToken to create them again."
+                : $"raftqueue: warning: these access tokens are valid again, even if revoked after the backup: {names}. "
+                    + $"Repeat the revocations, or empty the directory and restore with {WithoutTokensOption}."
         );
     }
 

@@ -119,9 +119,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
         Problem? problem = BodyParsing.Run(request, Scratch, BodyFormat);
         // An invalid body could contain anything, including a secret.
         if (Audit is not null && problem is null)
-            Audit.Detail = request.IsShownInAudit
-                ? JsonReply.Compact(Scratch.Body.WrittenSpan, AuditEntry.MaxTextLength)
-                : request.AuditSummary;
+            Audit.Detail = request.IsShownInAudit ? DescribeBody(request) : request.AuditSummary;
         return problem;
     }
 
@@ -249,6 +247,13 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     {
         ReleaseScratch();
         _retainedBody?.Dispose();
+    }
+
+    private string DescribeBody(BodyRequest request)
+    {
+        JsonNode body = JsonNode.Parse(Scratch.Body.WrittenSpan)!;
+        request.RedactForAudit(body);
+        return JsonReply.Compact(body, AuditEntry.MaxTextLength);
     }
 
     private static Problem TooLarge(int maxBytes) =>

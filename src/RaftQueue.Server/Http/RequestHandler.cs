@@ -84,11 +84,11 @@ internal static class RequestHandler
                 }
 
                 if (problem is not null)
-                    await SendAsync(context, protocol, problem);
+                    await SendAsync(context, protocol, policy, problem);
             }
             catch (Exception exception)
             {
-                await HandleExceptionAsync(context, protocol, exception);
+                await HandleExceptionAsync(context, protocol, policy, exception);
             }
             finally
             {
@@ -134,26 +134,27 @@ internal static class RequestHandler
             return IsCrossOrigin(request) ? CrossOrigin : null;
         }
 
-        if (IsStaleRead(request, policy))
+        if (IsStaleRead(request))
             policy = policy with { Check = RevocationCheck.Local };
         if (await Authentication.IdentifyAsync(context, protocol, policy) is { } unidentified)
             return unidentified;
         if (IsCrossOrigin(request))
             return CrossOrigin;
         if (policy.IsAudited)
-            context.Audit = new RequestAudit(context, policy);
+            context.Audit = new RequestAudit(context, policy, protocol);
         return await server.Services.Access.TryAdmitAsync(context.Caller, policy) ? null : Authentication.Unconfirmed;
     }
 
     /// <summary>A stale read must not need a leader. A route that has no stale reads rejects the parameter later.</summary>
-    private static bool IsStaleRead(HttpRequest request, AccessPolicy policy) =>
+    private static bool IsStaleRead(HttpRequest request) =>
         request.QueryString.HasValue
-        && !policy.IsAudited
         && (HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method))
         && request.Query["consistency"] == "stale";
 
-    private static Task SendAsync(RequestContext context, ClientProtocol protocol, Problem problem)
+    private static Task SendAsync(RequestContext context, ClientProtocol protocol, AccessPolicy policy, Problem problem)
     {
+        if (problem.Code == ProblemCode.Unauthorized || problem.Code == ProblemCode.Forbidden)
+            RequestAudit.NoteDenial(context, policy, protocol, problem);
         context.Audit?.ErrorCode = problem.Code.Text;
         return protocol.RefuseAsync(context.Http, problem);
     }
@@ -202,12 +203,21 @@ internal static class RequestHandler
         return port != origin.Port || !string.Equals(origin.Host, request.Host.Host, StringComparison.OrdinalIgnoreCase);
     }
 
-    private static async Task HandleExceptionAsync(RequestContext context, ClientProtocol protocol, Exception exception)
+    private static async Task HandleExceptionAsync(
+        RequestContext context,
+        ClientProtocol protocol,
+        AccessPolicy policy,
+        Exception exception
+    )
     {
         (HttpContext http, ServerContext server) = (context.Http, context.Server);
-        context
-            .Audit
-            ?.ErrorCode ??= (exception is AccessDeniedException ? ProblemCode.Forbidden : ProblemCode.OutcomeUnknown).Text;
+        Problem? denial = exception is AccessDeniedException denied
+            ? new Problem(denied.IsRevoked ? ProblemCode.Unauthorized : ProblemCode.Forbidden, denied.Message)
+            : null;
+        // A client must not be able to hide a denial by disconnecting.
+        if (denial is not null)
+            RequestAudit.NoteDenial(context, policy, protocol, denial);
+        context.Audit?.ErrorCode ??= ProblemCode.OutcomeUnknown.Text;
         if (http.RequestAborted.IsCancellationRequested || exception is ConnectionResetException or ConnectionAbortedException)
         {
             // The client disconnected, so no response can be delivered. Abort the request, because the server may not have
@@ -219,10 +229,10 @@ internal static class RequestHandler
         }
 
         Problem problem;
-        if (exception is AccessDeniedException denied)
+        if (denial is not null)
         {
-            problem = new Problem(denied.IsRevoked ? ProblemCode.Unauthorized : ProblemCode.Forbidden, denied.Message);
-            if (denied.IsRevoked && !http.Response.HasStarted)
+            problem = denial;
+            if (denial.Code == ProblemCode.Unauthorized && !http.Response.HasStarted)
                 http.Response.Headers.Connection = "close";
         }
         else if (exception is BadHttpRequestException bad)
@@ -243,7 +253,7 @@ internal static class RequestHandler
         if (http.Response.HasStarted)
             http.Abort();
         else
-            await SendAsync(context, protocol, problem);
+            await SendAsync(context, protocol, policy, problem);
     }
 
     /// <summary>Converts an error that the HTTP server detected while reading the body.</summary>

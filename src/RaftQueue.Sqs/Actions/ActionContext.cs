@@ -19,6 +19,9 @@ internal sealed record ActionContext(
 {
     public Caller Caller => Request.Caller;
 
+    /// <summary>Whether the caller lacked a permission, if only for some entries of a batch.</summary>
+    public bool IsDenied { get; set; }
+
     /// <summary>Returns the name of the target queue. Some clients specify it only in the request URL.</summary>
     /// <exception cref="AccessDeniedException">The caller may not use the queue.</exception>
     public byte[] Queue()
@@ -38,8 +41,10 @@ internal sealed record ActionContext(
         {
             return action switch
             {
-                "CreateQueue" => Fields.Required("QueueName"),
+                "CreateQueue" or "GetQueueUrl" => Fields.Required("QueueName"),
                 "StartMessageMoveTask" => $"{NameInArn("SourceArn")} {NameInArn("DestinationArn")}".TrimEnd(),
+                "ListMessageMoveTasks" => NameInArn("SourceArn"),
+                "ListQueues" => "",
                 "CancelMessageMoveTask" => Fields.Required("TaskHandle"),
                 _ => Encoding.ASCII.GetString(NamedQueue()),
             };

@@ -191,14 +191,17 @@ internal static class Finishing
     {
         try
         {
-            return await context.Cluster.Requests.FinishAsync(
+            IReadOnlyList<LeaseVerbResult> results = await context.Cluster.Requests.FinishAsync(
                 context.Caller,
                 () => BatchOf(context, verb, handles, leaseMs),
                 context.CallerGone
             );
+            context.IsDenied |= results.Any(static result => result.Refusal == ResultCode.Forbidden);
+            return results;
         }
         catch (AccessDeniedException denied) when (!denied.IsRevoked)
         {
+            context.IsDenied = true;
             return [.. handles.Select(static _ => new LeaseVerbResult(LeaseVerbState.Invalid, ResultCode.Forbidden))];
         }
     }

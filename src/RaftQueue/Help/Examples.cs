@@ -144,6 +144,7 @@ internal static class Examples
         ["raftqueue restore"] =
         [
             "raftqueue restore monday.rq --config node1.json",
+            "raftqueue restore monday.rq --config node1.json --without-tokens",
             "RaftQueue__DataDirectory=/var/lib/copy raftqueue restore monday.rq --config node1.json",
         ],
         ["raftqueue check"] = ["raftqueue check .raftqueue/node1", "raftqueue check monday.rq"],

@@ -34,6 +34,28 @@ public sealed class AuditLogTests
         Assert.InRange(replica.Pages.AllocatedPages, 0, pages + 2);
     }
 
+    [Theory]
+    [InlineData("purge", false)]
+    [InlineData("other", true)]
+    public void AFloodDoesNotEvictTheOtherActionsOfItsToken(string kind, bool varies)
+    {
+        using var replica = new Replica(checkReads: false);
+        AuditEntry earlier = AccessBodies.Entry("loud", detail: "earlier") with { Kind = "purge" };
+        Append(replica, [earlier]);
+        Append(replica, Enumerable.Range(0, Max + 100).Select(i => earlier with { Kind = kind, Detail = varies ? $"{i}" : "" }));
+        List<AuditEntry> log = AccessText.AuditOf(replica.Store);
+        Assert.Equal((Max, "earlier"), (log.Count, log[^1].Detail));
+    }
+
+    [Fact]
+    public void ClientsWithoutATokenOccupyOnlyTheirPartOfTheLog()
+    {
+        const int Part = JobLimits.MaxAuditEntriesWithoutToken;
+        using var replica = new Replica(checkReads: false);
+        Append(replica, [.. Entries("busy", Max - Part), .. Entries("", Part + 100, Roles.None)]);
+        Assert.Equal(Max - Part, AccessText.AuditOf(replica.Store).Count(entry => entry.Token == "busy"));
+    }
+
     /// <summary>Slots are reused and sources tie, so the order of slots or of a dictionary must not matter.</summary>
     [Fact]
     public void AReopenedLogEvictsTheSameEntriesAsTheModel()
@@ -48,6 +70,10 @@ public sealed class AuditLogTests
             [.. Entries("c", 3), .. Entries("b", 4), .. Entries("a", 4)],
             [.. Entries("d", 5)],
             [.. Entries("a", 3), .. Entries("c", 2)],
+            [
+                .. Entries("", JobLimits.MaxAuditEntriesWithoutToken + 3)
+                    .Select(entry => entry with { Kind = entry.Detail[^1..], Count = 2 }),
+            ],
         ];
         foreach (AuditEntry[] round in rounds)
         {

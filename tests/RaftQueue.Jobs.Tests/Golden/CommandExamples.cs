@@ -117,12 +117,14 @@ internal static class CommandExamples
         [
             (CommandType.Purge, [new PlainCaller(1).AddTo(Bodies.Operation("q"))]),
             (CommandType.Purge, [new PlainCaller(1, "q*,r", Owner: 2).AddTo(Bodies.Operation("q", Key))]),
+            (CommandType.Purge, [new PlainCaller(1, KeepsHeaders: true).AddTo(Bodies.Operation("q"))]),
             (CommandType.CreateToken, [AccessBodies.Create(AccessBodies.Token("name"))]),
             (CommandType.CreateToken, [AccessBodies.Create(AccessBodies.Token("name", 1) with { ReadsPayloads = true })]),
             (CommandType.DeleteToken, [.. Enum.GetValues<SecretChoice>().Select(choice => AccessBodies.Delete("name", choice))]),
             (CommandType.ValidTokens, [AccessBodies.Valid(1), AccessBodies.Valid(3, 1, 2)]),
             (CommandType.TokenUsed, [AccessBodies.Used(1)]),
             (CommandType.Audit, [AccessBodies.Audit(AccessBodies.Entry("name", Roles.Admin, "detail"))]),
+            (CommandType.Audit, [AccessBodies.Audit(AccessBodies.Entry("", Roles.None) with { Kind = "HTTP", Count = 2 })]),
         ];
 
     private static (CommandType Type, byte[][] Bodies)[] OfSearchFilters() =>

@@ -28,7 +28,9 @@ public sealed partial class ModelRun
         if (choices.OneIn(4) || _model.Secrets.Count == 0)
             return null;
         ulong id = choices.OneIn(8) ? AnySecretId(choices) : choices.Of([.. _model.Secrets]).Id;
-        return new PlainCaller(id, choices.Of("*", "a", "b*", "a*,c,d", "ab*,b,c"), choices.Of(0UL, 1UL, ulong.MaxValue));
+        string queues = choices.Of("*", "a", "b*", "a*,c,d", "ab*,b,c");
+        ulong owner = choices.Of(0UL, 1UL, ulong.MaxValue);
+        return new PlainCaller(id, queues, owner, KeepsHeaders: owner != 1);
     }
 
     private ulong AnySecretId(Choices choices) => choices.Of([1_000_000UL, .. _secretIds]);

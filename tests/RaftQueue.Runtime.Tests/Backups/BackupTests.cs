@@ -83,6 +83,34 @@ public sealed class BackupTests
     }
 
     [Fact]
+    public void NoShardStartsUntilAllNodesAgreeOnLeavingOutTheTokens()
+    {
+        using SimulatedCluster old = Started(75);
+        old.Enqueue(old[1], "a", "1");
+        old.Await(
+            old[1].Node!.SubmitAsync(default(ShardId), CommandType.CreateToken, TokenCommands.Create("t")),
+            "a token exists"
+        );
+        byte[] backup = BackUp(old, old[1]);
+
+        using var fresh = new SimulatedCluster(3, Shards, 76);
+        foreach (SimulatedNode node in fresh.Nodes)
+            fresh.Restore(node, backup, withoutTokens: node != fresh[3]);
+        fresh.StartAll();
+        fresh.RunFor(10_000);
+        Assert.All(fresh.Nodes.SelectMany(node => node.Node!.Status().Shards), shard => Assert.True(shard.Leader.IsNone));
+        Assert.Contains("pass --without-tokens for all of them or for none", fresh.History, StringComparison.Ordinal);
+
+        fresh.Crash(fresh[3], CrashMode.PowerLoss);
+        fresh.Wipe(fresh[3]);
+        fresh.Restore(fresh[3], backup, withoutTokens: true);
+        fresh.Start(fresh[3]);
+        fresh.AwaitLeader();
+        fresh.AwaitSameState();
+        Assert.All(fresh.Nodes, node => Assert.Empty(node.Node!.AccessTokens.Tokens));
+    }
+
+    [Fact]
     public void ACheckpointIsCompleteWhenAllReachableNodesHaveWrittenIt()
     {
         using SimulatedCluster cluster = Started(84);

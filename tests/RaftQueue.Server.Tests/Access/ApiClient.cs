@@ -121,8 +121,8 @@ internal sealed record ApiClient(HttpClient Http, string FaktoryAddress, string?
         return await ListAsync("/v1/audit", "entries", pageSize);
     }
 
-    /// <summary>Returns the audit entries of one token, oldest first.</summary>
-    public async Task<JsonNode[]> AuditOfAsync(string token) =>
+    /// <summary>Returns the audit entries of one token, or those without a token, oldest first.</summary>
+    public async Task<JsonNode[]> AuditOfAsync(string? token) =>
         [.. (await AuditAsync()).Where(entry => (string?)entry["token"] == token).Reverse()];
 
     /// <summary>Starts a browser session and returns its cookie as <c>name=value</c>.</summary>

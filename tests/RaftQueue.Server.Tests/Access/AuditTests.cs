@@ -35,20 +35,85 @@ public sealed class AuditTests(SecuredCluster cluster) : IClassFixture<SecuredCl
                 "operate|Faktory|QUEUE|PAUSE mine|ok",
                 "operate|Faktory|QUEUE|PAUSE theirs|forbidden",
             ],
-            entries.Select(static entry =>
-                $"{entry["role"]}|{entry["protocol"]}|{entry["action"]}|{entry["detail"]}|{entry["outcome"]}"
-            )
+            entries.Select(Describe)
         );
         Assert.All(entries, static entry => Assert.Equal("127.0.0.1", (string?)entry["address"]));
     }
 
     [Fact]
-    public async Task ARequestWithoutAValidTokenLeavesNoEntry()
+    public async Task ARequestWithoutAValidTokenIsRecordedWithoutItsCredentials()
     {
-        int before = (await _admin.AuditAsync()).Count;
-        foreach (string? token in new[] { null, "wrong", "rq_" + new string('A', 43) })
-            Assert.Equal("unauthorized", await _admin.As(token).OutcomeAsync("POST /v1/queues/q/purge"));
-        Assert.Equal(before, (await _admin.AuditAsync()).Count);
+        ApiClient stranger = _admin.As("almost-the-admin-token");
+        Assert.Equal("unauthorized", await stranger.As(null).OutcomeAsync($"POST /v1/queues/q/purge?token={stranger.Token}"));
+        Assert.Equal("unauthorized", await stranger.OutcomeAsync("POST /v1/session"));
+        await stranger.SqsAsync("ListQueues", "{}");
+        await stranger.HelloAsync();
+        Assert.Equal(
+            [
+                "operate|HTTP|POST /v1/queues/q/purge||unauthorized",
+                "|HTTP|POST /v1/session||unauthorized",
+                "|SQS|POST /||unauthorized",
+                "|Faktory|HELLO||unauthorized",
+            ],
+            (await _admin.AuditOfAsync(null)).Select(Describe)
+        );
+    }
+
+    [Fact]
+    public async Task ADenialIsRecordedWithItsReasonButWithoutPayloads()
+    {
+        ApiClient client = await _admin.CreateTokenAsync("nosy", "read enqueue work", "mine*");
+        await client.SendAsync("GET /v1/jobs?queue=theirs&payloadContains=private");
+        await client.SendAsync("POST /v1/leases", """{"queues":["theirs"]}""");
+        await client.SqsAsync("ReceiveMessage", """{"QueueUrl":"theirs"}""");
+        using FaktoryClient faktory = await client.ConnectAsync();
+        await faktory.RequestAsync("""PUSH {"jid":"12345678","jobtype":"t","args":["private"],"queue":"theirs"}""");
+        await client.OkAsync("GET /v1/queues");
+        const string Reason = "The name 'theirs' is outside the queues of the token 'nosy' (mine*).";
+        Assert.Equal(
+            [
+                $"read|HTTP|GET /v1/jobs|{Reason}|forbidden",
+                $"work|HTTP|POST /v1/leases|{Reason}|forbidden",
+                "work|SQS|ReceiveMessage|theirs|AccessDenied",
+                $"enqueue|Faktory|PUSH|{Reason}|forbidden",
+            ],
+            (await _admin.AuditOfAsync("nosy")).Select(Describe)
+        );
+    }
+
+    [Fact]
+    public async Task AForeignLeaseIsRecordedEvenIfTheResponseIs200()
+    {
+        (string mine, string theirs) = (cluster.NewQueue(0), cluster.NewQueue(1));
+        ApiClient client = await _admin.CreateTokenAsync("thief", "work", mine);
+        (string own, string foreign) = (await LeaseAsync(mine), await LeaseAsync(theirs));
+        string acks = $$"""{"acks":[{"token":"{{own}}"},{"token":"{{foreign}}"}]}""";
+        await client.OkAsync("POST /v1/leases/ack", acks);
+        await client.OkAsync("POST /v1/leases", $$"""{"queues":["{{mine}}"],"finish":{{acks}} }""");
+        await client.SqsAsync("DeleteMessageBatch", $$"""{"QueueUrl":"{{mine}}","Entries":[{"ReceiptHandle":"{{foreign}}"}]}""");
+        Assert.Equal(
+            ["POST /v1/leases/ack forbidden", "POST /v1/leases forbidden", "DeleteMessageBatch AccessDenied"],
+            (await _admin.AuditOfAsync("thief")).Select(static entry => $"{entry["action"]} {entry["outcome"]}")
+        );
+    }
+
+    [Theory]
+    [InlineData("admin", "ok")]
+    [InlineData("enqueue work", "forbidden")]
+    public async Task EnqueuingADeadJobIsRecorded(string roles, string outcome)
+    {
+        string queue = cluster.NewQueue();
+        ApiClient client = await _admin.CreateTokenAsync(queue, roles);
+        string acks = $$"""{"acks":[{"token":"{{await LeaseAsync(queue)}}","then":[{"queue":"{{queue}}","state":"dead"}]}]}""";
+        await client.SendAsync($"POST /v1/queues/{queue}/jobs", """{"jobs":[{},{"state":"dead","payload":"private"}]}""");
+        await client.SendAsync("POST /v1/leases/ack", acks);
+        await client.SendAsync("POST /v1/leases", $$"""{"queues":["{{queue}}"],"finish":{{acks}} }""");
+        Assert.Equal(
+            new[] { $"queues/{queue}/jobs", "leases/ack", "leases" }.Select(path =>
+                $"admin|HTTP|POST /v1/{path}|Enqueues a dead job.|{outcome}"
+            ),
+            (await _admin.AuditOfAsync(queue)).Select(Describe)
+        );
     }
 
     [Fact]
@@ -131,6 +196,16 @@ public sealed class AuditTests(SecuredCluster cluster) : IClassFixture<SecuredCl
         proxied.Settings["TrustedProxies"] = "10.0.0.0/8";
         await proxied.RestartAsync();
         Assert.Equal("127.0.0.1", await RecordedAddressAsync(proxied.Admin, "203.0.113.7, 10.0.0.1"));
+    }
+
+    private static string Describe(JsonNode entry) =>
+        $"{entry["role"]}|{entry["protocol"]}|{entry["action"]}|{entry["detail"]}|{entry["outcome"]}";
+
+    private async Task<string> LeaseAsync(string queue)
+    {
+        await _admin.OkAsync($"POST /v1/queues/{queue}/jobs", "{}");
+        return (string)
+            (await _admin.OkAsync("POST /v1/leases", $$"""{"queues":["{{queue}}"]}"""))["jobs"]![0]!["lease"]!["token"]!;
     }
 
     private static async Task<string?> RecordedAddressAsync(ApiClient client, string forwardedFor)

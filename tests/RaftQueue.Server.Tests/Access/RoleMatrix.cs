@@ -30,12 +30,13 @@ internal static class RoleMatrix
         new("GET /healthz/live", Public),
         new("GET /healthz/ready", Public),
         new("GET /openapi/v1.json", Public),
-        new("POST /v1/session", Any),
+        new("POST /v1/session", Any) { IsAudited = true },
         new("GET /v1/session", Any),
         new("DELETE /v1/session", Any),
         new("POST /v1/queues/{queue}/jobs", Enqueue, "{}", "$queue"),
         new("GET /v1/jobs", Read),
-        new("GET /v1/jobs/{id}/logs", Enqueue, null, "$job"), // The read role also needs the payloads permission.
+        // The read role also needs the payloads permission.
+        new("GET /v1/jobs/{id}/logs", Enqueue, null, "$job") { AuditedRole = Read },
         new("GET /v1/jobs/{id}", "read enqueue", null, "$job"),
         new("GET /v1/jobs/{id}/dependencies", "read enqueue work", null, "$leasedJob"),
         new("GET /v1/jobs/{id}/flow", Read, null, "$job"),
@@ -81,7 +82,7 @@ internal static class RoleMatrix
         new("GET /v1/throughput", Read),
         new("GET /metrics", "read metrics"),
         new("GET /v1/audit", Read) { NeedsAllQueues = true },
-        new("GET /v1/tokens", Admin) { IsAudited = false },
+        new("GET /v1/tokens", Admin),
         new("POST /v1/tokens", Admin, """{"name":"created","roles":["read"],"queues":["*"]}"""),
         new("DELETE /v1/tokens/{name}", Admin, null, "$token"),
         new("GET /v1/cluster", Read),
@@ -165,7 +166,11 @@ internal static class RoleMatrix
 
         public bool NeedsAllQueues { get; init; }
 
+        /// <summary>Whether the request is recorded even if it is allowed.</summary>
         public bool IsAudited { get; init; } = Roles is Operate or Admin or Backup;
+
+        /// <summary>The role that an audit entry names.</summary>
+        public string AuditedRole { get; init; } = Roles == Any ? "" : Roles.Split(' ')[0];
 
         public bool Allows(string? role) => Roles == Public || role == Admin || Roles.Split(' ').Contains(role);
     }

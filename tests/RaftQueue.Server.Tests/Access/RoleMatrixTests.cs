@@ -25,7 +25,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
     /// </summary>
     [Fact]
     [Trait("Category", "Long")]
-    public async Task EveryRequestNeedsItsRoleAndOnlyOperateAndAdminActionsAreAudited()
+    public async Task EveryRequestNeedsItsRoleAndOnlyPrivilegedAndDeniedRequestsAreAudited()
     {
         string[] routes =
         [
@@ -63,7 +63,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
         Assert.True(_violations.Count == 0, string.Join('\n', _violations));
 
         IEnumerable<string> audit = (await cluster.Admin.AuditAsync())
-            .Where(static entry => (string?)entry["token"] != "AdminToken")
+            .Where(static entry => (string?)entry["token"] is not ("AdminToken" or null))
             .Select(static entry => $"{entry["token"]} {entry["role"]} {entry["protocol"]} {entry["action"]} {entry["outcome"]}");
         Assert.Equal(_expectedAudit, audit.Reverse());
     }
@@ -99,8 +99,8 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
                 : protocol.Forbidden;
             if (outcome != expected || (row.Allows(role) && !text.Contains(row.Shows, StringComparison.Ordinal)))
                 _violations.Add($"{action} {body} with {token ?? "no token"}: expected {expected}, but got {outcome}: {text}");
-            if (row.IsAudited && role is not null)
-                _expectedAudit.Add($"{token} {row.Roles} {protocol.Name} {action} {expected}");
+            if (role is not null && (row.IsAudited || !row.Allows(role)))
+                _expectedAudit.Add($"{token} {row.AuditedRole} {protocol.Name} {action} {expected}");
             if (row.Allows(role))
                 request = null;
         }

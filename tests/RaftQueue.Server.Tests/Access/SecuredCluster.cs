@@ -113,13 +113,13 @@ public class SecuredCluster : IAsyncLifetime, IAsyncDisposable
     }
 
     /// <summary>Replaces a cluster of one node with a new one that starts from a backup.</summary>
-    internal async Task RestoreAsync(byte[] backup, string clusterId)
+    internal async Task RestoreAsync(byte[] backup, string clusterId, params string[] options)
     {
         await StopAsync(1);
         Settings["ClusterId"] = clusterId;
         await File.WriteAllBytesAsync(_scratch.Path("backup"), backup);
         string[] arguments = [.. SettingsOf(1).Select(static setting => $"--{setting.Key}={setting.Value}")];
-        Assert.Equal(0, RaftQueueRestore.Run(_scratch.Path("backup"), arguments));
+        Assert.Equal(0, RaftQueueRestore.Run(_scratch.Path("backup"), [.. options, .. arguments]));
         await InitializeAsync();
     }
 

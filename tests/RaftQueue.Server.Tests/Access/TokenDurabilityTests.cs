@@ -67,6 +67,32 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("ok", 2)]
+    [InlineData("unauthorized", 0, "--without-tokens")]
+    public async Task ARestoreIsRecordedAndCanLeaveOutTheTokens(string outcome, int secrets, params string[] options)
+    {
+        await _cluster.InitializeAsync();
+        await Admin.CreateTokenAsync("leaked", "enqueue");
+        ApiClient leaked = await Admin.CreateTokenAsync("leaked", "enqueue");
+        byte[] backup = (await Admin.SendAsync("GET /v1/cluster/backup")).Body;
+        await Admin.OkAsync("DELETE /v1/tokens/leaked");
+
+        await _cluster.RestoreAsync(backup, "restored", options);
+
+        JsonNode newest = (await Admin.AuditAsync())[0];
+        Assert.Matches(
+            $"^raftqueue restore: state as of .*Z; token secrets restored: {secrets}$",
+            $"{newest["action"]}: {newest["detail"]}"
+        );
+        ApiClient added = await Admin.CreateTokenAsync("added", "enqueue");
+        foreach (string queue in new[] { _cluster.NewQueue(0), _cluster.NewQueue(1) })
+        {
+            Assert.Equal(outcome, await Admin.As(leaked.Token).OutcomeAsync($"POST /v1/queues/{queue}/jobs", "{}"));
+            await added.OkAsync($"POST /v1/queues/{queue}/jobs", "{}");
+        }
+    }
+
+    [Theory]
     [InlineData(SecretChoice.All, "", "not_found")]
     [InlineData(SecretChoice.Older, "?older=true", "wrong_state")]
     public async Task RepeatingAnInterruptedRevocationCompletesIt(SecretChoice choice, string query, string outcome)

@@ -194,7 +194,7 @@ public sealed class NameRaceTests
         (string)
             node.Ok(
                 "POST /v1/tokens",
-                $$"""{"name":"{{name}}.{{team}}","roles":["operate","read"],"queues":["team{{team}}.*"]}"""
+                $$"""{"name":"{{name}}.{{team}}","roles":["operate","read"],"queues":["team{{team}}.*","{{name}}"]}"""
             ).Json["token"]!;
 
     private static Task<Reply> PutAsync(VirtualNode node, string name, int shard, string token = VirtualNode.AdminToken) =>

@@ -22,6 +22,9 @@ public sealed class ModelMap
     /// <summary>The alternating names and values, sorted by name. All values must be strings.</summary>
     public string[] Pairs => [.. _fields.SelectMany(pair => new[] { pair.Key, (string)pair.Value! })];
 
+    /// <summary>Returns whether the field is present, even if its value is null.</summary>
+    public bool Has(string name) => _fields.ContainsKey(name);
+
     public static ModelMap OfPairs(string[] pairs)
     {
         var map = new ModelMap();

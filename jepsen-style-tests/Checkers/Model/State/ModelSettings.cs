@@ -52,6 +52,8 @@ public sealed class ModelSettings
     /// <summary>The named limits that apply to all jobs of the queue.</summary>
     public IReadOnlyList<string> DefaultLimits => _defaults?["limits"] as string[] ?? [];
 
+    public ModelMap? DefaultHeaders => _defaults?["headers"] as ModelMap;
+
     /// <summary>Returns a job's content with the queue's defaults filled in.</summary>
     public ModelMap Complete(ModelMap content) => PlainContent.Complete(content, _defaults);
 

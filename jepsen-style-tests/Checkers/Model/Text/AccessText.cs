@@ -54,7 +54,7 @@ public static class AccessText
         if (envelope.Caller.IsEmpty)
             return null;
         Require.Readable(CommandCaller.TryRead(envelope.Caller, out CommandCaller caller));
-        return new PlainCaller(caller.TokenId, Encoding.ASCII.GetString(caller.Queues), caller.Owner);
+        return new PlainCaller(caller.TokenId, Encoding.ASCII.GetString(caller.Queues), caller.Owner, caller.KeepsHeaders);
     }
 
     /// <summary>Applies a command and returns the model's response, or null if it is not about tokens or the audit log.</summary>

@@ -16,6 +16,12 @@ public sealed record QueueInfo
         init => field = value ?? new();
     } = new();
 
+    /// <summary>
+    /// Whether <see cref="Settings"/> omits the default headers, because the token may not read payloads. Storing the settings
+    /// with that token keeps the headers.
+    /// </summary>
+    public bool PayloadHidden { get; init; }
+
     public JobCounts Counts { get; init; } = new();
 
     /// <summary>The number of scheduled jobs that are waiting for a retry after a failed attempt.</summary>

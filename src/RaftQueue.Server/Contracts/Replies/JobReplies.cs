@@ -226,7 +226,7 @@ public static class JobReplies
     {
         reply.Member("payloadHidden"u8, true);
         job.Result = default;
-        if (job.UniqueKey is [(byte)'[', .., (byte)']'])
+        if (JobFilter.MayBeDerivedKey(job.UniqueKey))
             job.UniqueKey = default;
     }
 

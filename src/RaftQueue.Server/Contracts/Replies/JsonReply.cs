@@ -22,9 +22,8 @@ internal static class JsonReply
     /// Returns valid JSON without white space. If it exceeds <paramref name="maxLength"/>, the shortest members come first,
     /// so that padding cannot push a member out of a shortened copy.
     /// </summary>
-    public static string Compact(ReadOnlySpan<byte> json, int maxLength)
+    public static string Compact(JsonNode root, int maxLength)
     {
-        JsonNode root = JsonNode.Parse(json)!;
         string text = root.ToJsonString(Options);
         return text.Length <= maxLength ? text : ShortestFirst(root)!.ToJsonString(Options);
     }

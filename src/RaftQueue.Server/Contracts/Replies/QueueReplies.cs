@@ -1,5 +1,6 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
@@ -10,14 +11,17 @@ namespace RaftQueue.Server.Contracts;
 public static class QueueReplies
 {
     /// <summary>Writes one queue. <paramref name="nowMs"/> is the time used to compute the age of the oldest ready job.</summary>
-    public static bool TryWriteQueue(ReplyWriter reply, scoped ref MessagePackReader body, long nowMs)
+    public static bool TryWriteQueue(ReplyWriter reply, Caller caller, scoped ref MessagePackReader body, long nowMs)
     {
         if (!QueueView.TryRead(ref body, out QueueView queue))
             return false;
         reply.BeginObject();
         reply.Member("name"u8, queue.Name);
+        bool hidesHeaders = !caller.ReadsPayloads && !DefaultHeaders.Find(queue.Settings).IsEmpty;
+        if (hidesHeaders)
+            reply.Member("payloadHidden"u8, true);
         reply.Name("settings"u8);
-        if (!TryWriteSettings(reply, queue.Settings))
+        if (!TryWriteSettings(reply, hidesHeaders ? DefaultHeaders.Remove(queue.Settings) : queue.Settings))
             return false;
         reply.Member("paused"u8, queue.Paused);
         reply.BeginObject("counts"u8);

@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>The base class for the parsed body of one kind of request. Each instance belongs to a single request.</summary>
@@ -8,6 +10,9 @@ public abstract class BodyRequest
 
     /// <summary>What the audit log records in place of a valid body that it may not include.</summary>
     public virtual string AuditSummary => "";
+
+    /// <summary>Removes from a valid body what the audit log must not include although it includes the rest.</summary>
+    public virtual void RedactForAudit(JsonNode body) { }
 
     /// <summary>
     /// The nesting depth of the <c>logs</c> members in this kind of body, or null if it has none. Their text may be invalid,

@@ -35,7 +35,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     /// <summary>The parsed operation. It is complete only if the body is valid.</summary>
     public BulkChange? Change { get; private set; }
 
-    /// <summary>The text to search for is part of a payload, which not every reader of the audit log may see.</summary>
+    /// <summary>The text or key to search for is part of a payload, which not every reader of the audit log may see.</summary>
     public override bool IsShownInAudit => !_searchesPayloads;
 
     public override string AuditSummary =>
@@ -63,7 +63,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
             _errors.Add("to", "Is only allowed with \"action\": \"move\".");
 
         JobFilter filter = _filter.ToFilter();
-        _searchesPayloads = !filter.PayloadContains.IsEmpty;
+        _searchesPayloads = filter.SearchesPayloads;
         if (filter.IsEmpty && !_all)
             _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
         Change = new BulkChange(scratch.Command, key, action, filter, _to);

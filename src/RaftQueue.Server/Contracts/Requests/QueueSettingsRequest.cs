@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
@@ -61,6 +62,13 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     public long? GroupConcurrency { get; private set; }
 
     public override bool IsShownInAudit => true;
+
+    /// <summary>Headers need the same permission as payloads, which not every reader of the audit log has.</summary>
+    public override void RedactForAudit(JsonNode body)
+    {
+        if (body["defaults"] is JsonObject defaults && defaults["headers"] is not null)
+            defaults["headers"] = "***";
+    }
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
     public override void Read(scoped ref ValueReader reader)

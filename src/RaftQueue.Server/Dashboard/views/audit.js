@@ -1,4 +1,4 @@
-// The audit view: the requests that used the operate or admin role, newest first.
+// The audit view: privileged and denied requests, newest first.
 import { html } from '../lib/preact.js';
 import { to } from '../address.js';
 import { useLive } from '../api.js';
@@ -15,7 +15,7 @@ export function Audit({ address }) {
     5000,
   );
   return html`
-    <${Heading} title="Audit"><span class="quiet">The last 10,000 operate and admin actions, newest first</span><//>
+    <${Heading} title="Audit"><span class="quiet">The last 10,000 privileged and denied requests, newest first</span><//>
     ${unavailable || html`<${Failure} error=${error} />`}
     ${!unavailable && !data && !error && html`<${Empty}>Loading…<//>`}
     ${data?.entries.length === 0 && html`<${Empty}>${cursor ? 'No older actions.' : 'No actions have been recorded yet.'}<//>`}
@@ -33,11 +33,12 @@ export function Audit({ address }) {
     </nav>`;
 }
 
-const Row = ({ at, token, role, action, detail, address, protocol, outcome }) => html`
+const Row = ({ at, token, role, action, detail, address, protocol, outcome, count }) => html`
   <tr>
     <td data-label="Time"><time datetime=${at}>${dateTime(at)}</time></td>
-    <td data-label="Token"><span>${token} <small>as ${role}</small></span></td>
-    <td data-label="Action"><span><code>${action}</code> ${detail && html`<small>${detail}</small>`}</span></td>
+    <td data-label="Token"><span>${token ?? 'No token'} ${role && html`<small>as ${role}</small>`}</span></td>
+    <td data-label="Action"><span><code>${action}</code>
+      ${count && `(${count} times) `}${detail && html`<small>${detail}</small>`}</span></td>
     <td data-label="From"><span>${address ?? 'Unknown'} <small>${protocol}</small></span></td>
     <td data-label="Outcome"><span class="state ${outcome === 'ok' ? 'succeeded' : 'failed'}">${outcome}</span></td>
   </tr>`;

@@ -5,7 +5,7 @@ import { change, get, useLive } from '../api.js';
 import { duration } from '../format.js';
 import { Action, Empty, Failure, Heading, State, Time } from '../parts.js';
 import { exact, restrictsBothDays, ScheduleForm } from '../schedule-form.js';
-import { may } from '../session.js';
+import { isAccessible, may } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 
 const dayMs = 86_400_000;
@@ -153,6 +153,7 @@ function Row({ schedule, edit, refresh }) {
         }</span></td>
       <td class="actions">${
         may('operate') &&
+        isAccessible(name) &&
         html`<div class="buttons">
         <${Action} label="Run now: ${name}" press=${act('POST', '/run')}>Run now<//>
         <${Action} label="${paused ? 'Resume' : 'Pause'} ${name}"

@@ -9,7 +9,8 @@ const isExpired = ({ expiresAt }) => Date.parse(expiresAt) <= Date.now();
 
 export function Tokens() {
   const unavailable = useUnavailable('Tokens');
-  const { data: tokens, error, refresh } = useLive(unavailable ? null : 'tokens', 5000, getAll);
+  // Each request for the list is an audit entry, so it is rarely repeated.
+  const { data: tokens, error, refresh } = useLive(unavailable ? null : 'tokens', 60_000, getAll);
   const [edited, setEdited] = useState(undefined); // the token being rotated, or null for a new one
   const [issued, setIssued] = useState(null);
   const [unconfirmed, setUnconfirmed] = useState(null); // the path of a revocation whose outcome is unknown

@@ -12,7 +12,7 @@ using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>GET /v1/audit</c>: the uses of the <c>operate</c> and <c>admin</c> roles, newest first.</summary>
+/// <summary><c>GET /v1/audit</c>: privileged and denied requests, newest first.</summary>
 internal static class AuditEndpoint
 {
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
@@ -48,13 +48,14 @@ internal static class AuditEndpoint
         {
             ["id"] = IdOf(entry),
             ["at"] = JsonReply.Time(entry.AtMs),
-            ["token"] = entry.Token,
-            ["role"] = RoleNames.Of(entry.Role).Single(),
+            ["token"] = entry.Token.Length > 0 ? entry.Token : null,
+            ["role"] = RoleNames.Of(entry.Role).SingleOrDefault(),
             ["address"] = entry.Address.Length > 0 ? entry.Address : null,
             ["protocol"] = entry.Protocol,
             ["action"] = entry.Action,
             ["detail"] = entry.Detail.Length > 0 ? entry.Detail : null,
             ["outcome"] = entry.Outcome,
+            ["count"] = entry.Count > 1 ? entry.Count : null,
         };
 
     private static string IdOf(AuditEntry entry) => entry.Id.ToString(CultureInfo.InvariantCulture);

@@ -23,7 +23,18 @@ internal static class SessionEndpoints
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapPost(Address, server.Handle(TokenOnly, Policy, static _ => ValueTask.FromResult(WorkLane.Status), SignInAsync));
+        routes.MapPost(
+            Address,
+            server.Handle(
+                TokenOnly,
+                Policy with
+                {
+                    IsAudited = true,
+                },
+                static _ => ValueTask.FromResult(WorkLane.Status),
+                SignInAsync
+            )
+        );
         routes.MapDelete(Address, server.Handle(Policy, WorkLane.Status, SignOutAsync));
         routes.MapGetAndHead(Address, server.Handle(Policy, WorkLane.Status, GetAsync));
     }

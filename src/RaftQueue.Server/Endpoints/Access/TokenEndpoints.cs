@@ -41,10 +41,7 @@ internal static class TokenEndpoints
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
-        routes.MapGetAndHead(
-            "/v1/tokens",
-            server.Handle(AccessPolicy.Admin with { IsAudited = false }, WorkLane.NewWork, ListAsync)
-        );
+        routes.MapGetAndHead("/v1/tokens", server.Handle(AccessPolicy.Admin, WorkLane.NewWork, ListAsync));
         routes.MapPost("/v1/tokens", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, CreateAsync));
         routes.MapDelete("/v1/tokens/{name}", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, DeleteAsync));
     }

@@ -14,6 +14,12 @@ internal static class RestoreCommand
             Description = "The node's settings file. Its DataDirectory must be empty.",
             HelpName = "FILE",
         };
+        var withoutTokens = new Option<bool>(RaftQueueRestore.WithoutTokensOption)
+        {
+            Description =
+                "Leave out the backup's access tokens, so that none that was revoked later becomes valid again. "
+                + "Pass this for every node or for none.",
+        };
         var command = new Command(
             "restore",
             "Create a node's data directory from a backup. To start a new cluster, "
@@ -23,10 +29,16 @@ internal static class RestoreCommand
         {
             file,
             config,
+            withoutTokens,
         };
         command.SetAction(parsed =>
-            RaftQueueRestore.Run(parsed.GetValue(file)!, parsed.GetValue(config) is { } path ? ["--config", path] : [])
-        );
+        {
+            string[] settings = parsed.GetValue(config) is { } path ? ["--config", path] : [];
+            return RaftQueueRestore.Run(
+                parsed.GetValue(file)!,
+                parsed.GetValue(withoutTokens) ? [.. settings, withoutTokens.Name] : settings
+            );
+        });
         return command;
     }
 }

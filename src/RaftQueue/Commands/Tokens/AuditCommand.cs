@@ -16,12 +16,7 @@ internal static class AuditCommand
     };
 
     public static Command Build() =>
-        ClientCommand.Build(
-            "audit",
-            "List the actions that required the operate or admin role, newest first.",
-            [Limit],
-            ListAsync
-        );
+        ClientCommand.Build("audit", "List privileged requests, sign-ins and denied requests, newest first.", [Limit], ListAsync);
 
     private static async Task<int> ListAsync(ClientCommand run)
     {
@@ -50,10 +45,10 @@ internal static class AuditCommand
     private static void Add(TextTable table, AuditEntry entry) =>
         table.Add(
             Times.Text(entry.At)!,
-            entry.Token,
+            entry.Token ?? "-",
             entry.Address ?? "",
             entry.Protocol,
-            entry.Action.ReplaceLineEndings(" "),
+            entry.Action.ReplaceLineEndings(" ") + (entry.Count is { } count ? $" ({count} times)" : ""),
             new Cell(entry.Outcome, entry.Outcome == "ok" ? null : ConsoleColor.Red),
             entry.Detail?.ReplaceLineEndings(" ") ?? ""
         );

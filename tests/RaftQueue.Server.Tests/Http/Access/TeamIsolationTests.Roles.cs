@@ -165,7 +165,11 @@ public sealed partial class TeamIsolationTests
     public async Task PaddingCannotHideTheOptionsOfARequestFromTheAuditLog()
     {
         string queue = teams.NewQueue(0);
-        var settings = new { defaults = new { headers = new { a = new string('x', 600) }, priority = 3 }, maxJobs = 1 };
+        var settings = new
+        {
+            defaults = new { tags = List([.. "abcdefghij".Select(letter => new string(letter, 60))]), priority = 3 },
+            maxJobs = 1,
+        };
         await teams.OkAsync(Red, $"PUT /v1/queues/{queue}", settings);
         string? detail = await LastAuditedAsync("detail");
         await teams.OkAsync(Red, $"DELETE /v1/queues/{queue}?{new string('&', 600)}force=true");

@@ -1,0 +1,34 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+
+namespace RaftQueue.JobService;
+
+/// <summary>What the new jobs of a request need from the caller besides their queues.</summary>
+internal struct JobPrivileges
+{
+    // The encoded lists of limits. The jobs of a batch usually have the same one, which is then stored once.
+    private List<byte[]>? _limits;
+
+    public bool HasDeadJobs { readonly get; private set; }
+
+    public void Add(scoped in JobSpec job)
+    {
+        HasDeadJobs |= job.IsDead;
+        if (!job.Limits.IsEmpty && (_limits is null || !job.Limits.SequenceEqual(_limits[^1])))
+            (_limits ??= []).Add(job.Limits.ToArray());
+    }
+
+    /// <exception cref="AccessDeniedException">A job is dead or names a limit, and the caller may not do that.</exception>
+    public readonly void Authorize(Caller caller)
+    {
+        if (HasDeadJobs)
+            caller.Require(Roles.Admin, "Enqueuing a dead job");
+        if (_limits is null || !caller.IsRestricted)
+            return;
+        foreach (byte[] list in _limits)
+        {
+            for (var names = new LimitNames(list); names.MoveNext(); )
+                caller.RequireName("limit", names.Current);
+        }
+    }
+}

@@ -20,6 +20,8 @@ internal static class CommandText
             (model.Authenticate(AccessText.CallerOf(type, frame.Body)) ?? AccessText.Run(model, type, frame.Body)) is { } response
         )
             return response;
+        if (type is CommandType.PutQuota or CommandType.SyncQuotas)
+            return OnQuotas(model, type, frame.Body);
         model.RemoteUsage = RemoteUsageOf(type, frame.Body);
         if (
             type is CommandType.PutLimit or CommandType.PutSchedule or CommandType.DeleteSchedule
@@ -56,8 +58,6 @@ internal static class CommandText
             case CommandType.PauseDelivery:
                 Require.Readable(PauseDeliveryCommand.TryRead(frame.Body, out PauseDeliveryCommand delivery));
                 return model.PauseDelivery(delivery.Holder, delivery.DurationMs);
-            case CommandType.PutQuota or CommandType.SyncQuotas:
-                return OnQuotas(model, type, frame.Body);
             case CommandType.Tick or CommandType.Checkpoint:
                 return ResultText.Head(ResultCode.Ok, false, model.Index);
             case CommandType.Settings:

@@ -97,6 +97,23 @@ internal static class Outcomes
                 ProblemCode.VersionMismatch,
                 "The job has changed. Read it again before retrying."
             ),
+            ResultCode.QuotaNotFound => new Problem(ProblemCode.NotFound, "No quota with this exact pattern exists."),
+            ResultCode.ScheduleNotFound => new Problem(ProblemCode.ScheduleNotFound, "No schedule with this name exists."),
+            ResultCode.LimitNotFound => new Problem(
+                ProblemCode.NotFound,
+                "No limit with this exact name exists. It may be covered by a name that ends in *."
+            ),
+            ResultCode.Unauthorized => new Problem(ProblemCode.Unauthorized, "The token has expired or was revoked."),
+            ResultCode.Forbidden => new Problem(
+                ProblemCode.Forbidden,
+                "The request includes a job or schedule outside the token's queues, so its part for that shard was rejected."
+            ),
+            _ => OutOfCapacity(code) ?? Unknown,
+        };
+
+    private static Problem? OutOfCapacity(ResultCode code) =>
+        code switch
+        {
             ResultCode.QueueFull => new Problem(ProblemCode.QueueFull, "The queue has reached its maximum number of jobs."),
             ResultCode.BatchTooLarge => new Problem(
                 ProblemCode.QueueFull,
@@ -115,13 +132,11 @@ internal static class Outcomes
                 "This would exceed the maxBytes of a quota. Delete jobs, including finished and dead ones, "
                     + "or raise the quota (GET /v1/quotas)."
             ),
-            ResultCode.QuotaNotFound => new Problem(ProblemCode.NotFound, "No quota with this exact pattern exists."),
             ResultCode.QuotasFull => Problem.Invalid($"The maximum of {JobLimits.MaxQuotas:N0} quotas has been reached."),
             ResultCode.IdempotencyFull => Busy(
                 "The maximum number of stored idempotency keys has been reached; nothing was applied."
             ),
             ResultCode.StateFull => Busy("The cluster has reached its capacity. New work is rejected until jobs are finished."),
-            ResultCode.ScheduleNotFound => new Problem(ProblemCode.ScheduleNotFound, "No schedule with this name exists."),
             ResultCode.SchedulesFull => new Problem(
                 ProblemCode.TooManySchedules,
                 $"The limit of {JobLimits.MaxSchedules:N0} schedules per shard, or this token's share of it, has been reached."
@@ -129,10 +144,6 @@ internal static class Outcomes
             {
                 IsFinal = true,
             },
-            ResultCode.LimitNotFound => new Problem(
-                ProblemCode.NotFound,
-                "No limit with this exact name exists. It may be covered by a name that ends in *."
-            ),
             ResultCode.LimitsFull => Problem.Invalid(
                 $"The maximum of {JobLimits.MaxLimitSettings:N0} limits, or this token's share of it, has been reached. "
                     + $"A name that ends in * can cover many limits."
@@ -142,16 +153,11 @@ internal static class Outcomes
                 $"A shard runs at most {JobLimits.MaxRunningOperations} operations concurrently, "
                     + "and one token only its share of them. Retry later."
             ),
-            ResultCode.Unauthorized => new Problem(ProblemCode.Unauthorized, "The token has expired or was revoked."),
-            ResultCode.Forbidden => new Problem(
-                ProblemCode.Forbidden,
-                "The request includes a job or schedule outside the token's queues, so its part for that shard was rejected."
-            ),
             ResultCode.TokensFull => new Problem(
                 ProblemCode.WrongState,
                 $"The maximum of {JobLimits.MaxSecrets:N0} secrets has been reached. Delete unused tokens first."
             ),
-            _ => Unknown,
+            _ => null,
         };
 
     /// <summary>

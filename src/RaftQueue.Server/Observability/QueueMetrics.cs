@@ -139,7 +139,7 @@ internal sealed class QueueMetrics : IDisposable
         [
             .. tokens
                 .Tokens.Where(token => !QueuePatterns.IsAll(token.Queues.Span))
-                .DistinctBy(token => Encoding.ASCII.GetString(token.Queues.Span)),
+                .DistinctBy(token => Encoding.ASCII.GetString(token.Queues.Span), StringComparer.Ordinal),
         ];
         var shares = new TokenShares();
         List<Row> chosen = [];

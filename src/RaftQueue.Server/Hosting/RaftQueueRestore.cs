@@ -96,7 +96,7 @@ public static class RaftQueueRestore
             report
                 .Secrets.Where(secret => !(secret.ExpiresAtMs <= nowMs))
                 .Select(static secret => secret.Name)
-                .Distinct()
+                .Distinct(StringComparer.Ordinal)
                 .Order(StringComparer.Ordinal)
         );
         if (names.Length == 0)

@@ -94,10 +94,13 @@ internal sealed class QuotaClient(SimulatedCluster cluster, SplitMix64 random, R
             .All(table => table.Rows.Select(row => row.Quota).SequenceEqual(expected));
     }
 
-    private static ValueTask<CommandOutcome> Put(Node node, Quota quota)
+    private static ValueTask<CommandOutcome> Put(Node node, Quota quota) =>
+        node.SubmitOwnedAsync(default, CommandType.PutQuota, Encode(quota));
+
+    private static byte[] Encode(Quota quota)
     {
         using var body = new PooledBuffer();
         PutQuotaCommand.Write(new MessagePackWriter(body), quota);
-        return node.SubmitAsync(default, CommandType.PutQuota, body);
+        return body.WrittenSpan.ToArray();
     }
 }

@@ -79,7 +79,7 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
     /// <summary>
     /// Counts a connection toward the share of the caller of its current request, or sets
     /// <see cref="OpenConnection.IsOverShare"/> and moves it to the <see cref="Extra"/> allowance if that has space. Idle
-    /// connections are closed to make space in a share, starting with the token's own.
+    /// connections are closed to make space in a share: the token's own, and then those of callers that hold more.
     /// </summary>
     public void Assign(OpenConnection connection, Caller caller)
     {
@@ -194,7 +194,14 @@ public sealed class OpenConnections(int maxConnections, IClock clock)
     private OpenConnection? FindIdleAssigned(Caller caller)
     {
         long before = clock.MonotonicMicroseconds - IdleMicroseconds;
+        Dictionary<string, int> held = _all.Where(static connection => connection.IsAssigned)
+            .CountBy(static connection => connection.Caller.ShareName ?? "", StringComparer.Ordinal)
+            .ToDictionary(StringComparer.Ordinal);
+        int own = held.GetValueOrDefault(caller.ShareName!);
         return _all.Where(connection => connection.IsAssigned && connection.IdleSince <= before)
+            .Where(connection =>
+                connection.Caller.ShareName == caller.ShareName || held[connection.Caller.ShareName ?? ""] > own + 1
+            )
             .MinBy(connection => (connection.Caller.ShareName != caller.ShareName, connection.IdleSince));
     }
 

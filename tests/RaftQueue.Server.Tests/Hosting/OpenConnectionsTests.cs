@@ -97,6 +97,22 @@ public sealed class OpenConnectionsTests
         Assert.Equal([500], Closed());
     }
 
+    /// <summary>A Faktory worker's connection is idle while its job runs, and the worker needs it for the ack.</summary>
+    [Fact]
+    public void ATokenReplacesOnlyTheIdleConnectionsOfThoseWhoHoldMore()
+    {
+        Use(TokenOf("small"), 1);
+        _opened[0].Connection.End(_clock.MonotonicMicroseconds);
+        Wait();
+        Assert.Equal(799, Use(TokenOf("greedy"), 810));
+        Assert.Empty(Closed());
+
+        _opened[1..800].ForEach(opened => opened.Connection.End(_clock.MonotonicMicroseconds));
+        Wait();
+        Assert.Equal(300, Use(TokenOf("growing"), 300));
+        Assert.DoesNotContain(0, Closed());
+    }
+
     [Fact]
     public void TheConnectionsOfARevokedTokenCloseAfterAGracePeriod()
     {

@@ -88,7 +88,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         catch (SqsException exception)
         {
             outcome = exception.Error.Name;
-            context.IsDenied |= exception.Error.Status == 403;
+            context.IsDenied |= exception.Error is { Status: 403, Name: not "OverLimit" };
             throw;
         }
         finally

@@ -133,6 +133,7 @@ internal sealed class BulkOperations(
             ScannedQueue = queue?.DirectorySlot ?? 0,
             Through = filter.States == 0 ? 0 : _state.Root.LastSequence,
             Phase = filter.States == 0 ? OperationPhase.Processing : OperationPhase.Scanning,
+            RoomBytes = target.IsEmpty || _state.IsOwn(target) ? null : _state.Admission.RoomIn(target),
         };
         // A small operation finishes in the entry that accepts it.
         _entry.RequestStep(TickCommand.StandardPercent);
@@ -274,8 +275,11 @@ internal sealed class BulkOperations(
             operation.Record.Action == BulkAction.MoveBack && _jobs.Rare(job) is { DiedIn.IsEmpty: false } letter
                 ? letter.Origin.Queue.ToArray()
                 : operation.Target;
-        if (target.Length == 0 || !operation.MayMoveTo(target) || !moved.TryMove(queue, slot, ref job, target))
+        long? roomBytes = target.AsSpan().SequenceEqual(operation.Target) ? operation.Record.RoomBytes : null;
+        if (target.Length == 0 || !operation.MayMoveTo(target) || !moved.TryMove(queue, slot, ref job, target, ref roomBytes))
             return false;
+        if (roomBytes is not null)
+            operation.Record.RoomBytes = roomBytes;
         // When jobs are moved to another shard, the last step is a message to that shard. Record the latest sequence number,
         // which that message took, because the operation is only reported as done once the message is delivered.
         if (!_state.IsOwn(target))

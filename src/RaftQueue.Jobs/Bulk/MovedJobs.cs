@@ -24,7 +24,8 @@ internal sealed class MovedJobs(
     /// it has dependencies or dependents, if the shard count is not known yet, if the queue cannot be created, or if the copy
     /// would exceed a quota.
     /// </summary>
-    public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to)
+    /// <param name="roomBytes">See <see cref="OperationRecord.RoomBytes"/>. It is reduced by the size of the copy.</param>
+    public bool TryMove(QueueState queue, long slot, ref JobRecord job, byte[] to, ref long? roomBytes)
     {
         if (to.AsSpan().SequenceEqual(queue.Name))
             return false;
@@ -37,8 +38,10 @@ internal sealed class MovedJobs(
             return false;
         using var content = new PooledBuffer();
         Write(new MessagePackWriter(content), to, queue, slot, job);
-        if (_state.Admission.Check(to, QueueBytes.PerJob + content.Length, _state.IsOwn(to)) != ResultCode.Ok)
+        long bytes = QueueBytes.PerJob + content.Length;
+        if (_state.Admission.Check(to, bytes, _state.IsOwn(to), roomBytes) != ResultCode.Ok)
             return false;
+        roomBytes -= bytes;
         var target = new JobReference { Queue = to };
         lifecycle.Move(queue, slot, ref job, target);
         if (_state.IsOwn(to))

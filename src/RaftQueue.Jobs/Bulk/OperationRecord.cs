@@ -7,7 +7,7 @@ namespace RaftQueue.Jobs.State;
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]
 internal struct OperationRecord
 {
-    public const int RecordSize = 124;
+    public const int RecordSize = 132;
 
     /// <summary>The space of a record in its page. The bytes after the last field are zero and reserved for new fields.</summary>
     public const int StoredBytes = 136;
@@ -85,6 +85,18 @@ internal struct OperationRecord
 
     /// <summary>The <see cref="CurrentCaller.QueuesHash"/> of the caller, toward whose share the operation counts.</summary>
     public ulong CallerHash;
+
+    private long _roomPlusOne;
+
+    /// <summary>
+    /// For a move to another shard, the bytes that its target's quotas had left when it began, minus those that it has sent. Null
+    /// if none applied. The usage in that shard cannot serve, because it lags behind the move.
+    /// </summary>
+    public long? RoomBytes
+    {
+        readonly get => _roomPlusOne == 0 ? null : _roomPlusOne - 1;
+        set => _roomPlusOne = value is { } bytes ? Math.Max(0, bytes) + 1 : 0;
+    }
 
     /// <summary>
     /// The position after which the operation resumes its scan, just past the last job that it examined. Used only for jobs that

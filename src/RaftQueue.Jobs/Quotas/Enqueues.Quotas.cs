@@ -31,11 +31,15 @@ internal sealed partial class Enqueues
         if (!_state.Admission.AppliesTo(command.Queue))
             return ResultCode.Ok;
         long bytes = 0;
+        HashSet<ulong>? keys = null;
         MessagePackReader jobs = command.Jobs;
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            bytes += GrowthOf(queue, spec);
+            ReadOnlySpan<byte> key = KeyOf(queue, spec);
+            bool isRepeated = !key.IsEmpty && !(keys ??= []).Add(_keys.HashOf(queue?.Page.Value ?? 0, key));
+            if (!isRepeated || spec.OnConflict == ConflictChoice.Replace)
+                bytes += GrowthOf(queue, spec);
         }
 
         return _state.Admission.Check(command.Queue, bytes);

@@ -35,11 +35,15 @@ internal sealed class QuotaAdmission(ShardState state)
     /// <summary>Returns whether any quota applies to a queue, so that callers can skip estimating their demand.</summary>
     public bool AppliesTo(ReadOnlySpan<byte> queue) => HasQuotas && state.Quotas.Table.Matching(queue).Length > 0;
 
+    /// <summary>Returns how many more bytes a queue may store, or null if no quota bounds them.</summary>
+    public long? RoomIn(ReadOnlySpan<byte> queue) =>
+        state.Quotas.Table.Matching(queue).Min(row => row.Quota.MaxBytes - (row.Local + RemoteUsageOf(row)).Bytes);
+
     /// <summary>Checks work that concerns one queue. See <see cref="Add"/>.</summary>
-    public ResultCode Check(ReadOnlySpan<byte> queue, long bytes, bool isLocal = true)
+    public ResultCode Check(ReadOnlySpan<byte> queue, long bytes, bool isLocal = true, long? roomBytes = null)
     {
         Begin();
-        return Add(queue, bytes, isLocal);
+        return Add(queue, bytes, isLocal, roomBytes);
     }
 
     public void Begin()
@@ -55,7 +59,8 @@ internal sealed class QuotaAdmission(ShardState state)
     /// <param name="queue">The queue's name.</param>
     /// <param name="bytes">The estimated growth, which may be negative.</param>
     /// <param name="isLocal">Whether the queue belongs to this shard.</param>
-    public ResultCode Add(ReadOnlySpan<byte> queue, long bytes, bool isLocal = true)
+    /// <param name="roomBytes">A further bound on the bytes, which applies as long as a quota with <c>maxBytes</c> does.</param>
+    public ResultCode Add(ReadOnlySpan<byte> queue, long bytes, bool isLocal = true, long? roomBytes = null)
     {
         if (!HasQuotas || state.Quotas.Table.Matching(queue) is not { Length: > 0 } rows)
             return ResultCode.Ok;
@@ -74,6 +79,7 @@ internal sealed class QuotaAdmission(ShardState state)
             exceedsBytes |= demand.Bytes > 0 && total.Bytes > row.Quota.MaxBytes;
         }
 
+        exceedsBytes |= hasByteBound && demand.Bytes > roomBytes;
         if (hasByteBound)
             state.Entry.Output.ByteQuotaVerdicts.Add(exceedsBytes);
         return exceedsBytes ? ResultCode.ByteQuotaExceeded : ResultCode.Ok;

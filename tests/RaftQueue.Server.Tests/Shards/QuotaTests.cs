@@ -116,6 +116,42 @@ public sealed class QuotaTests(QuotaTests.FourShards cluster) : IClassFixture<Qu
         await Admin.OkAsync($"POST /v1/queues/{queues[3]}/jobs", Large);
     }
 
+    [Fact]
+    public async Task AnSqsRequestBeyondAQuotaIsNotAuditedAsDenied()
+    {
+        await Admin.OkAsync("PUT /v1/quotas/closed*", """{"maxQueues":0}""");
+        ApiClient producer = await Admin.CreateTokenAsync("closed-producer", "enqueue", "closed*");
+        Reply reply = await producer.SqsAsync("SendMessage", """{"QueueUrl":"closed","MessageBody":"m"}""");
+        Assert.Equal("OverLimit", ApiClient.SqsOutcomeOf(reply));
+        Assert.Empty(await Admin.AuditOfAsync("closed-producer"));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task AMoveStopsAtTheQuotaOfItsTarget(int shard)
+    {
+        (string source, string target) = (QueueIn(0, $"origin{shard}"), QueueIn(shard, $"moved{shard}"));
+        await Admin.OkAsync($"PUT /v1/quotas/{target}", """{"maxBytes":55000}""");
+        await Admin.OkAsync(
+            $"POST /v1/queues/{source}/jobs",
+            $$"""{"jobs":[{{string.Join(',', Enumerable.Repeat(Large, 50))}}]}"""
+        );
+        string move = $$"""{"filter":{"queue":"{{source}}"},"action":"move","to":"{{target}}"}""";
+        string operation = $"GET /v1/operations/{(await Admin.OkAsync("POST /v1/jobs/bulk", move))["operation"]}";
+        await Eventually.TrueAsync(async () => $"{(await Admin.OkAsync(operation))["state"]}" == "done");
+        JsonNode done = await Admin.OkAsync(operation);
+        Assert.Equal((5, 45), ((int)done["changed"]!, (int)done["skipped"]!));
+    }
+
+    [Fact]
+    public async Task DuplicatesWithinABatchCountOnce()
+    {
+        await Admin.OkAsync("PUT /v1/quotas/once", """{"maxBytes":15000}""");
+        string job = Large.Insert(1, """ "unique":{"key":"k"},""");
+        await Admin.OkAsync("POST /v1/queues/once/jobs", $$"""{"jobs":[{{job}},{{job}},{{job}}]}""");
+    }
+
     [Theory]
     [InlineData(0, """{"maxQueues":0}""")]
     [InlineData(1, """{"maxQueues":0}""")]

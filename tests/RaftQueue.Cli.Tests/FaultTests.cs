@@ -138,7 +138,7 @@ public sealed class FaultTests
         await cluster.InitializeAsync();
         try
         {
-            await EnqueueDelayedJobsAsync(cluster, Jobs);
+            (await EnqueueDelayedJobsAsync(cluster, Jobs)).Ok();
             int node = (await cluster.LeaderAsync() % 3) + 1;
             int process = cluster.ProcessOf(node);
             string shard = Path.Combine(cluster.Data, $"node{node}", "shard-0");
@@ -146,10 +146,11 @@ public sealed class FaultTests
             long jobs = Jobs;
             await Run.UntilAsync("the node has restarted itself", async () =>
             {
-                await EnqueueDelayedJobsAsync(cluster, 2000);
-                jobs += 2000;
+                // On a busy machine, the node can become the leader. Its restart then interrupts the load.
+                jobs += (await EnqueueDelayedJobsAsync(cluster, 2000)).Code == 0 ? 2000 : 0;
                 return HasRestartedItself(process);
             });
+            Assert.InRange(await cluster.CountAsync("load", "scheduled"), jobs, long.MaxValue);
             using var http = new HttpClient { BaseAddress = cluster.Http(node) };
             await Run.UntilAsync("the node has the complete state", async () =>
             {
@@ -161,7 +162,8 @@ public sealed class FaultTests
                     if (!queue.IsSuccessStatusCode)
                         return false;
                     JsonElement found = JsonDocument.Parse(await queue.Content.ReadAsStringAsync()).RootElement;
-                    return found.GetProperty("counts").GetProperty("scheduled").GetInt64() == jobs;
+                    return found.GetProperty("counts").GetProperty("scheduled").GetInt64()
+                        == await cluster.CountAsync("load", "scheduled");
                 }
                 catch (HttpRequestException exception) when (exception.HttpRequestError == HttpRequestError.ConnectionError)
                 {
@@ -183,25 +185,10 @@ public sealed class FaultTests
         }
     }
 
-    private static async Task EnqueueDelayedJobsAsync(LocalCluster cluster, long jobs)
-    {
-        (
-            await cluster.CommandAsync(
-                "bench",
-                "enqueue",
-                "--queue",
-                "load",
-                "--jobs",
-                $"{jobs}",
-                "--batch",
-                "500",
-                "--payload-bytes",
-                "1000",
-                "--delay-over",
-                "30d"
-            )
-        ).Ok();
-    }
+    private static Task<Run.Result> EnqueueDelayedJobsAsync(LocalCluster cluster, long jobs) =>
+        cluster.CommandAsync(
+            $"bench enqueue --queue load --jobs {jobs} --batch 500 --payload-bytes 1000 --delay-over 30d".Split(' ')
+        );
 
     /// <summary>
     /// A copy of a data directory has the same identity as the original node, so the two must never run concurrently.

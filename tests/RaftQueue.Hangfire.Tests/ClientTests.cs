@@ -78,7 +78,9 @@ public sealed class ClientTests(Cluster cluster)
     [Fact]
     public async Task EnqueuingAndWorkingNeedOnlyTheirOwnRoles()
     {
-        await using App producer = await App.StartAsync(await cluster.WithTokenAsync(new("web", [TokenRole.Enqueue], [Key])));
+        await using App producer = await App.StartAsync(
+            await cluster.WithTokenAsync(new("web", [TokenRole.Enqueue], [Key, "hangfire:*"]))
+        );
         string parent = producer.Client.Enqueue<Jobs>(Key, jobs => jobs.Fail(Key, 1, null!));
         string child = producer.Client.ContinueJobWith<Jobs>(parent, Key, jobs => jobs.Say(Key, "child"));
         string toDelete = producer.Client.Enqueue<Jobs>(Key, jobs => jobs.FailAndDelete(Key));

@@ -44,21 +44,21 @@ public sealed partial class RaftQueueClient : IDisposable
             options,
             "nack",
             nacks => new LeaseItems { Nacks = nacks },
-            nack => (nack.Error?.Length ?? 0) + Length(nack.Then) + Length(nack.Logs)
+            nack => (nack.Error?.Length ?? 0) + (nack.ResumeState?.Text.Length ?? 0) + Length(nack.Then) + Length(nack.Logs)
         );
         _extend = new(
             _api,
             options,
             "extend",
             extends => new LeaseItems { Extends = extends },
-            extend => (extend.Progress?.Text.Length ?? 0) + Length(extend.Logs)
+            extend => (extend.Progress?.Text.Length ?? 0) + (extend.ResumeState?.Text.Length ?? 0) + Length(extend.Logs)
         );
         _release = new(
             _api,
             options,
             "release",
             releases => new LeaseItems { Releases = releases },
-            release => release.Reason?.Length ?? 0
+            release => (release.Reason?.Length ?? 0) + (release.ResumeState?.Text.Length ?? 0) + Length(release.Then)
         );
         _reschedule = new(
             _api,

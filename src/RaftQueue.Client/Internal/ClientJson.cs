@@ -32,6 +32,7 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(LeaseRequest))]
 [JsonSerializable(typeof(UnreadLeaseReply))]
 [JsonSerializable(typeof(JobChange))]
+[JsonSerializable(typeof(CompleteRequest))]
 [JsonSerializable(typeof(JobLog))]
 [JsonSerializable(typeof(JobEvent))]
 [JsonSerializable(typeof(BulkRequest))]
@@ -143,6 +144,8 @@ internal sealed record Page(
 );
 
 internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To = null);
+
+internal sealed record CompleteRequest(JsonText? Result, string? Error);
 
 internal sealed record LimitRequest(long? Concurrency, QueueRate? Rate, LimitScope Scope);
 

@@ -20,6 +20,9 @@ internal sealed record RareJobMembers
     public string? ContentType { get; init; }
     public JsonText? Result { get; init; }
     public JsonText? Progress { get; init; }
+    public JsonText? ResumeState { get; init; }
+    public bool External { get; init; }
+    public DateTimeOffset? ExpiresAt { get; init; }
     public string? Error { get; init; }
     public string? Schedule { get; init; }
     public DateTimeOffset? ScheduledFor { get; init; }

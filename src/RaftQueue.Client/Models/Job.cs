@@ -23,9 +23,10 @@ public sealed record Job
 
     /// <summary>
     /// Why the job died: <c>expired</c> (not leased in time), <c>attempts</c> (none left), <c>nacked</c> (a worker failed it
-    /// permanently) or <c>dependency</c> (a job that it depends on died or was cancelled). The reason is also set if the job was
-    /// moved to a dead-letter queue. For a waiting job, it is <c>dependency</c> while the job is <see cref="JobState.Blocked"/>
-    /// on its dependencies, or <c>limit</c> while a named rate or concurrency limit holds it back.
+    /// permanently), <c>dependency</c> (a job that it depends on died or was cancelled) or <c>external</c> (it was completed with
+    /// an error). The reason is also set if the job was moved to a dead-letter queue. A <see cref="JobState.Blocked"/> job has
+    /// <c>dependency</c> while it waits for other jobs, and <c>external</c> while it waits to be completed. A ready job has
+    /// <c>limit</c> while a named rate or concurrency limit holds it back.
     /// </summary>
     public string? Reason
     {
@@ -123,8 +124,8 @@ public sealed record Job
     public JsonText? Payload { get; init; }
 
     /// <summary>
-    /// Whether the payload, result, headers, attributes and dependency results were omitted, because the client's token lacks
-    /// <see cref="NewToken.Payloads"/>.
+    /// Whether the payload, result, resume state, headers, attributes and dependency results were omitted, because the client's
+    /// token lacks <see cref="NewToken.Payloads"/>.
     /// </summary>
     public bool PayloadHidden { get; init; }
 
@@ -152,6 +153,31 @@ public sealed record Job
     {
         get => Rare.Progress;
         init => Rare = (value ?? Progress) is null ? Rare : Rare with { Progress = value };
+    }
+
+    /// <summary>
+    /// The state that an earlier run stored so that the job can resume, such as its finished steps. Null if there is none, or if
+    /// it was not requested or is hidden (see <see cref="PayloadHidden"/>).
+    /// </summary>
+    public JsonText? ResumeState
+    {
+        get => Rare.ResumeState;
+        init => Rare = (value ?? ResumeState) is null ? Rare : Rare with { ResumeState = value };
+    }
+
+    /// <summary>Whether the job is finished by <see cref="RaftQueueClient.CompleteAsync"/> instead of a worker.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool External
+    {
+        get => Rare.External;
+        init => Rare = value == External ? Rare : Rare with { External = value };
+    }
+
+    /// <summary>The time at which a waiting external job times out, or null if it has no timeout.</summary>
+    public DateTimeOffset? ExpiresAt
+    {
+        get => Rare.ExpiresAt;
+        init => Rare = (value ?? ExpiresAt) is null ? Rare : Rare with { ExpiresAt = value };
     }
 
     public string? Error
@@ -213,7 +239,8 @@ public sealed record Job
     }
 
     /// <summary>
-    /// The jobs in <see cref="NewJob.DependsOn"/>, in the same order, with their results. Omitted when jobs are listed.
+    /// The jobs in <see cref="NewJob.DependsOn"/> and then those of each <see cref="Release.DependsOn"/>, in the same order, with
+    /// their results. Omitted when jobs are listed.
     /// </summary>
     public IReadOnlyList<JobDependency> Dependencies
     {

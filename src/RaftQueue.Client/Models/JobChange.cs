@@ -33,4 +33,14 @@ public sealed record JobChange
 
     /// <summary>Replaces all tags of the job.</summary>
     public IReadOnlyList<string>? Tags { get; init; }
+
+    /// <summary>
+    /// Whether to clear <see cref="Job.ResumeState"/>, so that the next run starts over. A new payload also clears it.
+    /// </summary>
+    [JsonIgnore]
+    public bool ClearResumeState { get; init; }
+
+    /// <summary>JSON <c>null</c> is the only value that the server accepts.</summary>
+    [JsonInclude]
+    internal JsonText? ResumeState => ClearResumeState ? default(JsonText) : null;
 }

@@ -57,7 +57,7 @@ public sealed record NewJob : JobSettings
 
     /// <summary>
     /// The ids of up to 10,000 jobs, in any queues, that must succeed before this job starts. Their results are available in
-    /// <see cref="Job.Dependencies"/>. An unknown id is rejected with <c>job_not_found</c>.
+    /// <see cref="Job.Dependencies"/>. An unknown id is rejected with <c>job_not_found</c>. See also <see cref="Ref"/>.
     /// </summary>
     public IReadOnlyList<string>? DependsOn { get; init; }
 
@@ -75,10 +75,17 @@ public sealed record NewJob : JobSettings
     public string? Error { get; init; }
 
     /// <summary>
-    /// A name that later jobs in the same request can use in <see cref="DependsOn"/>, as <c>#name</c>. It is not stored.
+    /// Whether the job waits for <see cref="RaftQueueClient.CompleteAsync"/> instead of a worker. It is never leased, and cannot
+    /// have <see cref="DependsOn"/>. Its timeout is <see cref="JobSettings.ExpireAfter"/>.
     /// </summary>
-    [JsonInclude]
-    internal string? Ref { get; init; }
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool External { get; init; }
+
+    /// <summary>
+    /// A name that later jobs of the same batch, or of the same list of follow-up jobs, can use in <see cref="DependsOn"/>, as
+    /// <c>#name</c>. It is not stored.
+    /// </summary>
+    public string? Ref { get; init; }
 
     /// <summary>The queue that the payload's type declares. It applies if the call names no queue, and is not sent.</summary>
     internal string? DeclaredQueue { get; init; }

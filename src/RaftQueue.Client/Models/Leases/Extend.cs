@@ -7,4 +7,16 @@ public sealed record Extend(string Token, [property: JsonPropertyName("leaseMs")
 {
     /// <inheritdoc cref="Ack.Logs"/>
     public IReadOnlyList<NewLogLine>? Logs { get; init; }
+
+    /// <summary>
+    /// Replaces <see cref="Job.ResumeState"/> with any JSON value of at most 64 KiB. JSON <c>null</c>, which is
+    /// <c>default(JsonText)</c>, clears the state, and a null property leaves it unchanged.
+    /// </summary>
+    public JsonText? ResumeState { get; init; }
+
+    /// <summary>
+    /// Orders the writes of <c>ResumeState</c> within one lease, from 0 to 2^53 - 1. The server ignores a state whose number is
+    /// lower than an earlier one, but applies the rest of the operation. A state without a number is always stored.
+    /// </summary>
+    public long? ResumeSequence { get; init; }
 }

@@ -17,4 +17,10 @@ public sealed record Nack(string Token, string? Error = null)
 
     /// <inheritdoc cref="Ack.Logs"/>
     public IReadOnlyList<NewLogLine>? Logs { get; init; }
+
+    /// <inheritdoc cref="Extend.ResumeState"/>
+    public JsonText? ResumeState { get; init; }
+
+    /// <inheritdoc cref="Extend.ResumeSequence"/>
+    public long? ResumeSequence { get; init; }
 }

@@ -16,4 +16,23 @@ public sealed record Release(string Token)
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Started { get; init; }
+
+    /// <inheritdoc cref="Extend.ResumeState"/>
+    public JsonText? ResumeState { get; init; }
+
+    /// <inheritdoc cref="Extend.ResumeSequence"/>
+    public long? ResumeSequence { get; init; }
+
+    /// <inheritdoc cref="Ack.Then"/>
+    public IReadOnlyList<NewJob>? Then { get; init; }
+
+    /// <summary>
+    /// Blocks the job until these jobs have finished. Each is either <c>#name</c>, for the <see cref="NewJob.Ref"/> of a job in
+    /// <see cref="Then"/>, or the id of an external job. They are appended to <see cref="Job.Dependencies"/>. The job keeps its
+    /// group slot and its unique key while it waits.
+    /// </summary>
+    public IReadOnlyList<string>? DependsOn { get; init; }
+
+    /// <inheritdoc cref="NewJob.OnDependencyFailure"/>
+    public DependencyFailureBehavior? OnDependencyFailure { get; init; }
 }

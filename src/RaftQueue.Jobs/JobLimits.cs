@@ -28,6 +28,7 @@ public static class JobLimits
     public const int MaxContentTypeBytes = 512;
     public const int MaxErrorBytes = 4096;
     public const int MaxProgressBytes = 65_536;
+    public const int MaxResumeStateBytes = 65_536;
 
     /// <summary>The size of a job's log, as the sum of <see cref="LogLine.Size"/>.</summary>
     public const int MaxLogBytes = 65_536;

@@ -50,7 +50,7 @@ public ref struct JobSpec
     public ReadOnlySpan<byte> Error;
 
     /// <summary>
-    /// The job whose ack, nack or reschedule enqueued this one. The state machine sets it, and commands contain it only between
+    /// The job that enqueued this one as a follow-up. The state machine sets it, and commands contain it only between
     /// shards. Cluster version 1 ignores it.
     /// </summary>
     public JobId? Parent;
@@ -60,6 +60,18 @@ public ref struct JobSpec
     /// ignored if the job or its queue's defaults have a <see cref="Group"/>, and in cluster version 1.
     /// </summary>
     public ReadOnlySpan<byte> UnorderedGroup;
+
+    /// <summary>
+    /// Whether the job waits for a <see cref="CompleteCommand"/> instead of a worker. It cannot have dependencies. Cluster version
+    /// 1 ignores it.
+    /// </summary>
+    public bool IsExternal;
+
+    /// <summary>
+    /// The JSON text of the resume state that a dead letter or moved job inherits, or empty. Commands contain it only between
+    /// shards.
+    /// </summary>
+    public ReadOnlySpan<byte> ResumeState;
 
     /// <summary>
     /// Records which settings the producer specified. <see cref="JobDefaults"/> sets it before filling in the queue's defaults.
@@ -96,6 +108,10 @@ public ref struct JobSpec
         JobIdEncoding.WriteOptional(ref record, writer, Parent);
         if (record.BeginOptional(!UnorderedGroup.IsEmpty))
             writer.WriteString(UnorderedGroup);
+        if (record.BeginOptional(IsExternal))
+            writer.WriteBool(true);
+        if (record.BeginOptional(!ResumeState.IsEmpty))
+            writer.WriteBinary(ResumeState);
     }
 
     /// <summary>
@@ -114,6 +130,9 @@ public ref struct JobSpec
             && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out read.Error))
             && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out read.Parent))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out read.UnorderedGroup))
+            && reader.TryReadOptionalFlag(ref rest, out read.IsExternal)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadBinaryOrNil(JobLimits.MaxResumeStateBytes, out read.ResumeState))
+            && (!read.IsExternal || read.DependsOn.IsEmpty)
             && (read.IsDead ? read.DependsOn.IsEmpty : read.Error.IsEmpty)
             && reader.TryEndRecord(rest);
         spec = read;

@@ -123,8 +123,7 @@ internal sealed class MovedJobs(
         JobSpec spec = JobCopies.SpecOf(_jobs, job);
         spec.RunAtMs = job.State == JobState.Dead ? _entry.Now : job.RunAt;
         var origin = new JobReference { Id = new JobId(job.Sequence, _state.Shard, slot), Queue = queue.Name };
-        // A job with dependencies is never moved, so a blocked job is waiting for its group.
-        bool hasJoinedGroup = job.Has(JobFlags.HasGroupSlot) || job.State == JobState.Blocked;
+        bool hasJoinedGroup = job.Has(JobFlags.HasGroupSlot) || job is { State: JobState.Blocked, IsAwaiting: false };
         MovedJobCommand.WriteContent(writer, to, origin, spec, hasJoinedGroup);
     }
 }

@@ -23,23 +23,7 @@ public ref struct FollowUp
         reader.TryReadRecordHeader(RequiredFields, out int rest)
         && reader.TryReadQueueName(out followUp.Queue)
         && JobSpec.TryRead(ref reader, out followUp.Job)
-        && !ReferencesEarlierJob(followUp.Job.DependsOn)
         && reader.TryEndRecord(rest);
-
-    /// <summary>
-    /// Returns whether any dependency refers to an earlier job by its index. That is only valid between the jobs of one enqueue
-    /// command, not in a follow-up.
-    /// </summary>
-    private static bool ReferencesEarlierJob(ReadOnlySpan<byte> dependsOn)
-    {
-        for (var each = new DependencyList(dependsOn); each.MoveNext(); )
-        {
-            if (each.Current.Slot == 0)
-                return true;
-        }
-
-        return false;
-    }
 
     /// <summary>
     /// Validates an array of follow-ups, or nil, and returns its raw encoding. Returns false if any job is invalid.
@@ -56,7 +40,7 @@ public ref struct FollowUp
         FollowUp followUp = default;
         for (int i = 0; i < count; i++)
         {
-            if (!TryRead(ref inside, ref followUp))
+            if (!TryRead(ref inside, ref followUp) || !DependencyList.RefersOnlyToFirst(followUp.Job.DependsOn, i))
                 return false;
         }
 

@@ -9,8 +9,8 @@ namespace RaftQueue.Jobs.Commands;
 public readonly record struct Dependency
 {
     /// <summary>
-    /// The index of an earlier job in the same enqueue command. It is used when <see cref="Slot"/> is 0, which means that the
-    /// dependency has no id yet.
+    /// The index of an earlier job in the same enqueue command or list of follow-ups. It is used when <see cref="Slot"/> is 0,
+    /// which means that the dependency has no id yet.
     /// </summary>
     public int EarlierJob { get; init; }
 

@@ -31,9 +31,11 @@ internal sealed class DependencyChanges(
             return;
         }
 
-        JobState? end = dependents.Track(link, recordSlot, out UnmetDependency previous);
         long slot = link.DependentSlot;
         JobRecord job = _jobs.Load(slot);
+        if (dependents.IsSettled(job, link, recordSlot))
+            return;
+        JobState? end = dependents.Track(link, recordSlot, out UnmetDependency previous);
         _state.Bytes.KeepResult(job, record.Result);
         QueueState queue = _queues.At(job.Queue);
         if (!current.TrySettleClaims(queue, slot, ref job))

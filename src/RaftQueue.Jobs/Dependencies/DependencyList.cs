@@ -46,6 +46,18 @@ public ref struct DependencyList
         return true;
     }
 
+    /// <summary>Returns whether every reference to an earlier job in a validated list has an index below a count.</summary>
+    internal static bool RefersOnlyToFirst(ReadOnlySpan<byte> encoded, int count)
+    {
+        for (var each = new DependencyList(encoded); each.MoveNext(); )
+        {
+            if (each.Current.Slot == 0 && each.Current.EarlierJob >= count)
+                return false;
+        }
+
+        return true;
+    }
+
     /// <summary>Writes the start of a list. The caller must then write <paramref name="count"/> dependencies.</summary>
     public static void WriteStart(in MessagePackWriter writer, int count, bool runsAfterFailure)
     {

@@ -18,6 +18,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     public void WriteAll(in MessagePackWriter writer, in JobRecord job, StoredDependencies stored, int maxResultBytes)
     {
         int bytesLeft = Math.Min(maxResultBytes, JobLimits.MaxDependencyResultBytes);
+        int firstUnsettled = stored.FindFirstUnsettled();
         writer.WriteArrayHeader(stored.Count);
         for (int i = 0; i < stored.Count; i++)
         {
@@ -26,7 +27,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
             bool isOmitted = length > bytesLeft;
             if (!isOmitted)
                 bytesLeft -= length;
-            WriteRow(writer, job, stored.RunsAfterFailure, record, isOmitted);
+            WriteRow(writer, job, stored.RunsAfterFailureOf(i), i < firstUnsettled, record, isOmitted);
         }
     }
 
@@ -48,8 +49,9 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         writer.WriteRecordHeader(2);
         writer.WriteInt64(stored.Count);
         writer.WriteArrayHeader(count);
-        for (int i = 0; i < count; i++)
-            WriteRow(writer, job, stored.RunsAfterFailure, _dependencies[stored[first + i]], isOmitted: false);
+        int firstUnsettled = stored.FindFirstUnsettled();
+        for (int i = first; i < first + count; i++)
+            WriteRow(writer, job, stored.RunsAfterFailureOf(i), i < firstUnsettled, _dependencies[stored[i]], isOmitted: false);
     }
 
     /// <summary>
@@ -93,29 +95,30 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         in MessagePackWriter writer,
         in JobRecord job,
         bool runsAfterFailure,
+        bool isSettled,
         in DependencyRecord record,
         bool isOmitted
     )
     {
-        bool isMet = record.HasSucceeded || (runsAfterFailure && record.Status != DependencyStatus.Pending);
+        bool isMet = isSettled || record.HasSucceeded || (runsAfterFailure && record.Status != DependencyStatus.Pending);
         writer.WriteRecordHeader(DependencyRow.RequiredFields);
         writer.WriteUInt64(record.Job.Sequence);
         writer.WriteInt64(record.Job.Slot);
         writer.WriteInt64(record.Job.Shard.Value);
-        writer.WriteInt64OrNil((byte?)StateOf(record, job));
+        writer.WriteInt64OrNil((byte?)StateOf(record, job, isSettled));
         writer.WriteBool(job.AwaitsDependencies && !isMet);
         writer.WriteBinaryOrNil(isOmitted ? default : _dependencies.ReadResult(record));
         writer.WriteBool(isOmitted);
     }
 
-    private JobState? StateOf(in DependencyRecord record, in JobRecord dependent)
+    private JobState? StateOf(in DependencyRecord record, in JobRecord dependent, bool isSettled)
     {
         if (record.HasSucceeded)
             return JobState.Succeeded;
 
         // A job that is neither blocked nor finished may have been unblocked by the failure of this dependency
         // (onDependencyFailure: run). The job keeps showing that failure even if the dependency has since been retried.
-        bool isReleased = !dependent.AwaitsDependencies && !dependent.State.IsFinished();
+        bool isReleased = isSettled || (!dependent.AwaitsDependencies && !dependent.State.IsFinished());
         if (record.Status != DependencyStatus.Pending || isReleased)
             return record.WasCancelled ? JobState.Cancelled : JobState.Dead;
         return _state.TryFind(record.Job, out JobRecord job) ? job.State : null;

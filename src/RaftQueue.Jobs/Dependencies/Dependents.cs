@@ -10,7 +10,7 @@ namespace RaftQueue.Jobs;
 /// Links jobs to their dependencies, within the shard and across shards. <see cref="DependencyChanges"/> acts on the links when
 /// the status of a dependency changes.
 /// </summary>
-internal sealed class Dependents(ShardState state, CurrentJobs current) : JobStorePart(state)
+internal sealed partial class Dependents(ShardState state, CurrentJobs current) : JobStorePart(state)
 {
     private readonly Dependencies _dependencies = state.Dependencies;
 
@@ -49,15 +49,28 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         return ids;
     }
 
+    /// <summary>Returns the jobs that a <see cref="DependencyList"/> names by id.</summary>
+    public List<JobId> IdsIn(ReadOnlySpan<byte> dependsOn)
+    {
+        var ids = new List<JobId>();
+        for (var each = new DependencyList(dependsOn); each.MoveNext(); )
+        {
+            if (each.Current.Slot != 0)
+                ids.Add(IdOf(each.Current));
+        }
+
+        return ids;
+    }
+
     /// <summary>
     /// Reduces <paramref name="ids"/> to the dependencies that an existing job does not have yet. Returns false if they cannot be
-    /// added: the job has been attempted, has a different <c>onDependencyFailure</c> policy, would have too many dependencies, or
-    /// could become part of a cycle.
+    /// added: the job is external, has been attempted or released with dependencies, has a different <c>onDependencyFailure</c>
+    /// policy, would have too many dependencies, or could become part of a cycle.
     /// </summary>
     public bool CanAdd(in JobRecord job, List<JobId> ids, bool runsAfterFailure)
     {
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
-        if (stored.Count > 0 && stored.RunsAfterFailure != runsAfterFailure)
+        if (job.AwaitsEvent || stored.HasWaits || (stored.Count > 0 && stored.RunsAfterFailure != runsAfterFailure))
             return false;
         var known = new HashSet<JobId>();
         for (int i = 0; i < stored.Count; i++)
@@ -71,25 +84,16 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
         return job.Attempt == 0 && !mayFormCycle && stored.Count + ids.Count <= JobLimits.MaxDependencies;
     }
 
-    /// <summary>Links a job to more dependencies, and returns its new <see cref="StoredDependencies"/>.</summary>
+    /// <summary>Links a job to more dependencies, and returns their records for its <see cref="StoredDependencies"/>.</summary>
     /// <param name="jobSlot">The job's slot.</param>
     /// <param name="job">The job.</param>
-    /// <param name="stored">The dependencies that the job already has.</param>
     /// <param name="ids">The dependencies to add. <see cref="Subscriptions"/> must have begun for those in other shards.</param>
     /// <param name="runsAfterFailure">The job has <c>onDependencyFailure: run</c>.</param>
     /// <param name="end">The state in which the job must end because a new dependency has already failed, if any.</param>
-    public byte[] Link(
-        long jobSlot,
-        in JobRecord job,
-        StoredDependencies stored,
-        List<JobId> ids,
-        bool runsAfterFailure,
-        out JobState? end
-    )
+    public List<long> Link(long jobSlot, in JobRecord job, List<JobId> ids, bool runsAfterFailure, out JobState? end)
     {
         end = null;
         var dependent = new JobId(job.Sequence, _state.Shard, jobSlot);
-        _state.Bytes.Add(job, ids.Count * QueueBytes.PerDependency);
         var records = new List<long>(ids.Count);
         var untilFinal = new List<(JobId, ulong)>();
         foreach (JobId id in ids)
@@ -109,18 +113,26 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
                 untilFinal.Add((id, _dependencies[slot].Number));
             }
 
-            var link = DependencyLink.OfJob(slot, dependent.Sequence, dependent.Slot, runsAfterFailure);
-            _dependencies.AddDependent(slot, link);
-            _state.Bytes.KeepResult(job, _dependencies[slot].Result);
-            _state.Successors.Add(id, dependent);
-            JobState? failure = Track(link, slot, out _);
+            JobState? failure = Attach(dependent, job, slot, runsAfterFailure);
             end ??= failure;
             records.Add(slot);
         }
 
         if (untilFinal.Count > 0)
             Subscriptions.Send(untilFinal, static _ => AwaitMode.UntilFinal);
-        return stored.Append(records, runsAfterFailure);
+        return records;
+    }
+
+    /// <summary>Links a job to the record of one dependency, and returns the result of <see cref="Track"/>.</summary>
+    private JobState? Attach(in JobId dependent, in JobRecord job, long slot, bool runsAfterFailure)
+    {
+        var link = DependencyLink.OfJob(slot, dependent.Sequence, dependent.Slot, runsAfterFailure);
+        _dependencies.AddDependent(slot, link);
+        DependencyRecord record = _dependencies[slot];
+        _state.Bytes.Add(job, QueueBytes.PerDependency);
+        _state.Bytes.KeepResult(job, record.Result);
+        _state.Successors.Add(record.Job, dependent);
+        return Track(link, slot, out _);
     }
 
     /// <summary>
@@ -153,7 +165,7 @@ internal sealed class Dependents(ShardState state, CurrentJobs current) : JobSto
     public void Refresh(long slot, in JobRecord job)
     {
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
-        for (int i = 0; stored.RunsAfterFailure && i < stored.Count; i++)
+        for (int i = stored.FindFirstUnsettled(); i < stored.Count && stored.RunsAfterFailureOf(i); i++)
             Track(DependencyLink.OfJob(stored[i], job.Sequence, slot, runsAfterFailure: true), stored[i], out _);
     }
 

@@ -116,7 +116,8 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         long slot = enqueues.CreateCopy(queue, spec);
         JobRecord job = _jobs.Load(slot);
         int district = _jobs.DistrictOf(slot);
-        job.Reason = letter.Reason;
+        if (!job.AwaitsEvent && letter.Reason != JobReason.External)
+            job.Reason = letter.Reason;
         CopyAttempts(ref job, letter, district);
         RareFields rare = _jobs.Rare(job);
         rare.Origin = letter.Origin;
@@ -135,7 +136,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
     {
         if (letter.AttemptCount == 0)
             return;
-        _jobs.Run.Load(BlobRef.None);
+        _jobs.Run.Load(job.Run);
         MessagePackReader attempts = letter.Attempts;
         for (int i = 0; i < letter.AttemptCount; i++)
         {

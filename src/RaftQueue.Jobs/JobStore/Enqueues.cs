@@ -19,6 +19,7 @@ internal sealed partial class Enqueues(
 {
     private readonly PooledBuffer _content = new();
     private readonly DerivedKey _derivedKey = new();
+    private readonly ResumeStates _resumeStates = new(state);
 
     // The ids of the current command's jobs so far, which later jobs in the command can depend on by index. For a duplicate
     // unique key, this is the id of the existing job.
@@ -30,6 +31,9 @@ internal sealed partial class Enqueues(
     /// The slot of the most recently enqueued job or, if its unique key was already taken, of the existing job with that key.
     /// </summary>
     public long LastSlot { get; private set; }
+
+    /// <summary>The ids that <see cref="Add"/> and <see cref="Skip"/> have recorded since <see cref="EndList"/>.</summary>
+    public List<JobId> Earlier => _earlier;
 
     /// <summary>Applies an enqueue command.</summary>
     /// <param name="body">An encoded <see cref="EnqueueCommand"/>.</param>
@@ -74,19 +78,38 @@ internal sealed partial class Enqueues(
                 _earlier.Add(new JobId(_jobs.Load(LastSlot).Sequence, _state.Shard, LastSlot));
         }
 
-        _earlier.Clear();
-        _referenced.Clear();
+        EndList();
         return ResultCode.Ok;
     }
 
     /// <summary>
-    /// Enqueues a job without checking whether the queue or shard is full. Returns the new job's slot or, if its unique key is
-    /// already taken, the slot of the existing job with that key.
+    /// Enqueues the next job of a list without checking whether the queue or shard is full. Returns the new job's id or, if its
+    /// unique key is already taken, the id of the existing job with that key. Call <see cref="EndList"/> after the last job.
     /// </summary>
-    public long Add(QueueState queue, scoped ref JobSpec spec, ulong owner)
+    public JobId Add(QueueState queue, scoped ref JobSpec spec, ulong owner)
     {
         Enqueue(queue, ref spec, schedule: null, scheduledForMs: 0, owner, out _, out _);
-        return LastSlot;
+        _earlier.Add(new JobId(_jobs.Load(LastSlot).Sequence, _state.Shard, LastSlot));
+        return _earlier[^1];
+    }
+
+    /// <summary>Passes over the next job of a list, which belongs to another shard.</summary>
+    public void Skip() => _earlier.Add(default);
+
+    /// <summary>Notes which jobs of a list a <see cref="DependencyList"/> refers to, before any of them is enqueued.</summary>
+    public void NoteReferences(ReadOnlySpan<byte> dependsOn)
+    {
+        for (var each = new DependencyList(dependsOn); each.MoveNext(); )
+        {
+            if (each.Current.Slot == 0)
+                _referenced.Add(each.Current.EarlierJob);
+        }
+    }
+
+    public void EndList()
+    {
+        _earlier.Clear();
+        _referenced.Clear();
     }
 
     private void Enqueue(
@@ -140,7 +163,7 @@ internal sealed partial class Enqueues(
     /// Returns the job's unique key: the explicit one, or else the one that the queue's <c>uniqueBy</c> setting derives from the
     /// payload. Returns an empty span if there is neither.
     /// </summary>
-    private ReadOnlySpan<byte> KeyOf(QueueState? queue, scoped in JobSpec spec)
+    public ReadOnlySpan<byte> KeyOf(QueueState? queue, scoped in JobSpec spec)
     {
         if (!spec.UniqueKey.IsEmpty)
             return spec.UniqueKey;
@@ -250,11 +273,7 @@ internal sealed partial class Enqueues(
         {
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             dependents.Subscriptions.Want(spec.DependsOn);
-            for (var each = new DependencyList(spec.DependsOn); each.MoveNext(); )
-            {
-                if (each.Current.Slot == 0)
-                    _referenced.Add(each.Current.EarlierJob);
-            }
+            NoteReferences(spec.DependsOn);
         }
 
         dependents.Subscriptions.Begin(holdsJobs: static _ => true);
@@ -345,6 +364,7 @@ internal sealed partial class Enqueues(
             FiredAtSequence = job.Sequence,
             Owner = owner,
             Parent = _state.Successors.IsEnabled ? spec.Parent : null,
+            IsExternal = spec.IsExternal && _state.HasLongJobs,
         };
         if (rare.Parent is { } parent)
             _state.Successors.Add(parent, id);
@@ -354,7 +374,8 @@ internal sealed partial class Enqueues(
         {
             bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
             List<JobId> dependencies = dependents.Resolve(spec.DependsOn, _earlier);
-            rare.DependsOn = dependents.Link(slot, job, default, dependencies, runsAfterFailure, out end);
+            List<long> records = dependents.Link(slot, job, dependencies, runsAfterFailure, out end);
+            rare.DependsOn = default(StoredDependencies).Append(records, runsAfterFailure);
         }
 
         states.Groups.Assign(queue, spec, ref job, ref rare);
@@ -366,39 +387,37 @@ internal sealed partial class Enqueues(
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         queue.Record.EnqueuedTotal++;
         _state.Recent.Now.Enqueued++;
-        bool isBlocked = end is not null || (!spec.DependsOn.IsEmpty && HasUnmetDependencies(job));
-        if (isBlocked)
-            states.Await(queue, slot, ref job);
+        if (!spec.ResumeState.IsEmpty && _state.HasLongJobs)
+            _resumeStates.Replace(ref job, spec.ResumeState, district);
+        if (rare.IsExternal || end is not null || (!spec.DependsOn.IsEmpty && HasUnmetDependencies(job)))
+            states.Await(queue, slot, ref job, rare.IsExternal);
         else
             states.Wait(queue, slot, ref job, retry: false);
         _entry.Output.Created?.Add(id);
-        if (end is not { } state)
-            return slot;
+        if (end is { } state)
+            FinishNew(queue, id, ref job, spec, state);
+        return slot;
+    }
+
+    /// <summary>Finishes a job that is imported as dead, or whose dependency has already failed.</summary>
+    private void FinishNew(QueueState queue, in JobId id, ref JobRecord job, scoped in JobSpec spec, JobState state)
+    {
         if (!spec.Error.IsEmpty)
-            RecordImportedError(ref job, spec.Error, district);
-        // This job is enqueued already finished. If a later job in this command depends on it, keep it out of the dead-letter
-        // queue, so that the dependency can still be resolved.
+        {
+            _jobs.Run.Load(job.Run);
+            _jobs.Run.RecordWithoutLease(AttemptOutcome.Failed, spec.Error, _entry.Now);
+            _jobs.SaveRun(ref job, _state.DistrictOf(job.RunAt));
+        }
+
+        // If a later job in this command depends on this one, keep it out of the dead-letter queue, so that the dependency can
+        // still be resolved.
         if (_referenced.Contains(_earlier.Count))
             dependents.Hold(id);
-        lifecycle.Finish(queue, slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
-        return slot;
+        lifecycle.Finish(queue, id.Slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
     }
 
     private bool HasUnmetDependencies(in JobRecord job) =>
         _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
-
-    /// <summary>
-    /// Stores the error of a job that is imported as dead. The error is recorded as failed attempt number 0, so that it appears
-    /// in the history without using up an attempt.
-    /// </summary>
-    private void RecordImportedError(ref JobRecord job, ReadOnlySpan<byte> error, int district)
-    {
-        _jobs.Run.Load(BlobRef.None);
-        _jobs.Run.Begin(number: 0, worker: default, _entry.Now, leaseKey: 0);
-        _jobs.Run.End(AttemptOutcome.Failed, error, _entry.Now);
-        _jobs.Run.Restart();
-        _jobs.SaveRun(ref job, district);
-    }
 
     private void TakeKey(QueueState queue, long slot, ref JobRecord job, scoped in JobSpec spec, scoped ref RareFields rare)
     {
@@ -422,110 +441,6 @@ internal sealed partial class Enqueues(
 
         job.Set(JobFlags.HoldsKey);
         _keys.Acquire(queue.Page.Value, rare.UniqueKey, slot);
-    }
-
-    /// <summary>
-    /// Implements <c>onConflict: replace</c>: replaces the payload, content, priority and due time of the job that holds the
-    /// unique key with those of the new job. The existing job also gets the new job's dependencies, because the new payload must
-    /// not run before them. Returns false if the existing job is leased, has finished, or cannot accept those dependencies.
-    /// The job keeps its position in its group if it is due now and gains no unmet dependency.
-    /// </summary>
-    private bool TryReplace(
-        QueueState queue,
-        long slot,
-        scoped in JobSpec spec,
-        byte[]? schedule,
-        long scheduledForMs,
-        ulong owner
-    )
-    {
-        JobRecord job = _jobs.Load(slot);
-        if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
-            return false;
-        List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, _earlier);
-        bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
-        if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure))
-            return false;
-        JobState? end = null;
-        byte[]? dependsOn = null;
-        if (added is { Count: > 0 })
-        {
-            var stored = new StoredDependencies(_jobs.Rare(job).DependsOn.ToArray());
-            dependsOn = dependents.Link(slot, job, stored, added, runsAfterFailure, out end);
-        }
-
-        long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
-        bool isBlocked = dependsOn is not null && HasUnmetDependencies(job);
-        bool keepsPosition = runAt <= _entry.Now && !isBlocked;
-        long turn = keepsPosition && job is { State: JobState.Blocked, AwaitsDependencies: false } ? job.Previous : 0L;
-        // If every run of a schedule sent its waiting job to the back, the job would never start while the queue's latency
-        // exceeds the schedule's period.
-        bool staysReady =
-            schedule is not null
-            && keepsPosition
-            && job.State == JobState.Ready
-            && job.Priority == (spec.Priority ?? 0)
-            && _state.Supports(ClusterVersions.ReplaceInPlace);
-        if (staysReady)
-            _operations.BeforeChange(slot, job);
-        else
-            states.Leave(queue, slot, ref job);
-        if (job.Attempt == 0 && !keepsPosition)
-            states.Groups.LeaveGroup(queue, slot, ref job);
-        states.DisarmExpiry(slot, ref job);
-        if (!staysReady)
-            job.RunAt = runAt;
-        ReplaceContent(slot, ref job, spec, schedule, scheduledForMs, owner, dependsOn);
-        if (!job.Has(JobFlags.Started) && _jobs.Rare(job).ExpireAfterMs is { } expireAfterMs)
-            states.ArmExpiryAt(slot, ref job, runAt + expireAfterMs);
-        if (staysReady)
-            _jobs.Save(slot, job);
-        else if (isBlocked)
-            states.Await(queue, slot, ref job);
-        else if (turn != 0)
-            states.Groups.WaitForTurn(queue, slot, ref job, turn);
-        else
-            states.Wait(queue, slot, ref job, retry: false);
-        if (end is { } state)
-            lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
-        return true;
-    }
-
-    /// <summary>Gives a job the payload, content, priority and origin of the job that replaces it. Does not save it.</summary>
-    /// <param name="dependsOn">The job's new stored dependencies, or null to keep them.</param>
-    private void ReplaceContent(
-        long slot,
-        ref JobRecord job,
-        scoped in JobSpec spec,
-        byte[]? schedule,
-        long scheduledForMs,
-        ulong owner,
-        byte[]? dependsOn
-    )
-    {
-        job.SetPrioritySource(spec.ProducerSettings);
-        int district = _state.DistrictOf(job.RunAt);
-        _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
-        states.CountForSchedule(job, -1);
-        RareFields rare = _jobs.Rare(job);
-        rare.ContentType = spec.ContentType;
-        rare.Content = spec.Content;
-        rare.Schedule = schedule;
-        rare.ScheduledForMs = scheduledForMs;
-        rare.FiredAtSequence = _state.Root.LastSequence;
-        if (owner != 0 && owner != rare.Owner)
-            new JobLogs(_state).Delete(ref job, district); // the log may quote the former payload
-        rare.Owner = owner; // the former owner must not read the new payload
-        if (dependsOn is not null)
-            rare.DependsOn = dependsOn;
-        _jobs.SetRare(ref job, rare, district);
-        job.Clear(JobFlags.FromSchedule);
-        if (schedule is not null)
-            job.Set(JobFlags.FromSchedule);
-        states.CountForSchedule(job, 1);
-        job.Priority = (byte)(spec.Priority ?? 0);
-        JobLifecycle.InvalidateExpiredToken(ref job);
-        job.Version++;
     }
 
     /// <summary>

@@ -7,12 +7,15 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Enqueues follow-up jobs atomically when another job ends. Those for other shards are sent through
+/// Enqueues follow-up jobs atomically when a lease ends. Those for other shards are sent through
 /// <see cref="ShardMessages"/>.
 /// </summary>
 internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents)
     : JobStorePart(state)
 {
+    // The jobs that are held for the current item's messages. Each shard subscribes to a job once, which ends one hold.
+    private readonly HashSet<(ShardId Subscriber, JobId Job)> _held = [];
+
     /// <summary>
     /// Checks whether any follow-up would be rejected as an enqueue. A full queue or shard is no reason to reject one, because
     /// work that has started must be able to finish. Follow-ups for other shards are checked only against quotas.
@@ -22,13 +25,15 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// <param name="rejectedIndex">The index of the rejected follow-up, if any.</param>
     public ResultCode Check(ReadOnlySpan<byte> followUps, long succeeding, out int rejectedIndex)
     {
+        if (HasUnresolvableReference(followUps, out rejectedIndex))
+            return ResultCode.ReferencesOtherShard;
         rejectedIndex = 0;
         HashSet<ulong>? keys = null;
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); rejectedIndex++)
         {
             if (!_state.IsOwn(each.Current.Queue))
                 continue;
-            if (dependents.IsAnyMissing(each.Current.Job.DependsOn, earlierJobs: 0, out _))
+            if (dependents.IsAnyMissing(each.Current.Job.DependsOn, earlierJobs: _state.HasLongJobs ? rejectedIndex : 0, out _))
                 return ResultCode.JobNotFound;
             ReadOnlySpan<byte> key = each.Current.Job.UniqueKey;
             bool isTaken =
@@ -54,6 +59,29 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         return _state.Admission.HasQuotas ? AdmitToQuotas(followUps, succeeding, out rejectedIndex) : ResultCode.Ok;
     }
 
+    /// <summary>
+    /// Finds a follow-up that refers to one whose id its shard cannot know. A shard knows the ids that it assigns itself, and
+    /// those that this shard assigns before it sends the other follow-ups.
+    /// </summary>
+    private bool HasUnresolvableReference(ReadOnlySpan<byte> followUps, out int index)
+    {
+        index = 0;
+        if (_state.Settings.Shards <= 1)
+            return false;
+        var shards = new List<ShardId>();
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); index++)
+        {
+            shards.Add(_state.ShardOf(each.Current.Queue));
+            for (var list = new DependencyList(each.Current.Job.DependsOn); list.MoveNext(); )
+            {
+                if (list.Current.Slot == 0 && shards[list.Current.EarlierJob] is var at && at != _state.Shard && at != shards[^1])
+                    return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Includes the follow-ups for other shards, which cannot be refused when they arrive.</summary>
     private ResultCode AdmitToQuotas(ReadOnlySpan<byte> followUps, long succeeding, out int rejectedIndex)
     {
@@ -77,41 +105,67 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// Retains the outcomes of the jobs in this shard that the follow-up jobs depend on, until the follow-ups are linked to them.
     /// Must be called before the job that triggers the follow-ups ends, because that job may itself be one of the dependencies.
     /// </summary>
-    public void HoldDependencies(ReadOnlySpan<byte> followUps)
+    /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
+    /// <param name="awaited">The dependencies that a release adds to its job, which are retained as well.</param>
+    public void HoldDependencies(ReadOnlySpan<byte> followUps, ReadOnlySpan<byte> awaited)
     {
-        HashSet<(ShardId, JobId)>? held = null; // Each shard subscribes to a job once, which ends one hold.
+        _held.Clear();
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
         {
-            if (each.Current.Job.DependsOn.IsEmpty)
-                continue;
-            foreach (JobId id in dependents.Resolve(each.Current.Job.DependsOn, earlier: []))
-            {
-                if (!_state.TryFind(id, out _))
-                    continue;
-                if (_state.IsOwn(each.Current.Queue))
-                    dependents.Hold(id);
-                else if ((held ??= []).Add((_state.ShardOf(each.Current.Queue), id)))
-                    dependents.HoldForOtherShard(id);
-            }
+            if (!each.Current.Job.DependsOn.IsEmpty)
+                Hold(
+                    each.Current.Job.DependsOn,
+                    _state.IsOwn(each.Current.Queue) ? _state.Shard : _state.ShardOf(each.Current.Queue)
+                );
+        }
+
+        if (!awaited.IsEmpty)
+            Hold(awaited, _state.Shard);
+    }
+
+    private void Hold(ReadOnlySpan<byte> dependsOn, ShardId subscriber)
+    {
+        foreach (JobId id in dependents.IdsIn(dependsOn))
+        {
+            if (_state.TryFind(id, out _))
+                Hold(id, subscriber);
         }
     }
 
-    /// <summary>Enqueues the follow-ups and writes the id of each, or nil for one in another shard.</summary>
-    public void Enqueue(ReadOnlySpan<byte> followUps, LeaseReference ended, in MessagePackWriter writer)
+    private void Hold(in JobId id, ShardId subscriber)
     {
-        if (followUps.IsEmpty)
-            return;
+        if (subscriber == _state.Shard)
+            dependents.Hold(id);
+        else if (_held.Add((subscriber, id)))
+            dependents.HoldForOtherShard(id);
+    }
+
+    /// <summary>Enqueues the follow-ups and writes the id of each, or nil for one in another shard.</summary>
+    /// <param name="awaited">The dependencies that a release adds to its job.</param>
+    /// <returns>The ids of those dependencies, which are ready to be linked, or null if there are none.</returns>
+    public List<JobId>? Enqueue(
+        ReadOnlySpan<byte> followUps,
+        LeaseReference ended,
+        in MessagePackWriter writer,
+        ReadOnlySpan<byte> awaited = default
+    )
+    {
+        if (followUps.IsEmpty && awaited.IsEmpty)
+            return null;
         Span<byte> id = stackalloc byte[JobId.TextLength];
         var each = new FollowUp.Reader(followUps);
-        if (_entry.NeedsResult)
+        if (_entry.NeedsResult && !followUps.IsEmpty)
             writer.WriteArrayHeader(each.Count);
         JobId? parent = _state.Successors.IsEnabled ? new JobId(ended.Sequence, _state.Shard, ended.Slot) : null;
-        for (var local = new FollowUp.Reader(followUps); local.MoveNext(); )
+        for (var earlier = new FollowUp.Reader(followUps); earlier.MoveNext(); )
         {
-            if (_state.IsOwn(local.Current.Queue))
-                dependents.Subscriptions.Want(local.Current.Job.DependsOn);
+            enqueues.NoteReferences(earlier.Current.Job.DependsOn);
+            if (_state.IsOwn(earlier.Current.Queue))
+                dependents.Subscriptions.Want(earlier.Current.Job.DependsOn);
         }
 
+        enqueues.NoteReferences(awaited);
+        dependents.Subscriptions.Want(awaited);
         dependents.Subscriptions.Begin(holdsJobs: static _ => false);
         bool areAllLocal = true;
         while (each.MoveNext())
@@ -119,16 +173,19 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             bool isLocal = _state.IsOwn(each.Current.Queue);
             areAllLocal &= isLocal;
             each.Current.Job.Parent = parent;
-            long slot = isLocal ? EnqueueOne(ref each.Current, _state.Caller.Owner) : 0;
-            if (!_entry.NeedsResult)
-                continue;
             if (isLocal)
-                new JobId(_jobs.Load(slot).Sequence, _state.Shard, slot).Format(id);
-            writer.WriteStringOrNil(isLocal ? id : default);
+                EnqueueOne(ref each.Current, _state.Caller.Owner).Format(id);
+            else
+                enqueues.Skip();
+            if (_entry.NeedsResult)
+                writer.WriteStringOrNil(isLocal ? id : default);
         }
 
         if (!areAllLocal)
             Send(followUps, parent);
+        List<JobId>? ids = awaited.IsEmpty ? null : dependents.Resolve(awaited, enqueues.Earlier);
+        enqueues.EndList();
+        return ids;
     }
 
     /// <summary>
@@ -144,16 +201,18 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
         {
             sender = each.Current.Job.Parent?.Shard;
+            enqueues.NoteReferences(each.Current.Job.DependsOn);
             dependents.Subscriptions.Want(each.Current.Job.DependsOn);
         }
 
         dependents.Subscriptions.Begin(holdsJobs: shard => shard == sender);
         for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
             EnqueueOne(ref each.Current, owner);
+        enqueues.EndList();
         return ResultCode.Ok;
     }
 
-    private long EnqueueOne(scoped ref FollowUp followUp, ulong owner)
+    private JobId EnqueueOne(scoped ref FollowUp followUp, ulong owner)
     {
         QueueState queue = _queues.Find(followUp.Queue) ?? _queues.Create(followUp.Queue);
         _queues.MarkDirty(queue);
@@ -180,12 +239,21 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             RecordWriter content = writer.WriteRecordHeader(FollowUpsCommand.RequiredContentFields);
             int listOffset = body.Length;
             writer.WriteArrayHeader(ushort.MaxValue);
+            using var dependsOn = new PooledBuffer();
+            var positions = new List<int?>(); // For each follow-up so far, its index in this message.
             int count = 0;
             for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
             {
-                if (_state.ShardOf(each.Current.Queue).Value != shard)
+                positions.Add(_state.ShardOf(each.Current.Queue).Value == shard ? count : null);
+                if (positions[^1] is null)
                     continue;
                 ref JobSpec job = ref each.Current.Job;
+                if (!DependencyList.RefersOnlyToFirst(job.DependsOn, count: 0))
+                {
+                    TranslateReferences(job.DependsOn, new ShardId(shard), positions, dependsOn);
+                    job.DependsOn = dependsOn.WrittenSpan;
+                }
+
                 job.Parent = parent;
                 if (job.DelayMs is not null)
                     (job.RunAtMs, job.DelayMs) = (_entry.DueTime(job.DelayMs, null), null);
@@ -198,6 +266,39 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             if (content.BeginOptional(_state.Caller.Owner != 0))
                 writer.WriteUInt64(_state.Caller.Owner);
             _state.Send(new ShardId(shard), CommandType.FollowUps, body.WrittenSpan);
+        }
+    }
+
+    /// <summary>
+    /// Rewrites the dependencies of a follow-up for another shard. A reference becomes an index in the message to that shard, or
+    /// the id of the job that this shard has just enqueued.
+    /// </summary>
+    private void TranslateReferences(ReadOnlySpan<byte> dependsOn, ShardId shard, List<int?> positions, PooledBuffer translated)
+    {
+        translated.Clear();
+        var writer = new MessagePackWriter(translated);
+        var each = new DependencyList(dependsOn);
+        DependencyList.WriteStart(writer, each.Count, each.RunsAfterFailure);
+        while (each.MoveNext())
+        {
+            Dependency dependency = each.Current;
+            if (dependency.Slot == 0 && positions[dependency.EarlierJob] is { } position)
+            {
+                dependency = new Dependency { EarlierJob = position };
+            }
+            else if (dependency.Slot == 0)
+            {
+                JobId id = enqueues.Earlier[dependency.EarlierJob];
+                Hold(id, shard);
+                dependency = new Dependency
+                {
+                    Sequence = id.Sequence,
+                    Slot = id.Slot,
+                    Shard = id.Shard.Value,
+                };
+            }
+
+            dependency.Write(writer);
         }
     }
 }

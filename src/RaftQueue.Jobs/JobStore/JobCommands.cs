@@ -96,11 +96,12 @@ internal sealed class JobCommands(
         _jobs.Run.SetProgress(default);
         lifecycle.SaveRun(ref job);
         rare = _jobs.Rare(job);
+        bool isExternal = rare.IsExternal;
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         _state.Dependencies.JobRetried(sequence, _entry.Now);
         dependents.Refresh(slot, job);
-        if (_state.Dependencies.Unmet.Worst(sequence, out _) != UnmetDependency.None)
-            states.Await(queue, slot, ref job);
+        if (isExternal || _state.Dependencies.Unmet.Worst(sequence, out _) != UnmetDependency.None)
+            states.Await(queue, slot, ref job, isExternal);
         else
             states.Wait(queue, slot, ref job, retry: false);
         return ResultCode.Ok;
@@ -109,6 +110,8 @@ internal sealed class JobCommands(
     public ResultCode ApplyChange(ReadOnlySpan<byte> body)
     {
         if (!ChangeCommand.TryRead(body, out ChangeCommand command))
+            return ResultCode.InvalidCommand;
+        if (command.Fields.HasFlag(ChangedFields.ResumeState) && !_state.HasLongJobs)
             return ResultCode.InvalidCommand;
         if (_state.Caller.IsForbiddenJob(command.Slot, command.Sequence))
             return ResultCode.Forbidden;
@@ -128,6 +131,8 @@ internal sealed class JobCommands(
         using var content = new PooledBuffer();
         queue.Settings.Defaults.ApplyTo(ref spec, content);
         ChangeContent(command.Slot, ref job, command.Fields, spec);
+        if ((command.Fields & (ChangedFields.Payload | ChangedFields.ResumeState)) != ChangedFields.None)
+            new ResumeStates(_state).Replace(ref job, default, _jobs.DistrictOf(command.Slot));
         job.Version++;
         if (command.Fields.HasFlag(ChangedFields.Priority))
             job.SetPrioritySource(spec.ProducerSettings);

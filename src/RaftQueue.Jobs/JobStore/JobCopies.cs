@@ -12,20 +12,17 @@ internal static class JobCopies
         state.Jobs.Rare(job).DependsOn.IsEmpty && !state.Dependencies.HasDependents(job.Sequence);
 
     /// <summary>
-    /// Returns the job's parent, and the payload and options that the producer gave it, except for its due time and expiry. The
-    /// spans are valid until the next call of <see cref="JobTable.Rare"/>.
+    /// Returns the job's parent and resume state, and the payload and options that the producer gave it, except for its due time
+    /// and expiry. The spans are valid until the next call of <see cref="JobTable.Rare"/>.
     /// </summary>
     public static JobSpec SpecOf(JobTable jobs, in JobRecord job)
     {
-        byte[] payload = new byte[job.Payload.Length];
-        if (!job.Payload.IsNone)
-            jobs.Blobs.Read(job.Payload, payload);
         RareFields rare = jobs.Rare(job);
         ProducerSettings own = job.ProducerSettings;
         return new JobSpec
         {
             PayloadKind = job.PayloadKind,
-            Payload = payload,
+            Payload = jobs.ReadBlob(job.Payload),
             ContentType = rare.ContentType,
             Content = rare.Content,
             Priority = own.HasFlag(ProducerSettings.Priority) ? job.Priority : null,
@@ -39,6 +36,8 @@ internal static class JobCopies
             KeepMs = own.HasFlag(ProducerSettings.Keep) ? rare.KeepMs : null,
             KeepDeadMs = own.HasFlag(ProducerSettings.KeepDead) ? rare.KeepDeadMs : null,
             Parent = rare.Parent,
+            IsExternal = rare.IsExternal,
+            ResumeState = jobs.ReadBlob(jobs.Run.BlobsOf(job.Run).ResumeState),
         };
     }
 }

@@ -236,6 +236,7 @@ public sealed partial class JobStore
             or CommandType.Reschedule => _verbs.Apply(type, body),
             CommandType.Cancel or CommandType.Retry => _jobCommands.ApplyCancelOrRetry(type, body),
             CommandType.Change => _jobCommands.ApplyChange(body),
+            CommandType.Complete => _externalJobs.Complete(body),
             CommandType.DeadLetter => _deadLetters.ApplyDeadLetter(body),
             CommandType.FollowUps => _followUps.Apply(body),
             CommandType.MovedJob => _moved.Apply(body),

@@ -37,6 +37,7 @@ public sealed partial class JobStore : IDisposable
     private readonly LeaseRequests _leases;
     private readonly LeaseVerbs _verbs;
     private readonly JobCommands _jobCommands;
+    private readonly ExternalJobs _externalJobs;
     private readonly DeadLetters _deadLetters;
     private readonly ShardMessages _shardMessages;
     private readonly FollowUps _followUps;
@@ -76,7 +77,9 @@ public sealed partial class JobStore : IDisposable
         _moved = new MovedJobs(_state, _states, _lifecycle, _enqueues, _views);
         _shardMessages = new ShardMessages(_state, _current, _deadLetters, _moved, _dependents.Subscriptions);
         _followUps = new FollowUps(_state, _enqueues, _current, _dependents);
-        _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps);
+        var waitRules = new WaitRules(_state, _enqueues, _current, _dependents);
+        _verbs = new LeaseVerbs(_state, _states, _lifecycle, _current, _followUps, _dependents, waitRules);
+        _externalJobs = new ExternalJobs(_state, _lifecycle, _current, _views);
         _bulk = new BulkOperations(_state, _lifecycle, _current, _jobCommands, _moved, _readAhead);
         _queueCommands = new QueueCommands(_state, _states, _limits, _lifecycle, _bulk, _views);
         _recurring = new RecurringJobs(_state, _enqueues);

@@ -222,6 +222,7 @@ internal sealed class LeaseRequests(
     private bool TryCharge(in JobRecord job, scoped ref LeaseBudget budget)
     {
         long bytes = job.Payload.Length + (long)job.Rare.Length + job.Run.Length + views.Dependencies.ResultBytes(job);
+        bytes += _jobs.Run.BlobsOf(job.Run).ResumeState.Length;
         if (
             (Granted.Count > 0 && bytes > budget.Bytes)
             || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry)

@@ -15,10 +15,13 @@ internal sealed class LeaseVerbs(
     StateChanges states,
     JobLifecycle lifecycle,
     CurrentJobs current,
-    FollowUps followUps
+    FollowUps followUps,
+    Dependents dependents,
+    WaitRules waitRules
 ) : JobStorePart(state)
 {
     private readonly JobLogs _logs = new(state);
+    private readonly ResumeStates _resumeStates = new(state);
 
     private bool _wasLate; // Whether the lease of the current item had expired.
 
@@ -82,6 +85,7 @@ internal sealed class LeaseVerbs(
             return;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Ack, AttemptOutcome.Succeeded, default);
         _logs.Append(job, item.Logs, endsLease: true);
+        _resumeStates.EndRun();
         _jobs.Run.SetResult(item.Result);
         queue.Record.SucceededTotal++;
         _state.Recent.Now.Succeeded++;
@@ -97,6 +101,7 @@ internal sealed class LeaseVerbs(
         long slot = item.Lease.Slot;
         lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Failed, item.Error);
         _logs.Append(job, item.Logs, endsLease: true);
+        _resumeStates.Apply(ref job, item.Resume);
         if (!_wasLate)
             lifecycle.CountFailure(queue);
         if (!lifecycle.TryFinishFailed(queue, slot, ref job, item.Dead))
@@ -121,12 +126,17 @@ internal sealed class LeaseVerbs(
             job.Time = Math.Min(_entry.Now + item.LeaseMs, lifecycle.AttemptDeadline(job));
             _timers.Insert(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
             job.Version++;
-            if (!item.Progress.IsEmpty || (!item.Logs.IsEmpty && _state.HasJobLogs))
+            if (
+                !item.Progress.IsEmpty
+                || (!item.Logs.IsEmpty && _state.HasJobLogs)
+                || (!item.Resume.IsEmpty && _state.HasLongJobs)
+            )
             {
                 _jobs.Run.Load(job.Run);
                 if (!item.Progress.IsEmpty)
                     _jobs.Run.SetProgress(item.Progress);
                 _logs.Append(job, item.Logs, endsLease: false);
+                _resumeStates.Apply(ref job, item.Resume);
                 lifecycle.SaveRun(ref job);
             }
 
@@ -148,48 +158,73 @@ internal sealed class LeaseVerbs(
 
     private void ReleaseLease(scoped in ReleaseItem item, LeaseEnd end, in MessagePackWriter writer)
     {
-        if (!TryEnd(item.Lease, end, next: default, writer, out JobRecord job, out QueueState queue))
+        ReadOnlySpan<byte> next = _state.HasLongJobs ? item.FollowUps : default;
+        ReadOnlySpan<byte> awaited = _state.HasLongJobs ? item.DependsOn : default;
+        if (!TryEnd(item.Lease, end, next, writer, out JobRecord job, out QueueState queue, awaited))
             return;
+        if (awaited.IsEmpty)
+        {
+            GiveBack(queue, ref job, item, end, isWait: false, failure: null);
+            followUps.Enqueue(next, item.Lease, writer);
+            return;
+        }
+
+        // The jobs to wait for must exist first. Creating them can change the links in the released job's record.
+        List<JobId> ids = followUps.Enqueue(next, item.Lease, writer, awaited)!;
+        job = _jobs.Load(item.Lease.Slot);
+        JobState? failure = dependents.BeginWait(item.Lease.Slot, ref job, ids, new DependencyList(awaited).RunsAfterFailure);
+        GiveBack(queue, ref job, item, end, isWait: true, failure);
+    }
+
+    /// <summary>Ends a lease without counting its attempt. The job keeps its place in its group.</summary>
+    /// <param name="isWait">Whether the release has added dependencies to the job.</param>
+    /// <param name="failure">The state in which the job must end because one of those has already failed, if any.</param>
+    private void GiveBack(
+        QueueState queue,
+        ref JobRecord job,
+        scoped in ReleaseItem item,
+        LeaseEnd end,
+        bool isWait,
+        JobState? failure
+    )
+    {
         long slot = item.Lease.Slot;
         bool keepsReason = _state.HasJobLogs && !job.Has(JobFlags.CancelRequested);
         lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Released, keepsReason ? item.Reason : default);
+        _resumeStates.Apply(ref job, item.Resume);
         job.Attempt--;
         if (lifecycle.TryFinishCancelled(queue, slot, ref job))
             return;
-        bool waits = item.DelayMs > 0 || job.RunAt > _entry.Now;
+        bool isDelayed = item.DelayMs > 0 || job.RunAt > _entry.Now;
         if (item.DelayMs > 0)
             job.RunAt = Math.Max(_postponedUntilMs, _entry.Now + item.DelayMs.Value);
-        states.Leave(queue, slot, ref job);
-        RearmExpiry(slot, ref job, item.Started);
-        if (waits)
-        {
-            lifecycle.SaveRun(ref job, _state.DistrictOf(job.RunAt));
-            // A job that was leased before its due time gives up its place in its group when it is released, so that it does not
-            // block jobs of the group that are already due.
-            if (item.DelayMs is null or 0 && job.BorrowsGroupSlot)
-                states.Groups.LeaveGroup(queue, slot, ref job);
-            states.Wait(queue, slot, ref job, retry: false);
-        }
-        else
-        {
-            lifecycle.SaveRun(ref job);
-            states.Return(queue, slot, ref job);
-        }
-    }
-
-    /// <summary>Restores the deadline of a released job, unless any of its work may have been done.</summary>
-    private void RearmExpiry(long slot, ref JobRecord job, bool handlerStarted)
-    {
-        if (_jobs.Run.ExpiresAt == 0)
-            return;
-        if (handlerStarted)
-        {
+        bool hasBegun = item.Started || isWait;
+        if (hasBegun && _jobs.Run.ExpiresAt != 0)
             job.Set(JobFlags.HasBegun);
+        if (failure is { } state)
+        {
+            lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: true);
             return;
         }
 
-        job.Clear(JobFlags.Started);
-        states.ArmExpiryAt(slot, ref job, _jobs.Run.ExpiresAt);
+        states.Leave(queue, slot, ref job);
+        if (!hasBegun && _jobs.Run.ExpiresAt != 0)
+        {
+            job.Clear(JobFlags.Started);
+            states.ArmExpiryAt(slot, ref job, _jobs.Run.ExpiresAt);
+        }
+
+        lifecycle.SaveRun(ref job, isDelayed ? _state.DistrictOf(job.RunAt) : 0);
+        // A job that was leased before its due time gives up its place in its group when it is released, so that it does not
+        // block jobs of the group that are already due.
+        if (isDelayed && item.DelayMs is null or 0 && job.BorrowsGroupSlot)
+            states.Groups.LeaveGroup(queue, slot, ref job);
+        if (isWait && _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None)
+            states.Await(queue, slot, ref job);
+        else if (isDelayed)
+            states.Wait(queue, slot, ref job, retry: false);
+        else
+            states.Return(queue, slot, ref job);
     }
 
     private void Reschedule(scoped in RescheduleItem item, in MessagePackWriter writer)
@@ -198,6 +233,8 @@ internal sealed class LeaseVerbs(
             return;
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Reschedule, AttemptOutcome.Rescheduled, default);
         _logs.Append(job, item.Logs, endsLease: true);
+        _resumeStates.EndRun();
+        dependents.DropWaits(item.Lease.Slot, ref job);
         if (!lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job))
             RunAgain(queue, item, ref job);
         followUps.Enqueue(item.FollowUps, item.Lease, writer);
@@ -239,16 +276,19 @@ internal sealed class LeaseVerbs(
     /// accepted by <see cref="IsValidCall"/>. Writes the item's result row in either case. If it returns true and there are
     /// follow-ups, the caller must append their results.
     /// </summary>
+    /// <param name="awaited">The dependencies that a release adds to its job.</param>
     private bool TryEnd(
         LeaseReference lease,
         LeaseEnd end,
         ReadOnlySpan<byte> next,
         in MessagePackWriter writer,
         out JobRecord job,
-        out QueueState queue
+        out QueueState queue,
+        ReadOnlySpan<byte> awaited = default
     )
     {
-        if (!next.IsEmpty && IsFollowUpRejected(lease, end, next, writer))
+        bool hasLinks = !next.IsEmpty || !awaited.IsEmpty;
+        if (hasLinks && IsRejected(lease, end, next, awaited, writer))
         {
             (job, queue) = (default, null!);
             return false;
@@ -262,8 +302,8 @@ internal sealed class LeaseVerbs(
             : repeat ? 2UL
             : 0
         );
-        if (live && !next.IsEmpty)
-            followUps.HoldDependencies(next);
+        if (live && hasLinks)
+            followUps.HoldDependencies(next, awaited);
         if (!_entry.NeedsResult)
             return live;
         RecordWriter row = writer.WriteRecordHeader(LeaseVerbRow.RequiredFields);
@@ -273,14 +313,24 @@ internal sealed class LeaseVerbs(
     }
 
     /// <summary>
-    /// Returns whether an otherwise valid operation is rejected because of a follow-up job. The lease is then left unchanged.
+    /// Returns whether an otherwise valid operation is rejected because of a follow-up job or a dependency. The lease is then
+    /// left unchanged.
     /// </summary>
-    private bool IsFollowUpRejected(LeaseReference lease, LeaseEnd end, ReadOnlySpan<byte> jobs, in MessagePackWriter writer)
+    private bool IsRejected(
+        LeaseReference lease,
+        LeaseEnd end,
+        ReadOnlySpan<byte> jobs,
+        ReadOnlySpan<byte> awaited,
+        in MessagePackWriter writer
+    )
     {
-        if (!IsValidCall(lease, end, out JobRecord job, out _, out _))
+        if (!IsValidCall(lease, end, out JobRecord job, out QueueState queue, out _))
             return false;
         bool freesItsKey = end == LeaseEnd.Ack && !job.Has(JobFlags.KeyUntilWindow);
-        ResultCode code = followUps.Check(jobs, succeeding: freesItsKey ? lease.Slot : 0, out int rejectedIndex);
+        int rejectedIndex = 0;
+        ResultCode code = awaited.IsEmpty ? ResultCode.Ok : waitRules.Check(queue, job, jobs, awaited, out rejectedIndex);
+        if (code == ResultCode.Ok)
+            code = followUps.Check(jobs, succeeding: freesItsKey ? lease.Slot : 0, out rejectedIndex);
         if (code == ResultCode.Ok)
             return false;
         _entry.MixOutcome((ulong)code << 8);

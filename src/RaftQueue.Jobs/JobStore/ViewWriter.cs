@@ -1,4 +1,5 @@
 using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Structures;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 
@@ -71,6 +72,13 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
         if (record.BeginOptional(rare.Owner != 0))
             writer.WriteUInt64(rare.Owner);
         JobIdEncoding.WriteOptional(ref record, writer, rare.Parent);
+        BlobRef resumeState = parts.HasFlag(JobParts.ResumeState) ? _jobs.Run.ResumeState : default;
+        if (record.BeginOptional(!resumeState.IsNone && resumeState.Length <= maxBytes))
+            writer.WriteBinary(_jobs.ReadBlob(resumeState));
+        if (record.BeginOptional(rare.IsExternal))
+            writer.WriteBool(true);
+        if (record.BeginOptional(job.AwaitsEvent && job.Has(JobFlags.Expires)))
+            writer.WriteInt64(job.Time);
     }
 
     /// <summary>

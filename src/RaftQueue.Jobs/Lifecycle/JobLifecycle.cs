@@ -303,7 +303,11 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             EndLease(job); // A leased job is evicted only if its queue has been deleted.
         _state.Successors.Remove(slot, job);
         if (!_state.Dependencies.IsEmpty)
-            Unlink(slot, job);
+        {
+            _state.Dependencies.JobLost(job.Sequence, _entry.Now);
+            _state.Unlink(slot, job);
+        }
+
         _states.Leave(queue, slot, ref job);
         _states.PublishRemoval(queue, slot, job);
         _groups.LeaveGroup(queue, slot, ref job);
@@ -325,25 +329,6 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.Run = default;
         _jobs.Move(slot, ref job, district: 0, isPacked: false);
         _jobs.Save(slot, job);
-    }
-
-    /// <summary>
-    /// Detaches a removed job from the dependency graph. Jobs that depend on it see it as permanently failed, unless it had
-    /// succeeded. It also gives up its references to its own dependencies, so their results need not be kept for it.
-    /// </summary>
-    private void Unlink(long slot, in JobRecord job)
-    {
-        _state.Dependencies.JobLost(job.Sequence, _entry.Now);
-        var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
-        _state.Bytes.Add(job, -stored.Count * QueueBytes.PerDependency);
-        for (int i = 0; i < stored.Count; i++)
-        {
-            _state.Bytes.DropResult(job, _state.Dependencies[stored[i]].Result);
-            _state.Dependencies.RemoveDependent(
-                stored[i],
-                DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailure)
-            );
-        }
     }
 
     /// <summary>Deletes a job in any state. A leased job is deleted only together with its queue.</summary>

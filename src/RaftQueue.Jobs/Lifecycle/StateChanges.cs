@@ -65,7 +65,7 @@ internal sealed class StateChanges : JobStorePart
                 _timers.Remove(TimerKind.Retention, job.Time, job.Sequence, slot);
                 LeaveList(ref queue.Record.Finished, slot, ref job);
                 break;
-            case JobState.Blocked when job.AwaitsDependencies:
+            case JobState.Blocked when job.IsAwaiting:
                 LeaveList(ref queue.Record.Dependent, slot, ref job);
                 break;
             default:
@@ -115,13 +115,14 @@ internal sealed class StateChanges : JobStorePart
 
     /// <summary>
     /// Schedules the job for <see cref="JobRecord.RunAt"/>. A job that is already due becomes ready immediately, unless it is a
-    /// retry or would overtake due jobs that have not been made ready yet. A job with unmet dependencies stays blocked.
+    /// retry or would overtake due jobs that have not been made ready yet. A job that awaits dependencies or an event stays
+    /// blocked.
     /// </summary>
     public void Wait(QueueState queue, long slot, ref JobRecord job, bool retry)
     {
-        if (job.AwaitsDependencies)
+        if (job.IsAwaiting)
         {
-            Await(queue, slot, ref job);
+            Await(queue, slot, ref job, job.AwaitsEvent);
             return;
         }
 
@@ -147,11 +148,11 @@ internal sealed class StateChanges : JobStorePart
             _entry.Wake(queue);
     }
 
-    /// <summary>Blocks the job until its dependencies are met.</summary>
-    public void Await(QueueState queue, long slot, ref JobRecord job)
+    /// <summary>Blocks the job until its dependencies are met or, if it is external, until it is completed.</summary>
+    public void Await(QueueState queue, long slot, ref JobRecord job, bool isExternal = false)
     {
         job.State = JobState.Blocked;
-        job.Reason = JobReason.AwaitsDependencies;
+        job.Reason = isExternal ? JobReason.External : JobReason.AwaitsDependencies;
         _jobs.PushBack(ref queue.Record.Dependent, slot, ref job);
         Enter(queue, slot, job);
         _jobs.Save(slot, job);
@@ -160,12 +161,13 @@ internal sealed class StateChanges : JobStorePart
 
     /// <summary>
     /// Blocks a waiting job because a dependency is unmet again. The job leaves its group, because the dependency may be waiting
-    /// in the same group.
+    /// in the same group. That is impossible for a dependency that a release has added.
     /// </summary>
     public void AwaitAgain(QueueState queue, long slot, ref JobRecord job)
     {
         Leave(queue, slot, ref job);
-        Groups.LeaveGroup(queue, slot, ref job);
+        if (!new StoredDependencies(_jobs.Rare(job).DependsOn).HasWaits)
+            Groups.LeaveGroup(queue, slot, ref job);
         job.Version++;
         Await(queue, slot, ref job);
     }
@@ -184,7 +186,7 @@ internal sealed class StateChanges : JobStorePart
 
     public static void StopAwaiting(ref JobRecord job)
     {
-        if (job.AwaitsDependencies)
+        if (job.IsAwaiting)
             job.Reason = JobReason.None;
     }
 

@@ -15,14 +15,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
     private const int RememberedCalls = 8;
 
     /// <summary>Returns the encoded <see cref="JobLogView"/>, or an empty array if the job has no log.</summary>
-    public byte[] Read()
-    {
-        if (_jobs.Run.Log.IsNone)
-            return [];
-        byte[] encoded = new byte[_jobs.Run.Log.Length];
-        _jobs.Blobs.Read(_jobs.Run.Log, encoded);
-        return encoded;
-    }
+    public byte[] Read() => _jobs.ReadBlob(_jobs.Run.Log);
 
     /// <summary>Appends the lines of a call on the job's current lease, except those that an earlier call has added.</summary>
     /// <param name="endsLease">Whether no further call on this lease can add lines.</param>

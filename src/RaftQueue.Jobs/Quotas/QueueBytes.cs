@@ -32,7 +32,7 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
     public static long Estimate(scoped in JobSpec job, QueueState? queue)
     {
         JobDefaults defaults = queue?.Settings.Defaults ?? JobDefaults.None;
-        long bytes = PerJob + RareFieldsAllowance + OfContent(job);
+        long bytes = PerJob + RareFieldsAllowance + OfContent(job) + job.ResumeState.Length;
         bytes += job.ContentType.Length + job.Error.Length + job.Group.Length + job.UnorderedGroup.Length + job.Limits.Length;
         return bytes + defaults.Content.Length + defaults.ContentType.Length + defaults.Group.Length;
     }

@@ -142,6 +142,9 @@ internal sealed class ShardState
     /// <summary>Whether the cluster version has job logs and merged releases. An earlier version ignores their fields.</summary>
     public bool HasJobLogs => Root.ClusterVersion >= ClusterVersions.JobLogs;
 
+    /// <summary>Whether the cluster version has resume states, external jobs, and references and waits in follow-ups.</summary>
+    public bool HasLongJobs => Supports(ClusterVersions.LongJobs);
+
     /// <summary>Returns whether the rules of one of the <see cref="ClusterVersions"/> apply.</summary>
     public bool Supports(byte version) => Root.ClusterVersion >= version;
 
@@ -166,6 +169,21 @@ internal sealed class ShardState
 
     /// <summary>Returns whether the queue is known to belong to this shard.</summary>
     public bool IsOwn(ReadOnlySpan<byte> queue) => Settings.Shards > 0 && ShardOf(queue) == Shard;
+
+    /// <summary>Gives up a job's references to its dependencies, so that their results need not be kept for it.</summary>
+    public void Unlink(long slot, in JobRecord job)
+    {
+        var stored = new StoredDependencies(Jobs.Rare(job).DependsOn);
+        Bytes.Add(job, -stored.Count * QueueBytes.PerDependency);
+        for (int i = 0; i < stored.Count; i++)
+        {
+            Bytes.DropResult(job, Dependencies[stored[i]].Result);
+            Dependencies.RemoveDependent(
+                stored[i],
+                DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailureOf(i))
+            );
+        }
+    }
 
     /// <summary>Evaluates the filter conditions that need more than the job's record, the cheapest first.</summary>
     public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job) =>

@@ -13,5 +13,8 @@ public enum ChangedFields : byte
     /// <summary>The job's due time.</summary>
     Schedule = 4,
     Tags = 8,
-    All = Payload | Priority | Schedule | Tags,
+
+    /// <summary>Clears the job's resume state, as a new payload also does.</summary>
+    ResumeState = 16,
+    All = Payload | Priority | Schedule | Tags | ResumeState,
 }

@@ -116,4 +116,7 @@ public enum CommandType : ushort
 
     /// <summary>Gives a shard the current quotas and their usage in the other shards.</summary>
     SyncQuotas = 91,
+
+    /// <summary>Finishes an external job.</summary>
+    Complete = 92,
 }

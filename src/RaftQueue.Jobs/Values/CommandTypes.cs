@@ -16,6 +16,7 @@ public static class CommandTypes
             85 => clusterVersion >= ClusterVersions.Capacity,
             >= 87 and <= 89 => clusterVersion >= ClusterVersions.NameClaims,
             90 or 91 => clusterVersion >= ClusterVersions.Quotas,
+            92 => clusterVersion >= ClusterVersions.LongJobs,
             _ => false,
         };
 
@@ -31,6 +32,7 @@ public static class CommandTypes
                 or CommandType.Release
                 or CommandType.Reschedule
                 or CommandType.Cancel
+                or CommandType.Complete
                 or CommandType.Revoke
                 or CommandType.Purge
                 or CommandType.Bulk

@@ -73,4 +73,22 @@ public enum ResultCode : byte
 
     /// <summary>The maximum number of secrets has been reached.</summary>
     TokensFull = 43,
+
+    /// <summary>A follow-up job refers to an earlier one whose id is assigned by a third shard, or is not known in time.</summary>
+    ReferencesOtherShard = 50,
+
+    /// <summary>A released job is to wait for a follow-up job of another shard.</summary>
+    WaitsForOtherShard = 51,
+
+    /// <summary>A release with dependencies, or one of its follow-up jobs, names the id of a job that is not external.</summary>
+    WaitsForOrdinaryJob = 52,
+
+    /// <summary>A follow-up job of a release with dependencies is in the group of the released job.</summary>
+    WaitsForOwnGroup = 53,
+
+    /// <summary>A follow-up job of a release with dependencies has the unique key of a job that is not external.</summary>
+    WaitsForDuplicate = 54,
+
+    /// <summary>A release would give its job more than <see cref="JobLimits.MaxDependencies"/> dependencies.</summary>
+    TooManyDependencies = 55,
 }

@@ -105,8 +105,17 @@ public ref struct JobView
     /// <summary>Identifies the access token that enqueued the job (see <see cref="CommandCaller.Owner"/>), or 0.</summary>
     public ulong Owner;
 
-    /// <summary>The job whose ack, nack or reschedule enqueued this one.</summary>
+    /// <summary>The job that enqueued this one as a follow-up.</summary>
     public JobId? Parent;
+
+    /// <summary>The state from which the job's handler resumes, as JSON text.</summary>
+    public ReadOnlySpan<byte> ResumeState;
+
+    /// <inheritdoc cref="JobSpec.IsExternal"/>
+    public bool IsExternal;
+
+    /// <summary>The time at which an external job stops waiting for its event.</summary>
+    public long? ExpiresAtMs;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
@@ -123,6 +132,9 @@ public ref struct JobView
             && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.HeldBackBy))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadUInt64(out read.Owner))
             && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out read.Parent))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadBinary(out read.ResumeState))
+            && reader.TryReadOptionalFlag(ref rest, out read.IsExternal)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out read.ExpiresAtMs))
             && reader.TryEndRecord(rest);
         view = read;
         return isValid;

@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ; logs ]</c>.</summary>
+/// <summary>One lease in an extend command: <c>[ slot, sequence, fence, leaseMs, progress|nil ; logs, resume ]</c>.</summary>
 public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 2;
@@ -16,6 +16,9 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
     /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> Logs;
 
+    /// <summary>The job's new resume state, if any. Cluster version 1 ignores it.</summary>
+    public ResumeWrite Resume;
+
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
 
     readonly LeaseReference ILeaseVerbItem<ExtendItem>.Lease => Lease;
@@ -28,6 +31,8 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
         writer.WriteBinaryOrNil(Progress);
         if (record.BeginOptional(!Logs.IsEmpty))
             writer.WriteRaw(Logs);
+        if (record.BeginOptional(!Resume.IsEmpty))
+            Resume.Write(writer);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ExtendItem item)
@@ -39,6 +44,7 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
             && item.LeaseMs > 0
             && reader.TryReadBinaryOrNil(JobLimits.MaxProgressBytes, out item.Progress)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
+            && (reader.TryReadAbsent(ref rest) || ResumeWrite.TryRead(ref reader, out item.Resume))
             && reader.TryEndRecord(rest);
     }
 }

@@ -3,7 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// One lease in a nack command: <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ; logs, allowsAck ]</c>.
+/// One lease in a nack command:
+/// <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ; logs, allowsAck, resume ]</c>.
 /// </summary>
 public ref struct NackItem : ILeaseVerbItem<NackItem>
 {
@@ -32,6 +33,9 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
     /// </summary>
     public bool AllowsAck;
 
+    /// <summary>The job's new resume state, if any. Cluster version 1 ignores it.</summary>
+    public ResumeWrite Resume;
+
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
 
     readonly LeaseReference ILeaseVerbItem<NackItem>.Lease => Lease;
@@ -48,6 +52,8 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
             writer.WriteRaw(Logs);
         if (record.BeginOptional(AllowsAck))
             writer.WriteBool(true);
+        if (record.BeginOptional(!Resume.IsEmpty))
+            Resume.Write(writer);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out NackItem item)
@@ -61,6 +67,7 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
             && FollowUp.TryReadAll(ref reader, out item.FollowUps)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
             && reader.TryReadOptionalFlag(ref rest, out item.AllowsAck)
+            && (reader.TryReadAbsent(ref rest) || ResumeWrite.TryRead(ref reader, out item.Resume))
             && reader.TryEndRecord(rest);
     }
 }

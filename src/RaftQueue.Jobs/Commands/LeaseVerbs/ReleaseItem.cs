@@ -2,7 +2,10 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ; reason, started ]</c>.</summary>
+/// <summary>
+/// One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ; reason, started, resume, followUps, dependsOn ]</c>.
+/// Cluster version 1 ignores the optional fields.
+/// </summary>
 public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 {
     private const int RequiredFields = LeaseReference.FieldCount + 1;
@@ -17,6 +20,19 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 
     /// <summary>Whether the handler had begun, so that the job no longer expires.</summary>
     public bool Started;
+
+    /// <summary>The job's new resume state, if any.</summary>
+    public ResumeWrite Resume;
+
+    /// <summary>The jobs to enqueue atomically (see <see cref="FollowUp.TryReadAll"/>), or empty if there are none.</summary>
+    public ReadOnlySpan<byte> FollowUps;
+
+    /// <summary>
+    /// The <see cref="DependencyList"/> of the jobs for which the job waits, or empty if there are none. An earlier job is an index
+    /// into <see cref="FollowUps"/>. The sender must have verified that the jobs of other shards in this list, and in those of the
+    /// follow-ups, are external.
+    /// </summary>
+    public ReadOnlySpan<byte> DependsOn;
 
     private bool _isReasonInvalid;
 
@@ -33,6 +49,12 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
             writer.WriteString(Reason);
         if (record.BeginOptional(Started))
             writer.WriteBool(true);
+        if (record.BeginOptional(!Resume.IsEmpty))
+            Resume.Write(writer);
+        if (record.BeginOptional(!FollowUps.IsEmpty))
+            writer.WriteRaw(FollowUps);
+        if (record.BeginOptional(!DependsOn.IsEmpty))
+            writer.WriteRaw(DependsOn);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out ReleaseItem item)
@@ -43,6 +65,10 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
             && reader.TryReadDurationOrNil(out item.DelayMs)
             && (reader.TryReadAbsent(ref rest) || TryReadReason(ref reader, out item.Reason, out item._isReasonInvalid))
             && reader.TryReadOptionalFlag(ref rest, out item.Started)
+            && (reader.TryReadAbsent(ref rest) || ResumeWrite.TryRead(ref reader, out item.Resume))
+            && (reader.TryReadAbsent(ref rest) || FollowUp.TryReadAll(ref reader, out item.FollowUps))
+            && (reader.TryReadAbsent(ref rest) || DependencyList.TryRead(ref reader, out item.DependsOn))
+            && DependencyList.RefersOnlyToFirst(item.DependsOn, new FollowUp.Reader(item.FollowUps).Count)
             && reader.TryEndRecord(rest);
     }
 

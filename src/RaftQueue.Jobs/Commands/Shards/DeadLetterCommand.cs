@@ -90,7 +90,7 @@ public ref struct DeadLetterCommand
             && JobReference.TryRead(ref reader, out read.Origin)
             && QueueName.IsValid(read.Origin.Queue)
             && reader.TryReadEnum(out read.Reason)
-            && read.Reason < JobReason.Dependency
+            && read.Reason is < JobReason.Dependency or JobReason.External
             && reader.TryReadBinary(out read.DiedIn)
             && read.DiedIn.Length % sizeof(ulong) == 0
             && read.TryReadAttempts(ref reader)

@@ -97,10 +97,14 @@ internal struct JobRecord
         set => _rareOrOwner = value == 0 ? 0 : InlineOwnerTag | value;
     }
 
-    /// <summary>
-    /// Whether the job is blocked on its dependencies. Such a job has not been leased since it was enqueued or last restarted.
-    /// </summary>
+    /// <summary>Whether the job is blocked on its dependencies.</summary>
     public readonly bool AwaitsDependencies => State == JobState.Blocked && Reason == JobReason.AwaitsDependencies;
+
+    /// <summary>Whether the job is external and has not finished.</summary>
+    public readonly bool AwaitsEvent => State == JobState.Blocked && Reason == JobReason.External;
+
+    /// <summary>Whether the job is in <see cref="QueueRecord.Dependent"/>. Any other blocked job waits for its group.</summary>
+    public readonly bool IsAwaiting => AwaitsDependencies || AwaitsEvent;
 
     /// <summary>Whether the job died or was cancelled because a dependency did.</summary>
     public readonly bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;

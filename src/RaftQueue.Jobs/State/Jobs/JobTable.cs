@@ -129,13 +129,24 @@ internal sealed class JobTable : IDisposable
         _bytes.Add(job, Run.StoredBytes - before);
     }
 
-    /// <summary>Frees a job's run data and the log that it references.</summary>
+    /// <summary>Frees a job's run data and the log and resume state that it references.</summary>
     public void FreeRun(in JobRecord job)
     {
-        BlobRef log = Run.LogOf(job.Run);
-        _bytes.Add(job, -(job.Run.Length + log.Length));
+        (BlobRef log, BlobRef resumeState) = Run.BlobsOf(job.Run);
+        _bytes.Add(job, -(job.Run.Length + log.Length + resumeState.Length));
         FreeBlob(log);
+        FreeBlob(resumeState);
         FreeBlob(job.Run);
+    }
+
+    /// <summary>Returns a copy of a blob, or an empty array if there is none.</summary>
+    public byte[] ReadBlob(BlobRef blob)
+    {
+        if (blob.IsNone)
+            return [];
+        byte[] bytes = new byte[blob.Length];
+        Blobs.Read(blob, bytes);
+        return bytes;
     }
 
     public void FreeBlob(BlobRef blob)
@@ -243,7 +254,8 @@ internal sealed class JobTable : IDisposable
         _rareOut.Clear();
         var writer = new MessagePackWriter(_rareOut);
         RecordWriter record = fields.WriteExceptOwner(writer);
-        if (!_rareOut.WrittenSpan.ContainsAnyExcept(Nil) && fields.Owner <= JobRecord.MaxInlineOwner && fields.Parent is null)
+        bool hasOnlyOwner = !_rareOut.WrittenSpan.ContainsAnyExcept(Nil) && fields is { Parent: null, IsExternal: false };
+        if (hasOnlyOwner && fields.Owner <= JobRecord.MaxInlineOwner)
         {
             job.InlineOwner = fields.Owner;
             return;
@@ -252,6 +264,8 @@ internal sealed class JobTable : IDisposable
         if (record.BeginOptional(fields.Owner != 0))
             writer.WriteUInt64(fields.Owner);
         JobIdEncoding.WriteOptional(ref record, writer, fields.Parent);
+        if (record.BeginOptional(fields.IsExternal))
+            writer.WriteBool(true);
         job.Rare = Blobs.Write(_rareOut.WrittenSpan, district);
         _bytes.Add(job, job.Rare.Length);
     }

@@ -61,6 +61,9 @@ internal ref struct RareFields
     /// <inheritdoc cref="JobSpec.Parent"/>
     public JobId? Parent;
 
+    /// <inheritdoc cref="JobSpec.IsExternal"/>
+    public bool IsExternal;
+
     /// <summary>Returns the fields that a producer specifies. The unique key may be derived from the payload.</summary>
     public static RareFields Of(scoped in JobSpec spec, ReadOnlySpan<byte> uniqueKey) =>
         new()
@@ -147,7 +150,8 @@ internal ref struct RareFields
             && (TryReadAbsent(ref reader) || reader.TryReadBinary(out fields.DependsOn))
             && (TryReadAbsent(ref reader) || reader.TryReadRaw(out fields.Limits))
             && (TryReadAbsent(ref reader) || reader.TryReadUInt64(out fields.Owner))
-            && (TryReadAbsent(ref reader) || JobIdEncoding.TryRead(ref reader, out fields.Parent));
+            && (TryReadAbsent(ref reader) || JobIdEncoding.TryRead(ref reader, out fields.Parent))
+            && (TryReadAbsent(ref reader) || reader.TryReadBool(out fields.IsExternal));
         Invariant.That(isValid, "a job's rare fields can be decoded");
         return fields;
     }

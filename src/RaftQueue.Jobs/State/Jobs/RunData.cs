@@ -14,10 +14,12 @@ namespace RaftQueue.Jobs.State;
 /// </remarks>
 internal sealed class RunData(BlobStore blobs)
 {
-    private const int HeaderBytes = 1 + sizeof(ulong) + (5 * VarInt.MaxBytes);
+    private const int ReferenceBytes = 1 + (2 * sizeof(ulong));
+    private const int HeaderBytes = ReferenceBytes + 1 + (6 * VarInt.MaxBytes);
 
     // The first byte holds the attempt count and flags for whether Log, ExpiresAt, StartedAt and LeaseKey are set.
     private const byte CountMask = 0x0f;
+    private const byte HasResumeFields = CountMask; // in place of the count, which then follows those fields
     private const byte HasLog = 1 << 4;
     private const byte HasExpiry = 1 << 5;
     private const byte HasStarted = 1 << 6;
@@ -58,7 +60,13 @@ internal sealed class RunData(BlobStore blobs)
     /// <summary>The blob that holds the job's log. See <see cref="JobLogs"/>.</summary>
     public BlobRef Log { get; set; }
 
-    /// <summary>The bytes that the data and its log took up when the data was last loaded or saved.</summary>
+    /// <summary>The blob that holds the job's resume state. See <see cref="ResumeStates"/>.</summary>
+    public BlobRef ResumeState { get; set; }
+
+    /// <summary>The highest <see cref="Commands.ResumeWrite.Sequence"/> of the last lease, or 0 if there was none.</summary>
+    public long ResumeSequence { get; set; }
+
+    /// <summary>The bytes that the data, its log and its resume state took up when the data was last loaded or saved.</summary>
     public int StoredBytes { get; private set; }
 
     /// <summary>
@@ -106,6 +114,8 @@ internal sealed class RunData(BlobStore blobs)
         LeaseKey = 0;
         ExpiresAt = 0;
         Log = default;
+        ResumeState = default;
+        ResumeSequence = 0;
         AttemptCount = 0;
         _progress = default;
         _result = default;
@@ -117,17 +127,17 @@ internal sealed class RunData(BlobStore blobs)
         blobs.Read(blob, _bytes);
         _used = length;
         Decode();
-        StoredBytes = length + Log.Length;
+        StoredBytes = length + Log.Length + ResumeState.Length;
     }
 
-    /// <summary>Returns the log that a blob of run data references, without loading the data.</summary>
-    public BlobRef LogOf(BlobRef blob)
+    /// <summary>Returns the blobs that a blob of run data references, without loading the data.</summary>
+    public (BlobRef Log, BlobRef ResumeState) BlobsOf(BlobRef blob)
     {
         if (blob.IsNone)
             return default;
-        Span<byte> start = stackalloc byte[1 + sizeof(ulong)];
+        Span<byte> start = stackalloc byte[ReferenceBytes];
         blobs.Read(blob, start);
-        return LogIn(start);
+        return BlobsIn(start, out _);
     }
 
     /// <summary>
@@ -158,7 +168,19 @@ internal sealed class RunData(BlobStore blobs)
         _hasStarted = true;
         FinishedAt = 0;
         LeaseKey = leaseKey;
+        ResumeSequence = 0;
         _progress = default;
+    }
+
+    /// <summary>
+    /// Records an outcome that no worker reported. It is attempt number 0, so that it appears in the history without using up an
+    /// attempt.
+    /// </summary>
+    public void RecordWithoutLease(AttemptOutcome outcome, ReadOnlySpan<byte> error, long now)
+    {
+        Begin(number: 0, worker: default, now, leaseKey: 0);
+        End(outcome, error, now);
+        Restart();
     }
 
     public void End(AttemptOutcome outcome, ReadOnlySpan<byte> error, long now, uint repeats = 0)
@@ -241,12 +263,28 @@ internal sealed class RunData(BlobStore blobs)
         ReadOnlySpan<byte> encoded = Encode();
         if (!old.IsNone)
             blobs.Free(old);
-        StoredBytes = encoded.Length + Log.Length;
+        StoredBytes = encoded.Length + Log.Length + ResumeState.Length;
         return blobs.Write(encoded, district);
     }
 
-    private static BlobRef LogIn(ReadOnlySpan<byte> bytes) =>
-        (bytes[0] & HasLog) == 0 ? default : new BlobRef(BinaryPrimitives.ReadUInt64LittleEndian(bytes[1..]));
+    private static (BlobRef Log, BlobRef ResumeState) BlobsIn(ReadOnlySpan<byte> bytes, out int offset)
+    {
+        offset = 1;
+        BlobRef log = (bytes[0] & HasLog) != 0 ? ReadBlob(bytes, ref offset) : default;
+        return (log, (bytes[0] & CountMask) == HasResumeFields ? ReadBlob(bytes, ref offset) : default);
+    }
+
+    private static BlobRef ReadBlob(ReadOnlySpan<byte> bytes, ref int offset)
+    {
+        offset += sizeof(ulong);
+        return new BlobRef(BinaryPrimitives.ReadUInt64LittleEndian(bytes[(offset - sizeof(ulong))..]));
+    }
+
+    private static void WriteBlob(Span<byte> bytes, ref int offset, BlobRef blob)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[offset..], blob.Value);
+        offset += sizeof(ulong);
+    }
 
     private bool IsReleased(int index) => _attempts[index].Outcome == AttemptOutcome.Released;
 
@@ -267,8 +305,13 @@ internal sealed class RunData(BlobStore blobs)
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _used);
         AttemptCount = bytes[0] & CountMask;
         _hasStarted = (bytes[0] & HasStarted) != 0;
-        Log = LogIn(bytes);
-        int offset = Log.IsNone ? 1 : 1 + sizeof(ulong);
+        (Log, ResumeState) = BlobsIn(bytes, out int offset);
+        if (AttemptCount == HasResumeFields)
+        {
+            ResumeSequence = (long)VarInt.Read(bytes, ref offset);
+            AttemptCount = bytes[offset++];
+        }
+
         if ((bytes[0] & HasLeaseKey) != 0)
             LeaseKey = (long)VarInt.Read(bytes, ref offset);
         if ((bytes[0] & HasExpiry) != 0)
@@ -312,8 +355,15 @@ internal sealed class RunData(BlobStore blobs)
         if (!Log.IsNone)
         {
             bytes[0] |= HasLog;
-            BinaryPrimitives.WriteUInt64LittleEndian(bytes[offset..], Log.Value);
-            offset += sizeof(ulong);
+            WriteBlob(bytes, ref offset, Log);
+        }
+
+        if (!ResumeState.IsNone || ResumeSequence != 0)
+        {
+            bytes[0] |= HasResumeFields;
+            WriteBlob(bytes, ref offset, ResumeState);
+            VarInt.Write(bytes, ref offset, (ulong)ResumeSequence);
+            bytes[offset++] = (byte)AttemptCount;
         }
 
         if (LeaseKey != 0)

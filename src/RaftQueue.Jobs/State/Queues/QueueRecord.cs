@@ -71,7 +71,7 @@ internal struct QueueRecord
     /// <summary>Leased jobs in the order in which they were leased.</summary>
     public JobList Leased;
 
-    /// <summary>Jobs that are blocked on their dependencies.</summary>
+    /// <summary>Jobs that are blocked on their dependencies or on an event.</summary>
     public JobList Dependent;
 
     /// <summary>The number of ready jobs with named limits.</summary>

@@ -5,7 +5,7 @@ namespace RaftQueue.Jobs;
 /// copied, and an omitted payload is not even read.
 /// </summary>
 [Flags]
-public enum JobParts : byte
+public enum JobParts : ushort
 {
     None = 0,
     Payload = 1,
@@ -23,6 +23,7 @@ public enum JobParts : byte
 
     /// <summary>The job's dependencies with their results, and its dependents.</summary>
     Dependencies = 128,
+    ResumeState = 256,
     Run = Result | Progress | Error | Attempts,
-    All = Payload | TagsAndHeaders | Run | Dependencies,
+    All = Payload | TagsAndHeaders | Run | Dependencies | ResumeState,
 }

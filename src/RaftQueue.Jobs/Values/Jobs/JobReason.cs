@@ -31,4 +31,7 @@ public enum JobReason : byte
     /// the job is read, and is never stored.
     /// </summary>
     Limit = 6,
+
+    /// <summary>For a blocked job, the job is waiting for its event. For a dead job, the event reported an error.</summary>
+    External = 7,
 }

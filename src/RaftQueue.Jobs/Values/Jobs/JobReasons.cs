@@ -11,6 +11,7 @@ public static class JobReasons
             JobReason.Nacked => "nacked",
             JobReason.Dependency => "dependency",
             JobReason.Limit => "limit",
+            JobReason.External => "external",
             _ => "",
         };
 }

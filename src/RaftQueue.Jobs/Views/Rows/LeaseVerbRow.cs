@@ -12,7 +12,7 @@ namespace RaftQueue.Jobs.Views;
 /// call.
 /// </param>
 /// <param name="Refusal">Why a follow-up job was rejected.</param>
-/// <param name="Refused">The index of the rejected follow-up job.</param>
+/// <param name="Refused">The index of the rejected follow-up job, or -1 if the dependencies of a release were rejected.</param>
 public readonly record struct LeaseVerbRow(
     LeaseVerbStatus Status,
     IReadOnlyList<string?>? FollowUps = null,

@@ -1,0 +1,113 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs;
+
+internal sealed partial class Enqueues
+{
+    /// <summary>
+    /// Implements <c>onConflict: replace</c>: replaces the payload, content, priority and due time of the job that holds the
+    /// unique key with those of the new job. The existing job also gets the new job's dependencies, because the new payload must
+    /// not run before them. Returns false if the existing job is leased, has finished, or cannot accept those dependencies.
+    /// The job keeps its position in its group if it is due now and gains no unmet dependency.
+    /// </summary>
+    private bool TryReplace(
+        QueueState queue,
+        long slot,
+        scoped in JobSpec spec,
+        byte[]? schedule,
+        long scheduledForMs,
+        ulong owner
+    )
+    {
+        JobRecord job = _jobs.Load(slot);
+        if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
+            return false;
+        List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, _earlier);
+        bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
+        if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure))
+            return false;
+        JobState? end = null;
+        byte[]? dependsOn = null;
+        if (added is { Count: > 0 })
+        {
+            var stored = new StoredDependencies(_jobs.Rare(job).DependsOn.ToArray());
+            dependsOn = stored.Append(dependents.Link(slot, job, added, runsAfterFailure, out end), runsAfterFailure);
+        }
+
+        long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
+        bool isBlocked = dependsOn is not null && HasUnmetDependencies(job);
+        bool keepsPosition = runAt <= _entry.Now && !isBlocked;
+        long turn = keepsPosition && job is { State: JobState.Blocked, IsAwaiting: false } ? job.Previous : 0L;
+        // If every run of a schedule sent its waiting job to the back, the job would never start while the queue's latency
+        // exceeds the schedule's period.
+        bool staysReady =
+            schedule is not null
+            && keepsPosition
+            && job.State == JobState.Ready
+            && job.Priority == (spec.Priority ?? 0)
+            && _state.Supports(ClusterVersions.ReplaceInPlace);
+        if (staysReady)
+            _operations.BeforeChange(slot, job);
+        else
+            states.Leave(queue, slot, ref job);
+        if (job.Attempt == 0 && !keepsPosition)
+            states.Groups.LeaveGroup(queue, slot, ref job);
+        states.DisarmExpiry(slot, ref job);
+        if (!staysReady)
+            job.RunAt = runAt;
+        ReplaceContent(slot, ref job, spec, schedule, scheduledForMs, owner, dependsOn);
+        if (!job.Has(JobFlags.Started) && _jobs.Rare(job).ExpireAfterMs is { } expireAfterMs)
+            states.ArmExpiryAt(slot, ref job, runAt + expireAfterMs);
+        if (staysReady)
+            _jobs.Save(slot, job);
+        else if (isBlocked)
+            states.Await(queue, slot, ref job);
+        else if (turn != 0)
+            states.Groups.WaitForTurn(queue, slot, ref job, turn);
+        else
+            states.Wait(queue, slot, ref job, retry: false);
+        if (end is { } state)
+            lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
+        return true;
+    }
+
+    /// <summary>Gives a job the payload, content, priority and origin of the job that replaces it. Does not save it.</summary>
+    /// <param name="dependsOn">The job's new stored dependencies, or null to keep them.</param>
+    private void ReplaceContent(
+        long slot,
+        ref JobRecord job,
+        scoped in JobSpec spec,
+        byte[]? schedule,
+        long scheduledForMs,
+        ulong owner,
+        byte[]? dependsOn
+    )
+    {
+        job.SetPrioritySource(spec.ProducerSettings);
+        int district = _state.DistrictOf(job.RunAt);
+        _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
+        _resumeStates.Replace(ref job, default, district);
+        states.CountForSchedule(job, -1);
+        RareFields rare = _jobs.Rare(job);
+        rare.ContentType = spec.ContentType;
+        rare.Content = spec.Content;
+        rare.Schedule = schedule;
+        rare.ScheduledForMs = scheduledForMs;
+        rare.FiredAtSequence = _state.Root.LastSequence;
+        if (owner != 0 && owner != rare.Owner)
+            new JobLogs(_state).Delete(ref job, district); // the log may quote the former payload
+        rare.Owner = owner; // the former owner must not read the new payload
+        if (dependsOn is not null)
+            rare.DependsOn = dependsOn;
+        _jobs.SetRare(ref job, rare, district);
+        job.Clear(JobFlags.FromSchedule);
+        if (schedule is not null)
+            job.Set(JobFlags.FromSchedule);
+        states.CountForSchedule(job, 1);
+        job.Priority = (byte)(spec.Priority ?? 0);
+        JobLifecycle.InvalidateExpiredToken(ref job);
+        job.Version++;
+    }
+}

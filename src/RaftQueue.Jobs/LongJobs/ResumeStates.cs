@@ -1,0 +1,51 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Changes the resume state of the job whose run data is loaded in <see cref="JobTable.Run"/>. The state is a separate
+/// blob, so that it is not rewritten with every attempt and progress report. After a change, the caller must save the run data.
+/// </summary>
+internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
+{
+    /// <summary>Applies a write of the job's current lease, unless a later write of that lease has overtaken it.</summary>
+    public void Apply(ref JobRecord job, scoped in ResumeWrite write)
+    {
+        if (write.IsEmpty || !_state.HasLongJobs || write.Sequence < _jobs.Run.ResumeSequence)
+            return;
+        _jobs.Run.ResumeSequence = write.Sequence ?? _jobs.Run.ResumeSequence;
+        Set(write.State.SequenceEqual("null"u8) ? default : write.State);
+        if (_jobs.Run.ExpiresAt == 0)
+            return;
+        // Work has been done, so the job no longer expires, even if the expiry of this lease is undone later.
+        _jobs.Run.ExpiresAt = 0;
+        job.Set(JobFlags.HasBegun);
+    }
+
+    /// <summary>Removes the state of a job whose run has succeeded.</summary>
+    public void EndRun()
+    {
+        _jobs.Run.ResumeSequence = 0;
+        Set(default);
+    }
+
+    /// <summary>
+    /// Gives a job another state, or none if <paramref name="text"/> is empty. Unlike the other methods, this loads and saves the
+    /// run data itself.
+    /// </summary>
+    public void Replace(ref JobRecord job, ReadOnlySpan<byte> text, int district)
+    {
+        if (text.IsEmpty && _jobs.Run.BlobsOf(job.Run).ResumeState.IsNone)
+            return;
+        _jobs.Run.Load(job.Run);
+        Set(text);
+        _jobs.SaveRun(ref job, district);
+    }
+
+    private void Set(ReadOnlySpan<byte> text)
+    {
+        _jobs.FreeBlob(_jobs.Run.ResumeState);
+        _jobs.Run.ResumeState = text.IsEmpty ? default : _jobs.Blobs.Write(text);
+    }
+}

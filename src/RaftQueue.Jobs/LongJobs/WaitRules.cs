@@ -1,0 +1,90 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Structures;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Decides whether a released job may wait for other jobs. The rules exclude cycles without a search of the graph: the job can
+/// reach only jobs that its release creates, and external jobs, none of which can be waiting for it.
+/// </summary>
+/// <remarks>Whether a job in another shard is external is checked by the node that received the request.</remarks>
+internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents)
+    : JobStorePart(state)
+{
+    /// <summary>Checks a release with dependencies.</summary>
+    /// <param name="queue">The queue of the job that is released.</param>
+    /// <param name="job">The job that is released.</param>
+    /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
+    /// <param name="dependsOn">The jobs to wait for, see <see cref="DependencyList"/>.</param>
+    /// <param name="rejectedIndex">The index of the rejected follow-up, or -1 if <paramref name="dependsOn"/> is rejected.</param>
+    public ResultCode Check(
+        QueueState queue,
+        in JobRecord job,
+        ReadOnlySpan<byte> followUps,
+        ReadOnlySpan<byte> dependsOn,
+        out int rejectedIndex
+    )
+    {
+        RareFields rare = _jobs.Rare(job);
+        int dependencies = new StoredDependencies(rare.DependsOn).Count + new DependencyList(dependsOn).Count;
+        byte[] group = job.Has(JobFlags.Grouped) ? rare.Group.ToArray() : [];
+        var isLocal = new List<bool>();
+        var newKeys = new Dictionary<ulong, bool>();
+        rejectedIndex = 0;
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); rejectedIndex++)
+        {
+            isLocal.Add(_state.IsOwn(each.Current.Queue));
+            if (CheckIds(each.Current.Job.DependsOn) is not ResultCode.Ok and var code)
+                return code;
+            if (each.Current.Queue.SequenceEqual(queue.Name) && IsInGroup(queue, each.Current.Job, group))
+                return ResultCode.WaitsForOwnGroup;
+            if (isLocal[^1] && DuplicatesOrdinaryJob(each.Current, newKeys))
+                return ResultCode.WaitsForDuplicate;
+        }
+
+        for (var each = new DependencyList(dependsOn); each.MoveNext(); )
+        {
+            rejectedIndex = each.Current.EarlierJob;
+            if (each.Current.Slot == 0 && !isLocal[rejectedIndex])
+                return ResultCode.WaitsForOtherShard;
+        }
+
+        rejectedIndex = -1;
+        return dependencies > JobLimits.MaxDependencies ? ResultCode.TooManyDependencies : CheckIds(dependsOn);
+    }
+
+    /// <summary>Requires that the jobs of this shard that a list names by id exist and are external.</summary>
+    private ResultCode CheckIds(ReadOnlySpan<byte> dependsOn)
+    {
+        if (dependents.IsAnyMissing(dependsOn, earlierJobs: int.MaxValue, out _))
+            return ResultCode.JobNotFound;
+        foreach (JobId id in dependents.IdsIn(dependsOn))
+        {
+            if (_state.TryFind(id, out JobRecord job) && !_jobs.Rare(job).IsExternal)
+                return ResultCode.WaitsForOrdinaryJob;
+        }
+
+        return ResultCode.Ok;
+    }
+
+    /// <summary>An external job never waits for its group, so it may receive the group from its queue's defaults.</summary>
+    private static bool IsInGroup(QueueState queue, scoped in JobSpec spec, byte[] group) =>
+        group.Length > 0
+        && (spec.Group.IsEmpty && !spec.IsExternal ? queue.Settings.Defaults.Group : spec.Group).SequenceEqual(group);
+
+    /// <param name="followUp">A follow-up job for this shard.</param>
+    /// <param name="newKeys">The hashes of the keys that earlier follow-ups take, and whether those jobs are external.</param>
+    private bool DuplicatesOrdinaryJob(scoped in FollowUp followUp, Dictionary<ulong, bool> newKeys)
+    {
+        QueueState? queue = _queues.Find(followUp.Queue);
+        byte[] key = enqueues.KeyOf(queue, followUp.Job).ToArray();
+        if (key.Length == 0)
+            return false;
+        if (queue is not null && current.FindHolder(queue, key) is not 0 and var holder)
+            return !_jobs.Rare(_jobs.Load(holder)).IsExternal;
+        ulong hash = SplitMix64.Mix(StableHash.Hash64(followUp.Queue)) ^ StableHash.Hash64(key);
+        return !newKeys.TryAdd(hash, followUp.Job.IsExternal) && !newKeys[hash];
+    }
+}

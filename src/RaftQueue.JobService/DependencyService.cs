@@ -89,7 +89,36 @@ public sealed class DependencyService(Node node)
     /// Requires that the jobs are in the caller's queues, and adds those that do not exist to <paramref name="missing"/>. Those
     /// must not be submitted, because another queue may have had such an id or be about to get it. Returns false if a read fails.
     /// </summary>
-    internal async Task<bool> TryRequireAllAsync(Caller caller, IEnumerable<JobId> jobs, HashSet<JobId> missing)
+    internal Task<bool> TryRequireAllAsync(Caller caller, IEnumerable<JobId> jobs, HashSet<JobId> missing) =>
+        TryReadAllAsync(jobs, missing, (job, read) =>
+        {
+            if (!caller.MayUse(JobAccess.ViewOf(read).Queue))
+                throw caller.Outside($"The dependency {job}");
+        });
+
+    /// <summary>
+    /// Checks what the shard of a waiting job cannot: that the jobs it names in other shards exist and are external. Neither an id
+    /// nor whether its job is external ever changes, so the check remains valid. The jobs' outcomes are then retained for
+    /// <see cref="JobLimits.DependencyHoldMs"/>, which covers the arrival of the subscriptions. Returns false if a step fails.
+    /// </summary>
+    internal async Task<bool> TryPrepareWaitsAsync(Caller caller, FollowUpTargets targets)
+    {
+        JobId[] remote =
+        [
+            .. targets.Waits.SelectMany(static wait => wait.Jobs.Where(job => job.Shard != wait.Shard)).Except(targets.Missing),
+        ];
+        bool isRead = await TryReadAllAsync(remote, targets.Missing, (job, read) =>
+            {
+                if (!JobAccess.ViewOf(read).IsExternal)
+                    targets.NotExternal.Add(job);
+            })
+            .ConfigureAwait(false);
+        JobId[] external = [.. remote.Except(targets.Missing).Except(targets.NotExternal)];
+        return isRead && await HoldAsync(caller, external, targets.Missing).ConfigureAwait(false) is null;
+    }
+
+    /// <summary>Reads jobs linearizably. Returns false if a read fails.</summary>
+    private async Task<bool> TryReadAllAsync(IEnumerable<JobId> jobs, HashSet<JobId> missing, Action<JobId, ReadOutcome> onFound)
     {
         foreach (IGrouping<ShardId, JobId> shard in jobs.Distinct().GroupBy(static job => job.Shard))
         {
@@ -101,8 +130,8 @@ public sealed class DependencyService(Node node)
                     return false;
                 if (!read.Found)
                     missing.Add(job);
-                else if (!caller.MayUse(JobAccess.ViewOf(read).Queue))
-                    throw caller.Outside($"The dependency {job}");
+                else
+                    onFound(job, read);
                 consistency = ReadConsistency.Stale; // the first read has brought the shard up to date
             }
         }

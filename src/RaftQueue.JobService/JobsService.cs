@@ -7,7 +7,7 @@ using RaftQueue.Runtime;
 
 namespace RaftQueue.JobService;
 
-/// <summary>Enqueues, reads, cancels, retries and changes jobs. Thread-safe.</summary>
+/// <summary>Enqueues, reads, cancels, retries, changes and completes jobs. Thread-safe.</summary>
 public sealed class JobsService(Node node)
 {
     private readonly DependencyService _dependencies = new(node);
@@ -96,6 +96,17 @@ public sealed class JobsService(Node node)
 
     public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change) =>
         new(await node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body).ConfigureAwait(false));
+
+    /// <summary>Finishes an external job. Check <see cref="FindLongJobsUnsupportedAsync"/> first.</summary>
+    public async Task<JobOutcome> CompleteAsync(Caller caller, JobCompletion completion) =>
+        new(await node.SubmitAsync(caller, completion.Id.Shard, CommandType.Complete, completion.Body).ConfigureAwait(false));
+
+    /// <summary>
+    /// Returns null if every shard has <see cref="ClusterVersions.LongJobs"/>, or else the read that found an older version or
+    /// failed. All shards are checked, because a follow-up job, dead letter or moved job can arrive in any of them.
+    /// </summary>
+    public Task<ReadOutcome?> FindLongJobsUnsupportedAsync(Caller caller) =>
+        ShardVersions.FindOlderAsync(node, node.Shards, ClusterVersions.LongJobs);
 
     private async Task<JobOutcome> CancelOrRetryAsync(
         Caller caller,

@@ -124,15 +124,23 @@ public sealed class LeaseService(Node node)
             ? Math.Clamp(expiresAtMs - node.Clock.WallUnixMs, 0, request.WaitMs)
             : request.WaitMs;
 
-    /// <summary>Authorizes the follow-up jobs of the batches. Returns false if that needs a leader and there is none.</summary>
+    /// <summary>
+    /// Authorizes the follow-up jobs of the batches, and prepares their waits. Returns false if that needs a leader and there is
+    /// none.
+    /// </summary>
     private async ValueTask<bool> TryAuthorizeAsync(Caller caller, IReadOnlyList<LeaseVerbBatch> batches)
     {
         foreach (LeaseVerbBatch batch in batches)
         {
             batch.FollowUps?.Authorize(caller);
-            if (!caller.IsRestricted || batch.FollowUps is not { Dependencies.Count: > 0 } followUps)
+            if (batch.FollowUps is not { Dependencies.Count: > 0 } followUps)
                 continue;
-            if (!await _dependencies.TryRequireAllAsync(caller, followUps.Dependencies, followUps.Missing).ConfigureAwait(false))
+            bool isAuthorized =
+                !caller.IsRestricted
+                || await _dependencies
+                    .TryRequireAllAsync(caller, followUps.Dependencies, followUps.Missing)
+                    .ConfigureAwait(false);
+            if (!isAuthorized || !await _dependencies.TryPrepareWaitsAsync(caller, followUps).ConfigureAwait(false))
                 return false;
         }
 
@@ -149,8 +157,8 @@ public sealed class LeaseService(Node node)
         var sent = new List<Task<CommandOutcome>>(commands.Count);
         foreach ((ShardId shard, ReadOnlyMemory<byte> body) in commands)
         {
-            ReadOnlyMemory<byte> command = batch.FollowUps is { Missing: { Count: > 0 } missing }
-                ? MissingDependencies.ReplaceInFollowUps(batch.Verb, body.Span, missing)
+            ReadOnlyMemory<byte> command = batch.FollowUps is { Missing.Count: > 0 } or { NotExternal.Count: > 0 }
+                ? MissingDependencies.ReplaceInFollowUps(batch.Verb, body.Span, batch.FollowUps)
                 : body;
             if (batch.FollowUps is { } followUps)
                 command = node.WithRemoteUsage(shard, command, followUps.Queues);
@@ -161,6 +169,8 @@ public sealed class LeaseService(Node node)
             );
         }
 
-        return new LeaseVerbResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
+        var results = new LeaseVerbResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
+        batch.FollowUps?.ExplainRefusals(results);
+        return results;
     }
 }

@@ -39,6 +39,12 @@ public ref struct LeaseUpdate
     /// <summary>The jobs to enqueue atomically, as an array of <see cref="FollowUp"/> items. Empty if there are none.</summary>
     public ReadOnlySpan<byte> FollowUps;
 
+    /// <summary>For an extend, nack or release, the job's new resume state.</summary>
+    public ResumeWrite Resume;
+
+    /// <summary>For a release, the <see cref="DependencyList"/> of the jobs to wait for. Empty if there are none.</summary>
+    public ReadOnlySpan<byte> DependsOn;
+
     /// <summary>Writes this update as an item of the given operation's command.</summary>
     internal readonly void Write(LeaseVerb verb, LeaseReference lease, MessagePackWriter writer)
     {
@@ -61,6 +67,7 @@ public ref struct LeaseUpdate
                     DelayMs = Job.DelayMs,
                     Dead = Dead,
                     AllowsAck = AllowsAck,
+                    Resume = Resume,
                     Logs = Logs,
                     FollowUps = FollowUps,
                 }.Write(writer);
@@ -71,6 +78,7 @@ public ref struct LeaseUpdate
                     Lease = lease,
                     LeaseMs = LeaseMs ?? 0,
                     Progress = Json,
+                    Resume = Resume,
                     Logs = Logs,
                 }.Write(writer);
                 break;
@@ -81,6 +89,9 @@ public ref struct LeaseUpdate
                     DelayMs = Job.DelayMs,
                     Reason = Error,
                     Started = Started,
+                    Resume = Resume,
+                    FollowUps = FollowUps,
+                    DependsOn = DependsOn,
                 }.Write(writer);
                 break;
             default:

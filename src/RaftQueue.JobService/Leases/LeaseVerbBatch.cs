@@ -26,21 +26,32 @@ public sealed class LeaseVerbBatch(LeaseVerb verb, int shards, IdempotencyKey? k
     /// </summary>
     public IReadOnlyList<ShardId?> TokenShards => _tokenShards;
 
-    /// <summary>What the batch's follow-up jobs refer to, or null if it has none.</summary>
+    /// <summary>What the batch's follow-up jobs and waits refer to, or null if it has none.</summary>
     internal FollowUpTargets? FollowUps { get; private set; }
 
     /// <summary>Whether a follow-up job is enqueued as dead, which requires the <c>admin</c> role.</summary>
     public bool HasDeadJobs => FollowUps is { HasDeadJobs: true };
 
+    /// <summary>Whether an item needs <see cref="ClusterVersions.LongJobs"/>.</summary>
+    public bool UsesLongJobs { get; private set; }
+
     /// <summary>Adds a token. A malformed token was never issued, so it is reported as a lost lease.</summary>
     public void Add(ReadOnlySpan<byte> token, scoped in LeaseUpdate update)
     {
         ShardId? shard = null;
-        if (!update.FollowUps.IsEmpty)
-            (FollowUps ??= new FollowUpTargets()).Add(update.FollowUps);
+        UsesLongJobs |= !update.Resume.IsEmpty;
+        int firstDependency = FollowUps?.Dependencies.Count ?? 0;
+        if (!update.FollowUps.IsEmpty || !update.DependsOn.IsEmpty)
+        {
+            (FollowUps ??= new FollowUpTargets()).Add(update.FollowUps, update.DependsOn);
+            UsesLongJobs |= verb == LeaseVerb.Release || FollowUps.UsesLongJobs;
+        }
+
         if (LeaseToken.TryParse(token, out LeaseToken lease) && lease.Job.Shard.Value < shards)
         {
             shard = lease.Job.Shard;
+            if (!update.DependsOn.IsEmpty)
+                FollowUps!.Waits.Add((_tokenShards.Count, lease.Job.Shard, FollowUps.Dependencies[firstDependency..]));
             Extended?.Add((_tokenShards.Count, lease));
             TokensOf(lease.Job.Shard).Add(verb, LeaseReference.Of(lease), update);
         }

@@ -35,48 +35,54 @@ internal static class MissingDependencies
         if (!EnqueueCommand.TryRead(body, out EnqueueCommand command))
             return body.ToArray();
         using var copy = new PooledBuffer();
-        var rewriter = new Rewriter(body, copy, missing, keepsShards: false);
+        var rewriter = new Rewriter(body, copy);
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(JobSpec.TryRead(ref command.Jobs, out JobSpec job), "the jobs of a valid command can be read");
-            rewriter.Replace(job.DependsOn);
+            rewriter.Replace(job.DependsOn, missing, keepsShards: false);
         }
 
         return rewriter.Finish();
     }
 
     /// <summary>
-    /// Like <see cref="Replace"/>, for the follow-up jobs of an ack, nack or reschedule command. A placeholder keeps the shard of
-    /// its dependency, which determines whether the follow-up is rejected or dies.
+    /// Like <see cref="Replace"/>, for the follow-up jobs and waits of a command on leases. A placeholder keeps the shard of its
+    /// dependency, which determines whether the follow-up is rejected or dies. A release that waits is always rejected, and also
+    /// if it names a job that is not external.
     /// </summary>
-    public static ReadOnlyMemory<byte> ReplaceInFollowUps(LeaseVerb verb, ReadOnlySpan<byte> body, HashSet<JobId> missing)
+    public static ReadOnlyMemory<byte> ReplaceInFollowUps(LeaseVerb verb, ReadOnlySpan<byte> body, FollowUpTargets targets)
     {
         if (!LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command))
             return body.ToArray();
         using var copy = new PooledBuffer();
-        var rewriter = new Rewriter(body, copy, missing, keepsShards: true);
+        var rewriter = new Rewriter(body, copy);
+        HashSet<JobId> unawaitable = [.. targets.Missing, .. targets.NotExternal];
         for (int i = 0; i < command.Count; i++)
         {
+            ReleaseItem release = default;
             ReadOnlySpan<byte> followUps = verb switch
             {
                 LeaseVerb.Ack when AckItem.TryRead(ref command.Items, out AckItem item) => item.FollowUps,
                 LeaseVerb.Nack when NackItem.TryRead(ref command.Items, out NackItem item) => item.FollowUps,
                 LeaseVerb.Reschedule when RescheduleItem.TryRead(ref command.Items, out RescheduleItem item) => item.FollowUps,
+                LeaseVerb.Release when ReleaseItem.TryRead(ref command.Items, out release) => release.FollowUps,
                 _ => default, // The state machine rejects a command with an unreadable item as a whole.
             };
+            bool waits = !release.DependsOn.IsEmpty;
             for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
-                rewriter.Replace(each.Current.Job.DependsOn);
+                rewriter.Replace(each.Current.Job.DependsOn, waits ? unawaitable : targets.Missing, keepsShards: !waits);
+            rewriter.Replace(release.DependsOn, unawaitable, keepsShards: false);
         }
 
         return rewriter.Finish();
     }
 
     /// <summary>Copies a command while its dependency lists are replaced in the order in which they appear.</summary>
-    private ref struct Rewriter(ReadOnlySpan<byte> body, PooledBuffer copy, HashSet<JobId> missing, bool keepsShards)
+    private ref struct Rewriter(ReadOnlySpan<byte> body, PooledBuffer copy)
     {
         private ReadOnlySpan<byte> _rest = body;
 
-        public void Replace(scoped ReadOnlySpan<byte> dependsOn)
+        public void Replace(scoped ReadOnlySpan<byte> dependsOn, HashSet<JobId> missing, bool keepsShards)
         {
             if (dependsOn.IsEmpty)
                 return;

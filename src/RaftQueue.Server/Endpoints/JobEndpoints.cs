@@ -49,6 +49,7 @@ internal static class JobEndpoints
         routes.MapPatch("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, ChangeAsync));
         routes.MapDelete("/v1/jobs/{id}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, CancelAsync));
         routes.MapPost("/v1/jobs/{id}/retry", server.Handle(AccessPolicy.Operate, WorkLane.NewWork, RetryAsync));
+        LongJobEndpoints.Map(routes, server);
     }
 
     private static async Task<Problem?> GetAsync(RequestContext context)
@@ -164,6 +165,9 @@ internal static class JobEndpoints
         var request = new JobChangeRequest(context.Server.Limits, context.Scratch, id, version, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        bool clearsState = request.Changed.HasFlag(ChangedFields.ResumeState);
+        if (clearsState && await LongJobEndpoints.RequireSupportAsync(context) is { } unsupported)
+            return unsupported;
         return await context.RespondAsync(
             context.Services.Jobs.ChangeAsync(context.Caller, request.Change!),
             WriteJobAsync,
@@ -187,7 +191,7 @@ internal static class JobEndpoints
         );
     }
 
-    private static Task<Problem?> WriteJobAsync(RequestContext context, JobOutcome result) =>
+    internal static Task<Problem?> WriteJobAsync(RequestContext context, JobOutcome result) =>
         context.WriteAsync(StatusCodes.Status200OK, result, (reply, done) =>
         {
             MessagePackReader job = done.OpenJob();

@@ -87,6 +87,8 @@ internal static class ScheduleEndpoints
             return invalid;
         if (await context.Services.Schedules.FindUnsupportedAsync(context.Caller, request.Definition!) is { } older)
             return older.Decided ? UpgradeRequired : Outcomes.NotApplied(NotAppliedReason.NoLeader);
+        if (request.Definition!.HasExternalJobs && await LongJobEndpoints.RequireSupportAsync(context) is { } unsupported)
+            return unsupported;
         Task<ShardOutcomes> sent = context.Services.Schedules.PutAsync(context.Caller, request.Definition!);
         context.ReleaseScratch();
         ShardOutcomes outcomes = await sent;

@@ -47,6 +47,7 @@ internal sealed class MatrixResources(SecuredCluster cluster, ApiClient producer
             "$queue" => queue,
             "$job" => id,
             "$cancelledJob" => (await Admin.OkAsync($"DELETE /v1/jobs/{id}"))["id"],
+            "$externalJob" => (await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", """{"external":true}"""))["id"],
             "$leasedJob" => (await LeaseAsync(queue))["id"],
             "$lease" => (await LeaseAsync(queue))["lease"]!["token"],
             "$operation" => (await Admin.OkAsync($"POST /v1/queues/{queue}/purge"))["operation"],

@@ -43,6 +43,7 @@ internal static class RoleMatrix
         new("PATCH /v1/jobs/{id}", Operate, """{"priority":1}""", "$job"),
         new("DELETE /v1/jobs/{id}", Operate, null, "$job"),
         new("POST /v1/jobs/{id}/retry", Operate, null, "$cancelledJob"),
+        new("POST /v1/jobs/{id}/complete", Enqueue, """{"result":1}""", "$externalJob"),
         new("POST /v1/jobs/bulk", Operate, """{"filter":{"queue":"$queue"},"action":"cancel"}"""),
         new("GET /v1/operations/{id}", "read operate", null, "$operation"),
         new("POST /v1/leases", Work, """{"queues":["$queue"]}""") { Shows = "\"lease\":" },

@@ -180,6 +180,8 @@ public static class JobReplies
             reply.Value(JsonNames.Of(job.State));
         if (job.Reason != JobReason.None && TryName(reply, JsonNames.Reason, fields))
             reply.Value(job.Reason.Text());
+        if (job.IsExternal && TryName(reply, JsonNames.External, fields))
+            reply.Value(true);
         Text(reply, JsonNames.Limit, job.HeldBackBy, fields);
         Number(reply, JsonNames.Priority, job.Priority, fields);
         Number(reply, JsonNames.Attempt, job.Attempt, fields);
@@ -188,6 +190,8 @@ public static class JobReplies
         Number(reply, JsonNames.Version, job.Version, fields);
         Time(reply, JsonNames.CreatedAt, job.CreatedAtMs, fields);
         Time(reply, JsonNames.RunAt, job.RunAtMs, fields);
+        if (job.ExpiresAtMs is { } expires)
+            Time(reply, JsonNames.ExpiresAt, expires, fields);
         if (job.StartedAtMs is { } started)
             Time(reply, JsonNames.StartedAt, started, fields);
         if (job.FinishedAtMs is { } finished)
@@ -202,6 +206,7 @@ public static class JobReplies
             WritePayload(reply, job, fields);
         Json(reply, JsonNames.Result, job.Result, fields);
         Json(reply, JsonNames.Progress, job.Progress, fields);
+        Json(reply, JsonNames.ResumeState, job.ResumeState, fields);
         Text(reply, JsonNames.Error, job.Error, fields);
         if (job.CancelRequested && TryName(reply, JsonNames.CancelRequested, fields))
             reply.Value(true);
@@ -221,11 +226,12 @@ public static class JobReplies
         return TryWriteDependents(reply, shard, job);
     }
 
-    /// <summary>Removes the result, and a unique key that may have been copied from the payload by <c>uniqueBy</c>.</summary>
+    /// <summary>Removes the result, the resume state, and a unique key that <c>uniqueBy</c> may have derived.</summary>
     private static void Hide(ReplyWriter reply, scoped ref JobView job)
     {
         reply.Member("payloadHidden"u8, true);
         job.Result = default;
+        job.ResumeState = default;
         if (JobFilter.MayBeDerivedKey(job.UniqueKey))
             job.UniqueKey = default;
     }

@@ -21,6 +21,7 @@ internal static class JsonNames
     public static readonly JsonName EndedAt = new("endedAt");
     public static readonly JsonName Error = new("error");
     public static readonly JsonName ExpiresAt = new("expiresAt");
+    public static readonly JsonName External = new("external");
     public static readonly JsonName Fence = new("fence");
     public static readonly JsonName FinishedAt = new("finishedAt");
     public static readonly JsonName Group = new("group");
@@ -45,6 +46,7 @@ internal static class JsonNames
     public static readonly JsonName RemainingMs = new("remainingMs");
     public static readonly JsonName Replaced = new("replaced");
     public static readonly JsonName Result = new("result");
+    public static readonly JsonName ResumeState = new("resumeState");
     public static readonly JsonName RunAt = new("runAt");
     public static readonly JsonName Runs = new("runs");
     public static readonly JsonName Schedule = new("schedule");

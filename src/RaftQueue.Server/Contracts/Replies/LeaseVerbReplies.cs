@@ -36,12 +36,7 @@ internal static class LeaseVerbReplies
     {
         if (result.State == LeaseVerbState.Invalid)
         {
-            Problem problem = Outcomes.Refused(result.Refusal)!;
-            string what =
-                result.Refusal == ResultCode.JobNotFound
-                    ? "/dependsOn: The job does not exist, is no longer retained, or has moved to another queue."
-                    : $": {problem.Detail}";
-            WriteInvalid(reply, result.Refused is { } which ? new Problem(problem.Code, $"/then/{which}{what}") : problem);
+            WriteInvalid(reply, result.Refused is { } which ? Explain(result.Refusal, which) : Outcomes.Refused(result.Refusal)!);
             return;
         }
 
@@ -68,6 +63,43 @@ internal static class LeaseVerbReplies
         reply.Member("remainingMs"u8, result.RemainingMs);
         if (result.CancelRequested)
             reply.Member("cancelRequested"u8, true);
+    }
+
+    /// <summary>Describes why a follow-up job was rejected or, if the index is -1, the dependencies of a release.</summary>
+    private static Problem Explain(ResultCode code, int index)
+    {
+        string at = index < 0 ? "" : $"/then/{index}";
+        return code switch
+        {
+            ResultCode.JobNotFound => new Problem(
+                ProblemCode.JobNotFound,
+                $"{at}/dependsOn: The job does not exist, is no longer retained, or has moved to another queue."
+            ),
+            ResultCode.ReferencesOtherShard => Problem.Invalid(
+                $"{at}/dependsOn: The reference names a job whose queue is in a different shard from both this job and the leased "
+                    + "job. Put the referenced job into the queue of either of them."
+            ),
+            ResultCode.WaitsForOtherShard => Problem.Invalid(
+                $"{at}/queue: A job cannot wait for a new job in another shard. Put the new job into the leased job's queue, or "
+                    + "ack the job with a follow-up in the new job's queue that depends on it. An external job can instead be "
+                    + "enqueued first and named by its id."
+            ),
+            ResultCode.WaitsForOrdinaryJob => Problem.Invalid(
+                $"{at}/dependsOn: In a release with dependsOn, an id must be that of an external job. Create any other job in "
+                    + "then, and refer to it as \"#ref\"."
+            ),
+            ResultCode.WaitsForOwnGroup => Problem.Invalid(
+                $"{at}/group: The job could not start while the released job holds their group. Give it another group."
+            ),
+            ResultCode.WaitsForDuplicate => Problem.Invalid(
+                $"{at}/unique: In a release with dependsOn, a job may be a duplicate only of an external job. Give it another key."
+            ),
+            ResultCode.TooManyDependencies => Problem.Invalid(
+                $"/dependsOn: A job may have at most {JobLimits.MaxDependencies:N0} dependencies, including those of its earlier "
+                    + "releases. Wait for fewer jobs, or continue in a follow-up job."
+            ),
+            _ => new Problem(Outcomes.Refused(code)!.Code, $"{at}: {Outcomes.Refused(code)!.Detail}"),
+        };
     }
 
     /// <summary>

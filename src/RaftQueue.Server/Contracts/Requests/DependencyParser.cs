@@ -11,6 +11,8 @@ namespace RaftQueue.Server.Contracts;
 public sealed class DependencyParser(RequestLimits limits, RequestScratch scratch, int shards, bool hasRefs)
 {
     private static readonly Fields Failures = new("die", "run");
+    private static readonly string TooMany =
+        $"The jobs of a request may have at most {JobLimits.MaxDependencies:N0} dependencies in total.";
 
     private readonly RequestErrors _errors = scratch.Errors;
     private List<Dependency>? _all; // Allocated lazily, because most requests have no dependencies.
@@ -19,6 +21,16 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
     private bool _runsAfterFailure;
     private int _first;
     private int _job;
+    private int _earlierIds; // The number of job ids in the request's earlier lists.
+
+    /// <summary>Starts another list of jobs in the same request, which has its own refs.</summary>
+    public void BeginList()
+    {
+        _earlierIds += _all?.Count(static one => one.Slot != 0) ?? 0;
+        _all?.Clear();
+        _refs?.Clear();
+        _job = 0;
+    }
 
     /// <summary>Resets the per-job state. Call this before reading each job.</summary>
     public void Begin()
@@ -37,7 +49,7 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
                 ReadJobs(ref reader, name);
                 break;
             case "onDependencyFailure":
-                _runsAfterFailure = FieldReading.Choice(ref reader, _errors, name, Failures) == 1;
+                _runsAfterFailure = ReadPolicy(ref reader, name) ?? false;
                 break;
             default:
                 ReadRef(ref reader, name);
@@ -64,12 +76,29 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
         return scratch.Dependencies.WrittenSpan;
     }
 
+    /// <summary>Returns the encoded dependencies of a release, whose refs name jobs of the list that has been read.</summary>
+    public ReadOnlySpan<byte> FinishWait(List<byte[]> jobs, bool runsAfterFailure)
+    {
+        Begin();
+        _runsAfterFailure = runsAfterFailure;
+        _errors.Enter("dependsOn");
+        bool fits = jobs.TrueForAll(text => TryAdd(text));
+        _errors.Leave();
+        if (!fits)
+            _errors.Add("dependsOn", TooMany);
+        return Finish();
+    }
+
+    /// <summary>Reads an <c>onDependencyFailure</c> member, and returns whether it is <c>run</c>, or null if it is null.</summary>
+    public bool? ReadPolicy(scoped ref ValueReader reader, string name) =>
+        FieldReading.Choice(ref reader, _errors, name, Failures) is { } choice ? choice == 1 : null;
+
     private void ReadRef(scoped ref ValueReader reader, string name)
     {
         if (!hasRefs)
         {
             if (!reader.TryTakeNull())
-                FieldReading.Refuse(ref reader, _errors, name, "A ref is only allowed for jobs that are enqueued in a batch.");
+                FieldReading.Refuse(ref reader, _errors, name, "A ref is only allowed for the jobs of a batch or of then.");
             return;
         }
 
@@ -78,7 +107,7 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
             return;
         _ref = Encoding.UTF8.GetString(text);
         if (_refs?.ContainsKey(_ref) == true)
-            _errors.Add(name, "An earlier job in this batch has the same ref.");
+            _errors.Add(name, "An earlier job in this list has the same ref.");
     }
 
     private void ReadJobs(scoped ref ValueReader reader, string name)
@@ -88,24 +117,31 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
             || !ArrayItems.TryOpen(ref reader, _errors, name, 0, JobLimits.MaxDependencies, out ArrayItems items)
         )
             return;
-        _all ??= [];
         bool isFull = false;
         while (items.Next(ref reader))
         {
             if (!reader.TryTakeString(out ReadOnlySpan<byte> text))
-            {
                 FieldReading.Refuse(ref reader, _errors, null, "Must be a job id as a string.");
-            }
-            else if (Find(text) is { } job)
-            {
-                isFull |= _all.Count == JobLimits.MaxDependencies;
-                if (!isFull)
-                    _all.Add(job);
-            }
+            else
+                isFull |= !TryAdd(text);
         }
 
         if (isFull)
-            _errors.Add(name, $"The jobs of a request may have at most {JobLimits.MaxDependencies:N0} dependencies in total.");
+            _errors.Add(name, TooMany);
+    }
+
+    /// <summary>
+    /// Adds a dependency, and returns false if there are too many. The refs of earlier lists do not count, so that a worker can
+    /// report several jobs that fan out in one request.
+    /// </summary>
+    private bool TryAdd(ReadOnlySpan<byte> text)
+    {
+        if (Find(text) is not { } job)
+            return true;
+        if ((_all ??= []).Count + (job.Slot == 0 ? 0 : _earlierIds) >= JobLimits.MaxDependencies)
+            return false;
+        _all.Add(job);
+        return true;
     }
 
     /// <summary>Resolves a job id or ref. If it refers to no job, records an error and returns null.</summary>
@@ -117,7 +153,7 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
                 return new Dependency { EarlierJob = earlier };
             _errors.Add(
                 hasRefs
-                    ? $"No earlier job in this batch has the ref {Fields.ForDisplay(text[1..])}."
+                    ? $"No earlier job in this list has the ref {Fields.ForDisplay(text[1..])}."
                     : "Must be a job id. Refs are only allowed between jobs in the same batch."
             );
             return null;

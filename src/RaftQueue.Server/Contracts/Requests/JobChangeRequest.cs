@@ -13,7 +13,16 @@ namespace RaftQueue.Server.Contracts;
 public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratch, JobId id, long? ifVersion, IdempotencyKey? key)
     : BodyRequest
 {
-    private static readonly Fields Names = new("payload", "payloadBase64", "contentType", "priority", "delayMs", "runAt", "tags")
+    private static readonly Fields Names = new(
+        "payload",
+        "payloadBase64",
+        "contentType",
+        "priority",
+        "delayMs",
+        "runAt",
+        "tags",
+        "resumeState"
+    )
     {
         UnknownFieldMessage = "This field cannot be changed",
     };
@@ -37,7 +46,10 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
         while (members.Next(ref reader, out string name))
         {
             Changed |= FieldOf(name);
-            parser.ReadField(ref reader, ref job, name);
+            if (name != "resumeState")
+                parser.ReadField(ref reader, ref job, name);
+            else if (!reader.TryTakeNull())
+                FieldReading.Refuse(ref reader, _errors, name, "Must be null, which clears it. Only a worker can store a state.");
         }
 
         parser.Finish(ref job, members);
@@ -59,6 +71,7 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
             "priority" => ChangedFields.Priority,
             "delayMs" or "runAt" => ChangedFields.Schedule,
             "tags" => ChangedFields.Tags,
+            "resumeState" => ChangedFields.ResumeState,
             _ => ChangedFields.None,
         };
 }

@@ -23,6 +23,7 @@ public sealed class JobFields
         JsonNames.Attributes,
         JsonNames.State,
         JsonNames.Reason,
+        JsonNames.External,
         JsonNames.Priority,
         JsonNames.Attempt,
         JsonNames.MaxAttempts,
@@ -30,6 +31,7 @@ public sealed class JobFields
         JsonNames.Version,
         JsonNames.CreatedAt,
         JsonNames.RunAt,
+        JsonNames.ExpiresAt,
         JsonNames.StartedAt,
         JsonNames.FinishedAt,
         JsonNames.Schedule,
@@ -47,6 +49,7 @@ public sealed class JobFields
         JsonNames.PayloadPreview,
         JsonNames.Result,
         JsonNames.Progress,
+        JsonNames.ResumeState,
         JsonNames.Error,
         JsonNames.CancelRequested,
         JsonNames.Attempts,
@@ -77,6 +80,7 @@ public sealed class JobFields
         )
         | (Has(JsonNames.Result) ? JobParts.Result : JobParts.None)
         | (Has(JsonNames.Progress) ? JobParts.Progress : JobParts.None)
+        | (Has(JsonNames.ResumeState) ? JobParts.ResumeState : JobParts.None)
         | (Has(JsonNames.Error) ? JobParts.Error : JobParts.None)
         | (Has(JsonNames.Attempts) ? JobParts.Attempts : JobParts.None);
 

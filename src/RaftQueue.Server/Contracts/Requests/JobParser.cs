@@ -53,6 +53,7 @@ public sealed class JobParser(
         "dependsOn",
         "onDependencyFailure",
         "ref",
+        "external",
         "state",
         "error",
     ];
@@ -131,6 +132,9 @@ public sealed class JobParser(
             case "dependsOn" or "onDependencyFailure" or "ref":
                 dependencies!.ReadField(ref reader, name);
                 break;
+            case "external":
+                job.IsExternal = FieldReading.Bool(ref reader, _errors, name) ?? false;
+                break;
             case "state":
                 job.IsDead = FieldReading.Choice(ref reader, _errors, name, NewStates) is not null;
                 break;
@@ -183,6 +187,8 @@ public sealed class JobParser(
             _errors.Add("error", "Is only allowed with \"state\": \"dead\".");
         if (job.IsDead && !job.DependsOn.IsEmpty)
             _errors.Add("dependsOn", "A dead job cannot have dependencies.");
+        if (job.IsExternal && !job.DependsOn.IsEmpty)
+            _errors.Add("dependsOn", "An external job cannot have dependencies.");
     }
 
     /// <summary>Reads the jitter as a fraction of the delay and returns it in millionths.</summary>

@@ -47,6 +47,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         "timeoutMs",
         "onDependencyFailure",
         "runAt",
+        "external",
     ]);
 
     private static readonly Fields WhenFull = new("reject", "wait");
@@ -163,7 +164,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         {
             if (name == "leaseMs")
                 FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs);
-            else if (name is "runAt" or "onDependencyFailure")
+            else if (name is "runAt" or "onDependencyFailure" or "external")
                 FieldReading.NotImplemented(ref reader, _errors, name);
             else
                 parser.ReadField(ref reader, ref job, name);

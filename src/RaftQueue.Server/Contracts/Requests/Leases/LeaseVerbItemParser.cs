@@ -11,12 +11,24 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     /// </summary>
     private const int MaxTokenBytes = 256;
 
+    private const long MaxResumeSequence = (1L << 53) - 1; // The largest integer that every JSON library represents exactly.
+
     private static readonly Dictionary<LeaseVerb, Fields> Names = new()
     {
         [LeaseVerb.Ack] = new("token", "result", "then", "logs"),
-        [LeaseVerb.Nack] = new("token", "error", "delayMs", "dead", "then", "logs"),
-        [LeaseVerb.Extend] = new("token", "leaseMs", "progress", "logs"),
-        [LeaseVerb.Release] = new("token", "delayMs", "reason", "started"),
+        [LeaseVerb.Nack] = new("token", "error", "delayMs", "dead", "then", "logs", "resumeState", "resumeSequence"),
+        [LeaseVerb.Extend] = new("token", "leaseMs", "progress", "logs", "resumeState", "resumeSequence"),
+        [LeaseVerb.Release] = new(
+            "token",
+            "delayMs",
+            "reason",
+            "started",
+            "resumeState",
+            "resumeSequence",
+            "then",
+            "dependsOn",
+            "onDependencyFailure"
+        ),
         [LeaseVerb.Reschedule] = new(
             "token",
             "delayMs",
@@ -41,6 +53,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     /// <summary>The operations that take a lease token: ack, nack, extend, release and reschedule.</summary>
     public static IReadOnlyCollection<LeaseVerb> Verbs => Names.Keys;
 
+    private FollowUpParser FollowUps => _followUps ??= new FollowUpParser(limits, shards);
+
     /// <summary>One parsed item. It points into the body and the scratch buffers.</summary>
     public ref struct Draft
     {
@@ -63,10 +77,15 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             return false;
         scratch.Payload.Clear();
         _values.Clear();
+        _followUps?.Begin();
         while (members.Next(ref reader, out string name))
             ReadField(ref reader, ref draft, name);
         if (!members.Has("token"u8))
             _errors.Add("token", "This field is required.");
+        if (_followUps is not null)
+            draft.Update.DependsOn = _followUps.Finish();
+        if (_followUps is { Errors.Any: true })
+            draft.Refusal = Problem.Invalid(_followUps.Errors);
         ValidateItem(ref draft);
         if (_values.Any && draft.Refusal is null)
             draft.Refusal = Problem.Invalid(_values);
@@ -110,10 +129,16 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                     _errors.Add(name, $"Must be at most {MaxTokenBytes} bytes.");
                 break;
             case "result":
-                ReadJson(ref reader, ref draft, name, limits.ResultBytes);
+                draft.Update.Json = ReadJson(ref reader, ref draft.Refusal, name, limits.ResultBytes);
                 break;
             case "progress":
-                ReadJson(ref reader, ref draft, name, limits.ProgressBytes);
+                draft.Update.Json = ReadJson(ref reader, ref draft.Refusal, name, limits.ProgressBytes);
+                break;
+            case "resumeState":
+                draft.Update.Resume.State = ReadJson(ref reader, ref draft.Refusal, name, JobLimits.MaxResumeStateBytes);
+                break;
+            case "resumeSequence":
+                draft.Update.Resume.Sequence = FieldReading.Integer(ref reader, _values, name, 0, MaxResumeSequence);
                 break;
             case "error" or "reason":
                 if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
@@ -135,10 +160,10 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 draft.Update.Job.RunAtMs = FieldReading.Time(ref reader, _values, name);
                 break;
             case "then":
-                _followUps ??= new FollowUpParser(limits, shards);
-                draft.Update.FollowUps = _followUps.Read(ref reader);
-                if (_followUps.Errors.Any)
-                    draft.Refusal = Problem.Invalid(_followUps.Errors);
+                draft.Update.FollowUps = FollowUps.Read(ref reader);
+                break;
+            case "dependsOn" or "onDependencyFailure":
+                FollowUps.ReadWaitField(ref reader, name);
                 break;
             case "logs":
                 _logs ??= new LogParser();
@@ -160,34 +185,32 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             return null;
         return name switch
         {
-            "delayMs" or "leaseMs" or "priority" when kind != ValueKind.Number => "Must be an integer.",
+            "delayMs" or "leaseMs" or "priority" or "resumeSequence" when kind != ValueKind.Number => "Must be an integer.",
             "runAt" or "token" or "error" or "reason" or "payloadBase64" or "contentType" when kind != ValueKind.String =>
                 "Must be a string.",
-            "result" or "progress" or "payload" when format == BodyFormat.MessagePack && kind != ValueKind.String =>
+            "result"
+            or "progress"
+            or "resumeState"
+            or "payload" when format == BodyFormat.MessagePack && kind != ValueKind.String =>
                 "Must be a str that contains JSON text.",
             _ => null,
         };
     }
 
-    private void ReadJson(scoped ref ValueReader reader, ref Draft draft, string name, int maxBytes)
+    private ReadOnlySpan<byte> ReadJson(scoped ref ValueReader reader, scoped ref Problem? refusal, string name, int maxBytes)
     {
         if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull())
-            return;
+            return default;
         if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
-        {
             FieldReading.Refuse(ref reader, _errors, name, $"It {reason}.");
-        }
         else if (text.Length > maxBytes)
-        {
-            draft.Refusal = new Problem(
+            refusal = new Problem(
                 ProblemCode.PayloadTooLarge,
                 $"{name}: must be at most {maxBytes} bytes, but is {text.Length}."
             );
-        }
         else
-        {
-            draft.Update.Json = text;
-        }
+            return text;
+        return default;
     }
 
     private void ReadPayload(scoped ref ValueReader reader, ref Draft draft, string name)
@@ -211,6 +234,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
     private void ValidateItem(ref Draft draft)
     {
+        if (draft.Update.Resume is { Sequence: not null, IsEmpty: true })
+            _values.Add("resumeSequence", "Is only allowed with resumeState.");
         switch (verb)
         {
             case LeaseVerb.Extend when draft.Update.LeaseMs is null && !_values.Any:

@@ -58,7 +58,11 @@ public abstract record JobOutcome
         public Exception? Exception { get; init; }
     }
 
-    internal sealed record Return(TimeSpan? Delay, string? Reason, bool Started) : JobOutcome;
+    internal sealed record Return(TimeSpan? Delay, string? Reason, bool Started) : JobOutcome
+    {
+        /// <summary>What the job waits for before it runs again, if anything.</summary>
+        public JobWait? Wait { get; init; }
+    }
 
     internal sealed record Repeat(TimeSpan Delay, JsonText? Payload) : JobOutcome;
 }

@@ -4,7 +4,7 @@ using System.Text;
 namespace RaftQueue.Client;
 
 /// <summary>A leased job that a handler is processing.</summary>
-public sealed class JobRun
+public sealed partial class JobRun
 {
     private ImmutableList<FollowUp> _followUps = [];
     private RunLog? _log;
@@ -72,8 +72,9 @@ public sealed class JobRun
     /// <summary>
     /// Enqueues a job if this run succeeds (<see cref="JobOutcome.Done"/> or <see cref="JobOutcome.Reschedule"/>), atomically
     /// with that outcome. Any other outcome, including <see cref="JobOutcome.Dead"/>, enqueues nothing. At most 1,000 jobs, for
-    /// any queues.
+    /// any queues. To join them, give them a <see cref="NewJob.Ref"/> and add a job that depends on these references.
     /// </summary>
+    /// <exception cref="InvalidOperationException">The call is made inside a step. The job fails permanently.</exception>
     public void Then(string queue, NewJob job) => Add(queue, job, ifDead: false);
 
     /// <summary>
@@ -108,12 +109,15 @@ public sealed class JobRun
 
     internal void RequestCancel() => Interlocked.Or(ref _state, 2);
 
-    private void Add(string queue, NewJob job, bool ifDead) =>
+    private void Add(string queue, NewJob job, bool ifDead)
+    {
+        Resumable?.RejectFollowUpInStep();
         ImmutableInterlocked.Update(
             ref _followUps,
             static (all, followUp) => all.Add(followUp),
             new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture())
         );
+    }
 
     /// <summary>
     /// A job that the handler requested with <see cref="Then"/> or <see cref="ThenIfDead"/>. <c>Context</c> is captured at that

@@ -40,8 +40,8 @@ public sealed class Worker
 
     /// <summary>
     /// Processes jobs until <paramref name="stoppingToken"/> is signaled, then waits for running jobs and releases those that
-    /// have not started. Signaling <paramref name="abortToken"/> also cancels and releases the running jobs. A job whose
-    /// follow-up jobs wait for a quota counts as running.
+    /// have not started. A job with steps or cursors is released at the next one. Signaling <paramref name="abortToken"/> also
+    /// cancels and releases the running jobs. A job whose follow-up jobs wait for a quota counts as running.
     /// </summary>
     /// <exception cref="RaftQueueException">
     /// The server rejected the lease request with an error that a retry cannot fix, for example because the token was revoked

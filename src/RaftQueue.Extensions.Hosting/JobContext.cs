@@ -7,7 +7,7 @@ using RaftQueue.Client;
 namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>The context that a handler receives for one attempt of a job.</summary>
-public sealed class JobContext
+public sealed partial class JobContext
 {
     private readonly JobRun _run;
     private readonly string? _clientName;

@@ -121,9 +121,15 @@ internal sealed class JobHandlers
         {
             int count = followUpsBefore ??= run.FollowUpCount;
             run.DiscardFollowUps(count, keepIfDead: false);
+            run.Resumable?.ForgetNames();
             try
             {
                 await handler.HandleAsync(context, cancellationToken).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (run.Resumable?.Outcome is JobOutcome.Return release)
+            {
+                // A wait or a shutdown is not a failure, so middleware must not log or retry it as one.
+                context.Outcome = release;
             }
             catch
             {

@@ -93,7 +93,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         try
         {
             JobOutcome outcome = await handler(run, cancellationToken).ConfigureAwait(false);
-            if (outcome is JobOutcome.Return { Delay: null or { Ticks: <= 0 } })
+            if (outcome is JobOutcome.Return { Wait: null, Delay: null or { Ticks: <= 0 } })
                 _stuckQueues.Add(run.Job.Queue);
             return outcome;
         }

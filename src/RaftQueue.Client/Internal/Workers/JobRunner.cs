@@ -56,7 +56,7 @@ internal sealed class JobRunner(
         CancellationToken flushBatch = slots is null ? new CancellationToken(canceled: true) : ended;
         return [.. jobs.Select(job => new RunningJob(CreateRun(job), client, options, KeeperOf(job), abortToken))];
 
-        JobRun CreateRun(Job job) => new(job, job.Lease!.Token!) { FlushBatch = flushBatch };
+        JobRun CreateRun(Job job) => new(job, job.Lease!.Token!) { FlushBatch = flushBatch, Stopping = ended };
     }
 
     /// <summary>Runs a job that has been given a slot.</summary>
@@ -80,8 +80,11 @@ internal sealed class JobRunner(
             // The handler may block before its first await, which must not delay the other jobs.
             await Task.Yield();
             await ProcessAsync(job).ConfigureAwait(false);
-            if (job.Outcome!.IsRelease || abortToken.IsCancellationRequested)
-                timeout = new ShutdownTimeout(job.Outcome.IsRelease ? ended : abortToken);
+
+            // A release that may carry finished work gets as much time as an ack.
+            bool isPlainRelease = job.Outcome!.IsRelease && job.Run is { Resumable: null, State: null };
+            if (isPlainRelease || abortToken.IsCancellationRequested)
+                timeout = new ShutdownTimeout(isPlainRelease ? ended : abortToken);
             PendingOutcome? pending =
                 job.Run.IsLeaseLost || job.Outcome.IsRelease || slots is null ? null : new(job.Run.Token, ItemOf(job));
             hasSlot = false;
@@ -155,22 +158,28 @@ internal sealed class JobRunner(
 
     private async ValueTask<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
     {
+        JobOutcome outcome;
         try
         {
-            return await client
-                .WithFollowUpsAsync(run, await handler(run, cancellationToken).ConfigureAwait(false))
-                .ConfigureAwait(false);
+            outcome = await handler(run, cancellationToken).ConfigureAwait(false);
+            if (run.Resumable?.Outcome is null)
+                return await client.WithFollowUpsAsync(run, outcome).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (abortToken.IsCancellationRequested)
+        catch (OperationCanceledException exception)
+            when (abortToken.IsCancellationRequested || exception is JobInterruptedException)
         {
-            return JobOutcome.Release();
+            // The interruption of one job also unwinds the other jobs of its batch.
+            outcome = JobOutcome.Release();
         }
         catch (Exception exception)
         {
             string error = run.IsCancelRequested ? "cancelled" : exception.ToString();
-            var failure = new JobOutcome.Failure(error, Delay: null, Final: false) { Exception = exception };
-            return await client.WithFollowUpsAsync(run, failure).ConfigureAwait(false);
+            outcome = new JobOutcome.Failure(error, Delay: null, Final: false) { Exception = exception };
         }
+
+        if (run.Resumable is { } resumable)
+            outcome = await resumable.FinishAsync(outcome).ConfigureAwait(false);
+        return await client.WithFollowUpsAsync(run, outcome).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -200,6 +209,8 @@ internal sealed class JobRunner(
 
         // A rejected token is unrelated to the outcome, and a missing permission can only concern the follow-up jobs.
         bool isInvalid = result is { Status: LeaseStatus.Invalid, Code: not "unauthorized" };
+        if (isInvalid && TryDropWaitOrState(job, result, out prepared))
+            return true;
         if (isInvalid && isFollowUpRejected)
         {
             prepared = DropFollowUpsAsync(job, $"{result.Code}: {result.Detail}");
@@ -228,6 +239,30 @@ internal sealed class JobRunner(
             pause = Worker.NextBackoff(pause);
         return true;
     }
+
+    /// <summary>
+    /// Returns true if the server has rejected an outcome because of its wait, which then fails the attempt, or because of its
+    /// resume state, without which the outcome is reported again.
+    /// </summary>
+    private bool TryDropWaitOrState(RunningJob job, LeaseResult result, out Task prepared)
+    {
+        prepared = Task.CompletedTask;
+        if (job.Outcome is JobOutcome.Return { Wait: { } wait })
+        {
+            prepared = FailAsync(job, $"The wait \"{wait.Name}\" was rejected: {result.Code}: {result.Detail}");
+            return true;
+        }
+
+        bool mayBeCause = job.Outcome!.FollowUps is null ? !result.IsForbidden : result.Code == "upgrade_required";
+        if (!mayBeCause || job.Outcome.IsSuccess || job.Run.State is not { IsPending: true } state)
+            return false;
+        state.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));
+        options.OnError?.Invoke(state.Rejection!);
+        return true;
+    }
+
+    private async Task FailAsync(RunningJob job, string error) =>
+        job.Outcome = await client.WithFollowUpsAsync(job.Run, JobOutcome.Failed(error)).ConfigureAwait(false);
 
     /// <summary>
     /// Waits before a postponed outcome is reported again, while the keeper extends the lease. The outcome is replaced if the job
@@ -285,34 +320,7 @@ internal sealed class JobRunner(
         };
     }
 
-    private static object ItemOf(RunningJob job) => ItemOf(job.Run.Token, job.Outcome!, job.Run.Logs?.FinalBatch());
-
-    private static object ItemOf(string token, JobOutcome outcome, IReadOnlyList<NewLogLine>? logs) =>
-        outcome switch
-        {
-            JobOutcome.Success success => new Ack(token, success.Result) { Then = outcome.FollowUps, Logs = logs },
-            JobOutcome.Failure failure => new Nack(token, failure.Error)
-            {
-                Delay = failure.Delay,
-                Dead = failure.Final ? true : null,
-                Logs = logs,
-                Then = outcome.FollowUps,
-            },
-            JobOutcome.Return back => new Release(token)
-            {
-                Delay = back.Delay,
-                Reason = back.Reason,
-                Started = back.Started,
-            },
-            JobOutcome.Repeat again => new Reschedule(token)
-            {
-                Delay = again.Delay,
-                Payload = again.Payload,
-                Logs = logs,
-                Then = outcome.FollowUps,
-            },
-            _ => throw new InvalidOperationException($"Unknown outcome: {outcome}."),
-        };
+    private static object ItemOf(RunningJob job) => OutcomeItems.Of(job.Run, job.Outcome!);
 
     private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) =>
         item switch

@@ -112,8 +112,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
                 timeout => client.Extensions.SendAsync(extends, canBeSplit: jobs.Length > 1, timeout),
                 CallTimeoutOf(jobs)
             );
-            foreach ((RunningJob job, LeaseResult result) in jobs.Zip(results))
-                job.OnExtended(result, sentAt);
+            foreach ((RunningJob job, Extend extend, LeaseResult result) in jobs.Zip(extends, results))
+                job.OnExtended(extend, result, sentAt);
         }
         catch (RaftQueueException exception) when (jobs.Length > 1 && exception.ShouldSplitIdempotentItems)
         {
@@ -124,8 +124,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
         catch (Exception exception) when (exception is RaftQueueException or OperationCanceledException)
         {
             // After a timeout, the next extension uses another connection and server.
-            foreach (RunningJob job in jobs)
-                job.OnNotExtended(exception as RaftQueueException);
+            foreach ((RunningJob job, Extend extend) in jobs.Zip(extends))
+                job.OnNotExtended(extend, exception as RaftQueueException);
         }
     }
 }

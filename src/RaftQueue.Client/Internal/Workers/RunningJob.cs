@@ -2,12 +2,12 @@ namespace RaftQueue.Client;
 
 /// <summary>The worker's state for a job, from the lease response until the job's outcome has been reported.</summary>
 /// <remarks>
-/// The lease is extended for that whole time, at intervals of a third of its duration, and sooner to report progress or log
-/// lines. Extensions continue after the lease expires, because a late one succeeds unless the job has been leased again. The
-/// handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease duration after the expiry,
-/// if the lease expires while the client's token is rejected, or if cancellation of the job is requested.
+/// The lease is extended for that whole time, at intervals of a third of its duration, and sooner to report progress, log lines
+/// or a cursor. Extensions continue after the lease expires, because a late one succeeds unless the job has been leased again.
+/// The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease duration after the
+/// expiry, if the lease expires while the client's token is rejected, or if cancellation of the job is requested.
 /// </remarks>
-internal sealed class RunningJob : IDisposable
+internal sealed partial class RunningJob : IDisposable
 {
     /// <summary>The delay between attempts to extend a lease that has already expired.</summary>
     private const double ExpiredRetryDelayMs = 500;
@@ -42,11 +42,14 @@ internal sealed class RunningJob : IDisposable
         _cancelHandler = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
         _duration = options.Lease ?? run.Job.Lease!.Remaining ?? DefaultDuration;
         _expiresAt = BlockingCalls.DeadlineAfter(run.Job.Lease!.Remaining ?? _duration);
+        run.Owner = this;
         ScheduleExtension();
         keeper.Add(this);
     }
 
     public JobRun Run { get; }
+
+    public RaftQueueClient Client => _client;
 
     public CancellationToken HandlerToken => _cancelHandler.Token;
 
@@ -103,7 +106,9 @@ internal sealed class RunningJob : IDisposable
             return false;
         if (CheckAt >= _extendAt || now >= _extendAt)
             return true;
-        if (!_isHandled && (Run.Progress != _reportedProgress || Run.Logs?.HasUnconfirmed == true))
+        if (
+            !_isHandled && (Run.Progress != _reportedProgress || Run.Logs?.HasUnconfirmed == true || Run.State?.IsPending == true)
+        )
             return true;
         ScheduleCheck(now);
         return false;
@@ -122,24 +127,21 @@ internal sealed class RunningJob : IDisposable
                 return new Extend(Run.Token, _duration);
             _extending = extending;
             _reportedProgress = Run.Progress; // If the call fails, the progress is sent with the next extension.
-            return new Extend(Run.Token, _duration, _reportedProgress) { Logs = Run.Logs?.NextBatch() };
+            return WithState(new Extend(Run.Token, _duration, _reportedProgress) { Logs = Run.Logs?.NextBatch() });
         }
     }
 
-    public void OnExtended(LeaseResult result, long sentAt)
+    public void OnExtended(Extend extend, LeaseResult result, long sentAt)
     {
         if (result.Status == LeaseStatus.Ok)
             Volatile.Write(ref _expiresAt, sentAt + (long)(result.Remaining ?? _duration).TotalMilliseconds);
         ReportIfInvalid(result);
+        RecordStateResult(extend, result);
         lock (_lock)
         {
             if (!_isHandled && result.Status == LeaseStatus.Ok)
                 Run.Logs?.Confirm();
-            if (!_isHandled && result.CancelRequested && !Run.IsCancelRequested)
-            {
-                Run.RequestCancel();
-                CancelHandler();
-            }
+            CancelIfRequested(result);
         }
 
         if (IsPostponed && result.CancelRequested)
@@ -148,10 +150,13 @@ internal sealed class RunningJob : IDisposable
     }
 
     /// <param name="error">The reason, or null if the request timed out.</param>
-    public void OnNotExtended(RaftQueueException? error)
+    public void OnNotExtended(Extend extend, RaftQueueException? error)
     {
         if (error is not null)
+        {
+            RejectStateIfCause(extend, error);
             _options.OnError?.Invoke(error);
+        }
 
         // A cluster that rejects this client still serves other workers, which can lease the job once the lease has expired.
         ContinueIf(error is { IsAccessDenied: true } ? Environment.TickCount64 < _expiresAt : !IsAbandoned);
@@ -227,6 +232,14 @@ internal sealed class RunningJob : IDisposable
             Run.LoseLease();
             CancelHandler();
         }
+    }
+
+    private void CancelIfRequested(LeaseResult result)
+    {
+        if (_isHandled || !result.CancelRequested || Run.IsCancelRequested)
+            return;
+        Run.RequestCancel();
+        CancelHandler();
     }
 
     /// <summary>Signals the token at once, but runs its callbacks on the pool, where they cannot block the keeper.</summary>

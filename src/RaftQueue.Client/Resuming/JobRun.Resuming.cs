@@ -1,0 +1,150 @@
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftQueue.Client;
+
+public sealed partial class JobRun
+{
+    private ResumableRun? _resumable;
+    private UnsentState? _unsentState;
+
+    /// <summary>The worker's state for this run, which keeps the lease.</summary>
+    internal RunningJob? Owner { get; set; }
+
+    /// <summary>Signaled when the worker is stopping.</summary>
+    internal CancellationToken Stopping { get; init; }
+
+    /// <summary>The run's steps, cursors and waits, or null if it has used none.</summary>
+    internal ResumableRun? Resumable => Volatile.Read(ref _resumable);
+
+    /// <summary>The resume state to send, or null if the run has not changed it.</summary>
+    internal UnsentState? State => Volatile.Read(ref _unsentState);
+
+    /// <summary>
+    /// Runs a step and stores its result, or returns the stored result if the step finished in an earlier run of the job. A step
+    /// runs at least once, because the worker may crash before the result is stored. Steps may run concurrently.
+    /// </summary>
+    /// <param name="name">Identifies the step. It must be unique in the run, and the same in every run.</param>
+    /// <param name="body">The work. If it throws, nothing is stored. It must not add follow-up jobs.</param>
+    /// <returns>
+    /// The result as every run sees it: serialized and deserialized with <see cref="RaftQueueClientOptions.Json"/>.
+    /// </returns>
+    /// <exception cref="JobInterruptedException">The worker is stopping, so the step did not run.</exception>
+    /// <exception cref="OperationCanceledException">The lease is lost, or the job was cancelled.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The name was used before in this run, the result cannot be serialized, the job's state would exceed 64 KiB, or the stored
+    /// state has another format. The job fails permanently, even if the handler catches the exception.
+    /// </exception>
+    /// <exception cref="RaftQueueException">The cluster version is 1 (<c>upgrade_required</c>).</exception>
+    public Task<T> StepAsync<T>(string name, Func<Task<T>> body)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return GetOrCreateResumable().StepAsync(name, body, type: null);
+    }
+
+    /// <summary>Runs a step whose result is serialized with source-generated metadata.</summary>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})"/>
+    public Task<T> StepAsync<T>(string name, Func<Task<T>> body, JsonTypeInfo<T> jsonTypeInfo)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        ArgumentNullException.ThrowIfNull(jsonTypeInfo);
+        return GetOrCreateResumable().StepAsync(name, body, jsonTypeInfo);
+    }
+
+    /// <summary>Runs a step without a result, unless it finished in an earlier run of the job.</summary>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/param|/exception"/>
+    public Task StepAsync(string name, Func<Task> body)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return StepAsync(name, RunAsync, ClientJson.Default.JsonText);
+
+        async Task<JsonText> RunAsync()
+        {
+            await body().ConfigureAwait(false);
+            return default;
+        }
+    }
+
+    /// <summary>Returns a cursor, with which a long loop continues where an earlier run of the job stopped.</summary>
+    /// <param name="name">Identifies the cursor. It must be unique among the cursors of the run.</param>
+    /// <param name="initial">
+    /// The position if no run has advanced the cursor. Positions are serialized with <see cref="RaftQueueClientOptions.Json"/>.
+    /// </param>
+    /// <exception cref="InvalidOperationException">
+    /// The name was used before in this run, or the stored state has another format. The job fails permanently.
+    /// </exception>
+    public JobCursor<T> Cursor<T>(string name, T initial) => GetOrCreateResumable().Cursor(name, initial, type: null);
+
+    /// <summary>Returns a cursor whose position is serialized with source-generated metadata.</summary>
+    /// <inheritdoc cref="Cursor{T}(string, T)"/>
+    public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T> jsonTypeInfo)
+    {
+        ArgumentNullException.ThrowIfNull(jsonTypeInfo);
+        return GetOrCreateResumable().Cursor(name, initial, jsonTypeInfo);
+    }
+
+    /// <summary>
+    /// Enqueues child jobs and waits for them, without holding a worker or using an attempt. The first call unwinds the handler.
+    /// When the children have finished, the handler runs again from its start, and the call returns them in order. If the cluster
+    /// rejects a child, none is enqueued and the attempt fails. Without children, the call returns at once.
+    /// </summary>
+    /// <param name="name">Identifies the wait. It must be unique among the waits of the run.</param>
+    /// <param name="jobs">
+    /// Up to 1,000 payloads or <see cref="NewJob"/> objects. A child goes to its <see cref="NewJob.Queue"/>, the queue that its
+    /// type declares, or this job's queue. That queue must be in this job's shard.
+    /// </param>
+    /// <param name="onFailure">What happens to this job if a child dies or is cancelled.</param>
+    /// <exception cref="JobInterruptedException">The job starts to wait.</exception>
+    /// <exception cref="InvalidOperationException">The name was used before in this run. The job fails permanently.</exception>
+    public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
+        string name,
+        IEnumerable<T> jobs,
+        DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
+    )
+    {
+        ArgumentNullException.ThrowIfNull(jobs);
+        return GetOrCreateResumable()
+            .WaitForJobsAsync(name, jobs.Select(job => Owner!.Client.ToJob(job, options: null)), onFailure);
+    }
+
+    /// <summary>
+    /// Runs a step that enqueues an external job, and returns that job's id. Trigger the event in a later step, and then call
+    /// <see cref="WaitForEventAsync"/>. The event's sender calls <see cref="RaftQueueClient.CompleteAsync"/>.
+    /// </summary>
+    /// <param name="name">The name of the step.</param>
+    /// <param name="timeout">How long after its creation the external job dies unless it is completed, or null for never.</param>
+    /// <param name="options">
+    /// Settings such as a unique key, by which the sender can find the job. <see cref="NewJob.Queue"/> defaults to this job's
+    /// queue, and <see cref="JobSettings.Keep"/> to 14 days.
+    /// </param>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/exception"/>
+    public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null) =>
+        GetOrCreateResumable().CreateExternalAsync(name, timeout, options ?? new NewJob());
+
+    /// <summary>
+    /// Waits for an external job, without holding a worker or using an attempt. The first call unwinds the handler. When the
+    /// external job has finished, the handler runs again from its start, and the call returns that job.
+    /// </summary>
+    /// <param name="name">Identifies the wait. It must be unique among the waits of the run.</param>
+    /// <param name="id">The id from <see cref="CreateExternalAsync"/>. If it is no external job's, the attempt fails.</param>
+    /// <returns>
+    /// The external job with its result. Its state is <see cref="JobState.Succeeded"/>, <see cref="JobState.Dead"/> after an
+    /// error or a timeout, or <see cref="JobState.Cancelled"/>.
+    /// </returns>
+    /// <inheritdoc cref="WaitForJobsAsync" path="/exception"/>
+    public Task<JobDependency> WaitForEventAsync(string name, string id)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        return GetOrCreateResumable().WaitForEventAsync(name, id);
+    }
+
+    /// <summary>
+    /// Replaces the job's resume state, for a handler that uses no steps. The state is sent within about a second, and with a
+    /// failure or a release. JSON <c>null</c> clears it.
+    /// </summary>
+    internal void SetResumeState(JsonText state) => GetOrCreateState().Set(() => state);
+
+    internal UnsentState GetOrCreateState() => LazyInitializer.EnsureInitialized(ref _unsentState, static () => new());
+
+    private ResumableRun GetOrCreateResumable() =>
+        Resumable ?? LazyInitializer.EnsureInitialized(ref _resumable, () => new ResumableRun(this, Owner!));
+}

@@ -1,0 +1,252 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftQueue.Client;
+
+/// <summary>The steps, cursors and waits of one run of a job. It exists only if the handler uses one. Thread-safe.</summary>
+internal sealed partial class ResumableRun
+{
+    private const string StartOver = "Clear the job's resume state to run it from the beginning.";
+
+    /// <summary>The step whose body is running. A step may start another job's handler, as it does in tests.</summary>
+    private static readonly AsyncLocal<(ResumableRun? Run, string Name)> CurrentStep = new();
+
+    private readonly Lock _lock = new();
+    private readonly HashSet<(string Kind, string Name)> _usedNames = [];
+    private readonly HashSet<Task> _runningSteps = [];
+    private readonly JobRun _run;
+    private readonly RunningJob _job;
+    private readonly CancellationToken _handlerToken;
+    private ResumeDocument? _document;
+    private volatile JobOutcome? _outcome;
+
+    public ResumableRun(JobRun run, RunningJob job) => (_run, _job, _handlerToken) = (run, job, job.HandlerToken);
+
+    /// <summary>
+    /// The outcome that a step, cursor or wait has decided, or null. It replaces the handler's own, so that catching the
+    /// exception cannot make an unfinished job succeed.
+    /// </summary>
+    public JobOutcome? Outcome => _outcome;
+
+    private ResumeDocument Document
+    {
+        get
+        {
+            lock (_lock)
+                return _document ??= Load();
+        }
+    }
+
+    public async Task<T> StepAsync<T>(string name, Func<Task<T>> body, JsonTypeInfo<T>? type)
+    {
+        Claim("step", name);
+        string subject = $"The result of step \"{name}\"";
+        type ??= TypeInfoOf<T>(subject);
+        if (ResumeDocument.Find(Document.Steps, name) is { } stored)
+            return Deserialize(stored, type, subject);
+        var running = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            lock (_lock)
+            {
+                ThrowIfEnding();
+                _runningSteps.Add(running.Task);
+            }
+
+            JsonText json = Serialize(await RunBodyAsync(name, body).ConfigureAwait(false), type, subject);
+            T result = Deserialize(json, type, subject);
+            lock (_lock)
+                Change(WithinLimit(Document with { Steps = Document.Steps.Add((name, json)) }, subject));
+            await _job.StoreStateAsync().ConfigureAwait(false);
+            return result;
+        }
+        finally
+        {
+            lock (_lock)
+                _runningSteps.Remove(running.Task);
+            running.SetResult();
+        }
+    }
+
+    public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T>? type)
+    {
+        Claim("cursor", name);
+        type ??= TypeInfoOf<T>(CursorSubject(name));
+        JsonText? stored = ResumeDocument.Find(Document.Cursors, name);
+        return new JobCursor<T>(this, name, stored is { } json ? Deserialize(json, type, CursorSubject(name)) : initial, type);
+    }
+
+    public void SetCursor<T>(string name, T value, JsonTypeInfo<T> type)
+    {
+        JsonText json = Serialize(value, type, CursorSubject(name));
+        lock (_lock)
+        {
+            // Measuring the document would make a tight loop slow, and is only necessary if it grows.
+            bool grows =
+                ResumeDocument.Find(Document.Cursors, name) is not { } previous
+                || Encoding.UTF8.GetByteCount(json.Text) > Encoding.UTF8.GetByteCount(previous.Text);
+            ResumeDocument changed = Document.WithCursor(name, json);
+            Change(grows ? WithinLimit(changed, CursorSubject(name)) : changed);
+        }
+    }
+
+    /// <summary>Unwinds the handler if it must not begin further work.</summary>
+    public void ThrowIfEnding()
+    {
+        if (_run.Stopping.IsCancellationRequested)
+            Decide(JobOutcome.Release(reason: "The worker shut down."));
+        ThrowIfDecided();
+    }
+
+    /// <summary>Fails the job if the caller is in a step, because a later run would skip the step and lose the job.</summary>
+    public void RejectFollowUpInStep()
+    {
+        if (CurrentStep.Value is var (run, name) && run == this)
+            throw Fail($"Step \"{name}\" adds a follow-up job, which would be lost when the job resumes. Add it after the step.");
+    }
+
+    /// <summary>Allows all names to be used again, because middleware calls the handler another time.</summary>
+    public void ForgetNames()
+    {
+        lock (_lock)
+            _usedNames.Clear();
+    }
+
+    /// <summary>Returns the outcome for a handler that has ended. A release first waits for the steps in progress.</summary>
+    public async Task<JobOutcome> FinishAsync(JobOutcome handlerOutcome)
+    {
+        Task[] steps;
+        lock (_lock)
+            steps = _outcome is JobOutcome.Return ? [.. _runningSteps] : [];
+        await Task.WhenAll(steps).ConfigureAwait(false);
+        return _outcome ?? handlerOutcome;
+    }
+
+    private static string CursorSubject(string name) => $"The value of cursor \"{name}\"";
+
+    private async Task<T> RunBodyAsync<T>(string name, Func<Task<T>> body)
+    {
+        CurrentStep.Value = (this, name);
+        try
+        {
+            return await body().ConfigureAwait(false);
+        }
+        catch
+        {
+            // The handler may retry a step that failed.
+            lock (_lock)
+                _usedNames.Remove(("step", name));
+            throw;
+        }
+    }
+
+    private ResumeDocument Load()
+    {
+        ResumeDocument stored = ResumeDocument.Parse(_run.Job.ResumeState)
+            ?? throw Fail($"The job's resume state was not written by steps, cursors or waits. {StartOver}");
+
+        // A copy that a move has created has the state of the original but not its dependencies, so it must wait again.
+        return stored with
+        {
+            Waits = stored.Waits.RemoveAll(wait => (long)wait.First + wait.Count > _run.Job.Dependencies.Count),
+        };
+    }
+
+    private void Claim(string kind, string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        lock (_lock)
+        {
+            if (_usedNames.Add((kind, name)))
+                return;
+
+            // A handler that has caught the interruption may try the same call again.
+            ThrowIfDecided();
+            throw Fail($"The {kind} name \"{name}\" is used twice in one run. In a loop, add the item's id to the name.");
+        }
+    }
+
+    private void Change(ResumeDocument document)
+    {
+        _document = document;
+        _run.GetOrCreateState().Set(document.ToJson);
+    }
+
+    private ResumeDocument WithinLimit(ResumeDocument document, string subject) =>
+        document.CountBytes() is > ResumeDocument.MaxBytes and int bytes
+            ? throw Fail(
+                $"{subject} would increase the job's resume state to {bytes} bytes, but the limit is {ResumeDocument.MaxBytes}. "
+                    + "Store large data elsewhere and keep a reference to it, and use a cursor instead of a step for each item."
+            )
+            : document;
+
+    private JsonTypeInfo<T> TypeInfoOf<T>(string subject)
+    {
+        try
+        {
+            return (JsonTypeInfo<T>)_job.Client.GetPayloadInfo(typeof(T));
+        }
+        catch (Exception exception) when (exception is NotSupportedException or InvalidOperationException)
+        {
+            throw Fail($"{subject} cannot be serialized. {exception.Message}", exception);
+        }
+    }
+
+    private JsonText Serialize<T>(T value, JsonTypeInfo<T> type, string subject)
+    {
+        try
+        {
+            return JsonText.From(value, type);
+        }
+        catch (Exception exception)
+        {
+            throw Fail($"{subject} cannot be serialized. Use plain data, such as an id. {exception.Message}", exception);
+        }
+    }
+
+    private T Deserialize<T>(JsonText json, JsonTypeInfo<T> type, string subject)
+    {
+        try
+        {
+            return json.To(type)!;
+        }
+        catch (Exception exception) when (exception is JsonException or NotSupportedException or InvalidOperationException)
+        {
+            throw Fail(
+                $"{subject} cannot be read as {typeof(T)}. If its type has changed, rename it. {exception.Message}",
+                exception
+            );
+        }
+    }
+
+    private void Decide(JobOutcome outcome)
+    {
+        lock (_lock)
+            _outcome ??= outcome;
+    }
+
+    private void ThrowIfDecided()
+    {
+        if (_outcome is JobOutcome.Return release)
+            throw new JobInterruptedException($"The job will resume later. {release.Reason}");
+        if (_outcome is JobOutcome.Failure failure)
+            throw new InvalidOperationException(failure.Error);
+        if (_run.State?.Rejection is { } rejection)
+            throw rejection;
+        _handlerToken.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>Fails the job permanently, because every retry would repeat the work and then fail in the same way.</summary>
+    private InvalidOperationException Fail(string error, Exception? cause = null)
+    {
+        var exception = new InvalidOperationException(error, cause);
+        lock (_lock)
+        {
+            if (_outcome is not JobOutcome.Failure)
+                _outcome = new JobOutcome.Failure(error, Delay: null, Final: true) { Exception = exception };
+        }
+
+        return exception;
+    }
+}

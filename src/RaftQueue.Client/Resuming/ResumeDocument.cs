@@ -1,0 +1,114 @@
+using System.Buffers;
+using System.Collections.Immutable;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+
+namespace RaftQueue.Client;
+
+/// <summary>
+/// The resume state of a job that uses steps, cursors or waits. The clients of all languages, the command line and the dashboard
+/// share its format: <c>{"steps":{NAME:result},"cursors":{NAME:value},"waits":{NAME:{"first":0,"count":8}}}</c>.
+/// </summary>
+internal sealed record ResumeDocument
+{
+    public const int MaxBytes = 64 * 1024;
+
+    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    /// <summary>The results of the steps, in the order in which they finished.</summary>
+    public ImmutableList<(string Name, JsonText Value)> Steps { get; init; } = [];
+
+    public ImmutableList<(string Name, JsonText Value)> Cursors { get; init; } = [];
+
+    /// <summary>The range of each wait in <see cref="Job.Dependencies"/>.</summary>
+    public ImmutableList<(string Name, int First, int Count)> Waits { get; init; } = [];
+
+    /// <summary>Returns the document of a stored state, or null if the state has another format.</summary>
+    public static ResumeDocument? Parse(JsonText? state)
+    {
+        if (state is not { IsNull: false } stored)
+            return new ResumeDocument();
+        using var json = JsonDocument.Parse(stored.Text, new JsonDocumentOptions { MaxDepth = ClientJson.MaxDepth });
+        if (json.RootElement.ValueKind != JsonValueKind.Object)
+            return null;
+        var document = new ResumeDocument();
+        foreach (JsonProperty member in json.RootElement.EnumerateObject())
+        {
+            if (member.Value.ValueKind != JsonValueKind.Object)
+                return null;
+            JsonProperty[] entries = [.. member.Value.EnumerateObject()];
+            if (member.Name == "steps")
+                document = document with { Steps = [.. entries.Select(ToValue)] };
+            else if (member.Name == "cursors")
+                document = document with { Cursors = [.. entries.Select(ToValue)] };
+            else if (member.Name == "waits" && entries.Select(ToWait).All(wait => wait is { First: >= 0, Count: >= 0 }))
+                document = document with { Waits = [.. entries.Select(ToWait)] };
+            else
+                return null;
+        }
+
+        return document;
+    }
+
+    public static JsonText? Find(ImmutableList<(string Name, JsonText Value)> values, string name) =>
+        values.Find(entry => entry.Name == name) is { Name: not null } found ? found.Value : (JsonText?)null;
+
+    public ResumeDocument WithCursor(string name, JsonText value) =>
+        this with
+        {
+            Cursors = Cursors.FindIndex(cursor => cursor.Name == name) is >= 0 and int index
+                ? Cursors.SetItem(index, (name, value))
+                : Cursors.Add((name, value)),
+        };
+
+    public JsonText ToJson() => new(Serialize().WrittenSpan);
+
+    public int CountBytes() => Serialize().WrittenCount;
+
+    private static (string Name, JsonText Value) ToValue(JsonProperty entry) =>
+        (entry.Name, new JsonText(entry.Value.GetRawText()));
+
+    private static (string Name, int First, int Count) ToWait(JsonProperty entry)
+    {
+        return (entry.Name, Number("first"), Number("count"));
+
+        int Number(string name) =>
+            entry.Value.ValueKind == JsonValueKind.Object
+            && entry.Value.TryGetProperty(name, out JsonElement value)
+            && value.ValueKind == JsonValueKind.Number
+            && value.TryGetInt32(out int number)
+                ? number
+                : -1;
+    }
+
+    private static void Write(Utf8JsonWriter json, string member, ImmutableList<(string Name, JsonText Value)> values)
+    {
+        if (values.IsEmpty)
+            return;
+        json.WriteStartObject(member);
+        foreach ((string name, JsonText value) in values)
+        {
+            json.WritePropertyName(name);
+            json.WriteRawValue(value.Text, skipInputValidation: true);
+        }
+
+        json.WriteEndObject();
+    }
+
+    private ArrayBufferWriter<byte> Serialize()
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(buffer, WriterOptions);
+        json.WriteStartObject();
+        Write(json, "steps", Steps);
+        Write(json, "cursors", Cursors);
+        Write(
+            json,
+            "waits",
+            Waits.ConvertAll(wait => (wait.Name, new JsonText($$"""{"first":{{wait.First}},"count":{{wait.Count}}}""")))
+        );
+        json.WriteEndObject();
+        json.Flush();
+        return buffer;
+    }
+}

@@ -1,0 +1,76 @@
+namespace RaftQueue.Client;
+
+internal sealed partial class RunningJob
+{
+    /// <summary>
+    /// Stores the run's resume state with an extension of its own. Like the keeper's extensions, it is repeated for as long as
+    /// the lease is kept, because an outage must not fail an attempt.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The handler was cancelled, or the lease is lost.</exception>
+    /// <exception cref="RaftQueueException">The cluster rejected the state.</exception>
+    public async Task StoreStateAsync()
+    {
+        CancellationToken cancellationToken = HandlerToken;
+        UnsentState state = Run.GetOrCreateState();
+        while (WithState(new Extend(Run.Token, _duration)) is { ResumeSequence: not null } extend)
+        {
+            if (_isHandled)
+                throw new InvalidOperationException("The handler has returned without awaiting a step.");
+            try
+            {
+                LeaseResult result = await _client.ExtendAsync(extend, cancellationToken).ConfigureAwait(false);
+                if (OnStateSent(extend, result))
+                    return;
+            }
+            catch (RaftQueueException exception)
+            {
+                RejectStateIfCause(extend, exception);
+                _options.OnError?.Invoke(exception);
+            }
+
+            if (state.Rejection is null)
+                await Task.Delay(Worker.ErrorDelay, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (state.Rejection is { } rejection)
+            throw rejection;
+    }
+
+    /// <summary>Returns whether the handler may continue.</summary>
+    private bool OnStateSent(Extend extend, LeaseResult result)
+    {
+        if (result is { Status: LeaseStatus.LeaseLost, MayFinish: false })
+        {
+            ContinueIf(isKept: false);
+            throw new OperationCanceledException("The job's lease is lost.");
+        }
+
+        RecordStateResult(extend, result);
+        lock (_lock)
+            CancelIfRequested(result);
+
+        // A job that may only finish cannot store a state, but no other worker runs it either.
+        return result.Status == LeaseStatus.Ok || result.MayFinish;
+    }
+
+    private Extend WithState(Extend extend) =>
+        Run.State?.Next() is var (state, sequence) ? extend with { ResumeState = state, ResumeSequence = sequence } : extend;
+
+    private void RecordStateResult(Extend extend, LeaseResult result)
+    {
+        if (extend.ResumeSequence is not { } sequence)
+            return;
+        if (result.Status == LeaseStatus.Ok)
+            Run.State!.Confirm(sequence);
+
+        // If the extension also had progress, that may be the cause, and the next extension has none.
+        if (result.Status == LeaseStatus.Invalid && extend.Progress is null)
+            Run.State!.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));
+    }
+
+    private void RejectStateIfCause(Extend extend, RaftQueueException error)
+    {
+        if (extend.ResumeSequence is not null && error is { ShouldSplitIdempotentItems: true, IsAccessDenied: false })
+            Run.State!.Reject(error);
+    }
+}

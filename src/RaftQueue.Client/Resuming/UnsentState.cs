@@ -1,0 +1,50 @@
+namespace RaftQueue.Client;
+
+/// <summary>A run's newest resume state, until the cluster has confirmed it. Thread-safe.</summary>
+internal sealed class UnsentState
+{
+    private readonly Lock _lock = new();
+    private Func<JsonText>? _serialize;
+    private long _sequence;
+    private long _confirmed;
+    private volatile RaftQueueException? _rejection;
+
+    /// <summary>
+    /// The error with which the cluster rejected a state, for example before its upgrade. No state is sent afterwards, because it
+    /// would also make the cluster reject the extensions and the outcome that carry it.
+    /// </summary>
+    public RaftQueueException? Rejection => _rejection;
+
+    public bool IsPending
+    {
+        get
+        {
+            lock (_lock)
+                return _sequence > _confirmed && _rejection is null;
+        }
+    }
+
+    /// <summary>Records a change. The state is serialized only when it is sent, which is less often than it may change.</summary>
+    public void Set(Func<JsonText> serialize)
+    {
+        lock (_lock)
+            (_serialize, _sequence) = (serialize, _sequence + 1);
+    }
+
+    /// <summary>Returns the state to send with its sequence number, or null if there is none.</summary>
+    public (JsonText State, long Sequence)? Next()
+    {
+        // Serializing under the lock ensures that a higher number never has an older state.
+        lock (_lock)
+            return IsPending ? (_serialize!(), _sequence) : null;
+    }
+
+    public void Confirm(long sequence)
+    {
+        lock (_lock)
+            _confirmed = Math.Max(_confirmed, sequence);
+    }
+
+    public void Reject(RaftQueueException reason) =>
+        _rejection = new RaftQueueException(reason.Code, $"The job's resume state was rejected: {reason.Message}", reason);
+}

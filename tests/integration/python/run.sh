@@ -32,7 +32,7 @@ succeeds() { # succeeds NAME PATTERN: waits for the command, whose output must m
 
 # Debian's mypy still treats typed keyword arguments (PEP 692) as experimental.
 [ $# -gt 0 ] || start mypy /usr/bin/mypy --config-file clients/python/pyproject.toml --cache-dir /dev/null \
-  --enable-incomplete-feature Unpack clients/python/src samples/python "$suite/typed_usage.py"
+  --enable-incomplete-feature Unpack clients/python/src samples/python samples/import/python "$suite/typed_usage.py"
 
 publish "$scratch/bin"
 export PATH="$scratch/bin:$PATH"

@@ -40,9 +40,10 @@ class EnqueueTests(Case):
             ),
             NewJob(b"\x00\xff", content_type="image/png", delay=timedelta(days=1), depends_on=["#first"]),
             NewJob(state="dead", error="elsewhere"),
+            NewJob(external=True, expire_after=timedelta(days=1)),
         ]
         ids = [job.id for job in await self.connect(proxy.url).enqueue_many(self.queue, jobs)]
-        full, binary, dead = [await self.client.get_job(job_id) for job_id in ids]
+        full, binary, dead, external = [await self.client.get_job(job_id) for job_id in ids]
 
         sent = proxy.requests[0].body["jobs"]
         fields = api("GET", "../openapi/v1.json")["components"]["schemas"]["JobSpec"]["properties"]
@@ -56,6 +57,7 @@ class EnqueueTests(Case):
         self.assertEqual(datetime(2100, 1, 1, tzinfo=UTC), full.run_at)
         self.assertEqual((b"\x00\xff", "image/png", full.id), (binary.payload, binary.content_type, binary.dependencies[0].id))
         self.assertEqual(("dead", "elsewhere"), (dead.state, dead.error))
+        self.assertEqual((True, timedelta(days=1)), (external.external, external.expires_at - external.run_at))
 
     async def test_invalid_arguments_are_rejected_before_anything_is_sent(self):
         for error, options in [

@@ -33,7 +33,7 @@ class ExampleTests(Case):
         handlers = [code for code in others if "@worker." in code]
         worker = await self.run_program(worker_code.replace("worker.run()", "\n".join([*handlers, "worker.run()"])))
         output = await self.exits(await self.run_program("\n".join(code for code in others if code not in handlers)))
-        for expected in (b"Sent to ada@example.org", b"The job's progress is None", b"small-cat.png"):
+        for expected in (b"Sent to ada@example.org", b"The job's progress is None", b"small-cat.png", b"is succeeded"):
             self.assertIn(expected, output)
         runs = (await self.client.get_schedule("first-monday")).next_runs
         self.assertEqual({(0, True)}, {(time.weekday(), time.day <= 7) for time in runs})
@@ -45,5 +45,11 @@ class ExampleTests(Case):
         self.assertEqual(11, len((await self.client.get_job_log(export.id)).lines))
         bounce = await self.client.enqueue("mail", {"to": "ada@example.org"}, type="bounce")
         self.assertEqual("recorded", await self.result(bounce.id))
+        statement = await self.client.enqueue("mail", {"to": "alan@example.org", "pages": 3}, type="statement")
+        campaign = await self.client.enqueue("mail", ["ada@example.org"], type="campaign")
+        self.assertEqual("Sent invoice-7 to alan@example.org", await self.result(statement.id))
+        [approval] = await until(lambda: api("GET", f"jobs?queue=approvals&uniqueKey={campaign.id}")["jobs"])
+        await self.client.complete_job(approval["id"])
+        self.assertEqual(["Sent to ada@example.org"], await self.result(campaign.id))
         worker.terminate()
         await self.exits(worker)

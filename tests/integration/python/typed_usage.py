@@ -10,3 +10,13 @@ async def use(client: raftqueue.Client, async_client: raftqueue.AsyncClient) -> 
     client.enqueue("mail", dealy=1)  # type: ignore[call-arg]
     await async_client.enqueue("mail", run_at="tomorrow")  # type: ignore[arg-type]
     return client.enqueue("mail", {"to": "ada"}, delay=timedelta(minutes=1), unique="ada").id
+
+
+async def resume(job: raftqueue.RunningJob) -> int:
+    async def double(number: int) -> int:
+        return 2 * number
+
+    job.step("length", len)  # type: ignore[call-arg]
+    job.cursor("line", 0).advance("one")  # type: ignore[arg-type]
+    job.wait_for_jobs("parts", [], on_failure="ignore")  # type: ignore[arg-type]
+    return job.step("length", len, "text") + await job.step_async("double", double, 1) + await job.step_async("one", lambda: 1)

@@ -5,8 +5,10 @@ from ._errors import (
     AccessDeniedError,
     JobCancelledError,
     JobDeadError,
+    JobSuspended,
     NotFoundError,
     OutcomeUnknownError,
+    PermanentError,
     QueueFullError,
     QuotaExceededError,
     RaftQueueError,
@@ -16,7 +18,8 @@ from ._errors import (
 )
 from ._models import Dependency, EnqueuedJob, Job, JobLog, LogLine, Schedule
 from ._options import Backoff, Duration, JobOptions, NewJob, Unique
-from ._running_job import PermanentError, Reschedule, RetryError, RunningJob
+from ._resuming.cursor import Cursor
+from ._running_job import Reschedule, RetryError, RunningJob
 from ._sync_client import Client
 from ._worker import Worker
 
@@ -25,6 +28,7 @@ __all__ = [
     "AsyncClient",
     "Backoff",
     "Client",
+    "Cursor",
     "Dependency",
     "Duration",
     "EnqueuedJob",
@@ -33,6 +37,7 @@ __all__ = [
     "JobDeadError",
     "JobLog",
     "JobOptions",
+    "JobSuspended",
     "LogLine",
     "NewJob",
     "NotFoundError",

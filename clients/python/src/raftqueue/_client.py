@@ -6,7 +6,7 @@ import os
 import time
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal, Unpack
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 from ._batcher import Batcher
 from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, RaftQueueError, ResultTimeoutError
@@ -127,6 +127,28 @@ class AsyncClient:
         """Returns a job. Raises `NotFoundError` if it does not exist or is no longer retained."""
         return Job(**job_fields(await self._request("GET", path_of("jobs", job_id))))
 
+    async def find_job(self, queue: str, unique_key: str) -> Job | None:
+        """Returns the newest job of a queue that has this unique key, whatever its state, or None."""
+        query = {"queue": queue, "uniqueKey": unique_key, "order": "newest", "limit": 1}
+        page = await self._request("GET", f"/v1/jobs?{urlencode(query)}")
+        while not page["jobs"] and "next" in page:
+            page = await self._request("GET", f"/v1/jobs?{urlencode(query | {'cursor': page['next']})}")
+        return Job(**job_fields(page["jobs"][0])) if page["jobs"] else None
+
+    async def complete_job(self, job_id: str, result: Any = None, *, error: str | None = None) -> Job:
+        """Ends the wait of an external job. It succeeds with the JSON value `result`, or is dead if `error` is given.
+
+        Repeating the call is safe. It fails with the code `wrong_state` if the job is not external or has ended differently.
+        """
+        if result is not None and error is not None:
+            raise TypeError("Pass either result or error.")
+        body = encode(without_none({"result": result, "error": error}))
+        return Job(**job_fields(await self._request("POST", path_of("jobs", job_id) + "/complete", body)))
+
+    async def clear_resume_state(self, job_id: str) -> Job:
+        """Makes the next run of a job start from the beginning. Fails with the code `wrong_state` if the job is running."""
+        return Job(**job_fields(await self._request("PATCH", path_of("jobs", job_id), encode({"resumeState": None}))))
+
     async def get_job_log(self, job_id: str) -> JobLog:
         """Returns what the job's attempts have logged."""
         return parse_log(await self._request("GET", path_of("jobs", job_id) + "/logs"))
@@ -216,7 +238,8 @@ class AsyncClient:
                 raise
 
     async def _request(self, method: str, path: str, body: bytes | None = None) -> Json:
-        return await self._session().transport.request(method, path, body, key=new_key() if method == "POST" else None)
+        key = new_key() if method in ("POST", "PATCH") else None
+        return await self._session().transport.request(method, path, body, key=key)
 
     def _session(self) -> Session:
         # Connections cannot move between event loops, but a module-level client may see several: one per asyncio.run(),

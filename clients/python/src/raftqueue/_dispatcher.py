@@ -55,6 +55,10 @@ class Dispatcher:
         self._pull_ahead_from = 0.0
 
     @property
+    def is_stopping(self) -> bool:
+        return not self._state.is_leasing
+
+    @property
     def may_pull_ahead(self) -> bool:
         """False shortly after a release with a delay, because the worker would pull that job ahead again at once."""
         return time.monotonic() >= self._pull_ahead_from

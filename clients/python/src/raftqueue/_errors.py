@@ -74,6 +74,17 @@ class ResultTimeoutError(RaftQueueError, TimeoutError):
     """The awaited job did not finish in time. The job itself is not affected."""
 
 
+class PermanentError(Exception):
+    """Raise this in a handler to make the job dead without further attempts."""
+
+
+class JobSuspended(BaseException):
+    """Unwinds a handler whose job continues in a later run, because it waits or because the worker is stopping.
+
+    Let it propagate. The job is released without using an attempt even if the handler catches it.
+    """
+
+
 def is_rejection(error: RaftQueueError) -> bool:
     """Returns whether a node refused the request for a reason that does not pass with time."""
     return 400 <= error.status < 500 and error.status != 429 and error.code != "invalid_response"

@@ -10,13 +10,15 @@ from datetime import datetime
 from typing import Any, Protocol
 
 from ._client import read_pages
+from ._errors import JobSuspended, PermanentError
 from ._invocation import Ending, Invocation, Invoker
 from ._leases import Lease, LeaseApi
 from ._logs import logger, valid_text
 from ._models import Json, parse_dependency
 from ._options import encode
 from ._outbox import is_postponed
-from ._running_job import PermanentError, Reschedule, RetryError, RunningJob
+from ._resuming.resumption import Resumption
+from ._running_job import Reschedule, RetryError, RunningJob
 
 Handler = Callable[[RunningJob], Any]
 
@@ -32,6 +34,9 @@ _MIN_POSTPONEMENT_SECONDS = 0.05
 class RunObserver(Protocol):
     aborting: asyncio.Event
     """Set when the grace period of a stopping worker is over."""
+
+    @property
+    def is_stopping(self) -> bool: ...
 
     def on_handler_ended(self, seconds: float | None) -> None:
         """The run no longer needs its slot. `seconds` is the handler's duration, or None if it was not called."""
@@ -64,12 +69,25 @@ class JobRun:
         self._started = False
         self._aborted = False
 
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        return self._invoker.loop
+
+    @property
+    def is_stopping(self) -> bool:
+        return self._observer.is_stopping
+
+    @property
+    def is_cancelled(self) -> bool:
+        return self.job.cancelled
+
     def start(self, handler: Handler, context: contextvars.Context) -> None:
         def call_handler(loaded: Ending = (None, None)) -> None:
             if loaded[1] is not None or self.job.cancelled:
                 self._end((None, loaded[1] or asyncio.CancelledError()))
             else:
                 self._started = True
+                self.job._run = self
                 self._call = Invocation(self._invoker, handler, self.job, context, self._end)
 
         self._keeper = self._invoker.loop.call_later(self._lease.seconds_until_maintenance, self._start_keeper)
@@ -94,6 +112,16 @@ class JobRun:
         if self._reporter:
             self._reporter.cancel()
 
+    async def store_state(self) -> bool:
+        if not await self._lease.store_state():
+            self._lose()
+        elif self.job.cancel_requested and not self.job.cancelled:
+            self._cancel_handler()
+        return not self.lost
+
+    async def enqueue(self, queue: str, job: bytes) -> str:
+        return await self._lease.enqueue(queue, job)
+
     def _cancel_handler(self) -> None:
         self.job._cancelled = True
         if self._call:
@@ -104,6 +132,11 @@ class JobRun:
         job.dependencies = [parse_dependency(item) for item in pages]
 
     def _end(self, ending: Ending) -> None:
+        self.job._run = None
+        if resumption := self.job._resumption:
+            if not self._aborted and resumption.defer(lambda: self._end(ending)):
+                return
+            resumption.close()
         call, keeper, self._call, self._keeper = self._call, self._keeper, None, None
         if call is None or keeper is None:  # An aborted handler ends twice: by itself, and when its time to clean up is over.
             return
@@ -132,16 +165,36 @@ class JobRun:
             return
         if self._lease.has_unsent_progress:
             await self._lease.extend(final=True)
-        if error is None:
+        if (resumption := self.job._resumption) and (resumption.failure or resumption.is_suspended):
+            error = await self._suspend(resumption, error)
+        elif error is None:
             error = await self._succeed(value)
         if error is not None:
             await self._fail(error)
 
     async def _release(self, fields: Json) -> None:
         """Returns the job to its queue without using an attempt."""
+        await self._prepare_release()
+        self._check(await self._lease.finish_with_state("release", fields | ({"started": True} if self._started else {})))
+
+    async def _prepare_release(self) -> None:
         if self.job._logs or self._lease.has_unsent_progress:  # A release cannot carry either.
             await self._lease.extend(final=True)
-        self._check(await self._lease.finish("release", fields | ({"started": True} if self._started else {})))
+
+    async def _suspend(self, resumption: Resumption, error: BaseException | None) -> BaseException | None:
+        """Ends the run as a step, a cursor or a wait has decided. Returns the error that fails the attempt, if any."""
+        if isinstance(error, BaseExceptionGroup):
+            error = error.split(lambda each: isinstance(each, JobSuspended) or each is resumption.failure)[1]
+        if isinstance(error, Exception) and error is not resumption.failure:
+            logger.warning("The handler of job %s raised an exception while its run was ending.", self.job.id, exc_info=error)
+        wait = resumption.waiting_release()
+        if resumption.failure:
+            return resumption.failure
+        if wait is None:
+            await self._release({"reason": STOPPED_REASON})
+            return None
+        await self._prepare_release()
+        return await self._finish("release", wait | {"started": True}, "The job's wait was rejected")
 
     def _start_keeper(self) -> None:
         self._keeper = self._invoker.loop.create_task(self._keep_lease())
@@ -151,6 +204,11 @@ class JobRun:
             if self.job.cancel_requested and not self.job.cancelled:
                 self._cancel_handler()
             await asyncio.sleep(self._lease.seconds_until_maintenance)
+        self._lose()
+
+    def _lose(self) -> None:
+        if self.lost:
+            return
         logger.warning("The lease of job %s is lost, so its handler is cancelled. The job may run again elsewhere.", self.job.id)
         self.lost = True
         self._cancel_handler()
@@ -169,6 +227,10 @@ class JobRun:
             return ValueError(f"The handler's result is not valid JSON: {error}")
         if self.job._follow_ups:
             fields["then"] = self.job._follow_ups
+        return await self._finish(verb, fields, "The handler's result or follow-up jobs were rejected")
+
+    async def _finish(self, verb: str, fields: Json, rejection: str) -> BaseException | None:
+        """Sends an outcome that may have follow-up jobs. Returns the error that fails the attempt, if any."""
         result = await self._lease.finish(verb, fields)
         if is_postponed(result):
             result = await self._repeat_postponed(verb, fields, result)
@@ -177,7 +239,7 @@ class JobRun:
                 return asyncio.CancelledError()
             await self._release({"reason": "The worker stopped while the job's follow-up jobs waited for a quota."})
         elif result["status"] == "invalid":
-            return ValueError(f"The handler's result or follow-up jobs were rejected: {result.get('detail')}")
+            return ValueError(f"{rejection}: {result.get('detail')}")
         else:
             self._check(result)
         return None
@@ -215,7 +277,7 @@ class JobRun:
             message = "Job %s in queue %s %s (attempt %d of %d)."
             arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", job.attempt, job.max_attempts
             logger.log(logging.ERROR if dead else logging.WARNING, message, *arguments, exc_info=error)
-        result = await self._lease.finish("nack", fields)
+        result = await self._lease.finish_with_state("nack", fields)
         if result["status"] == "invalid":
             result = await self._lease.finish("nack", {"error": f"{result.get('detail')}\n{fields['error']}"})
         self._check(result)

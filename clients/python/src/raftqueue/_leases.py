@@ -6,13 +6,13 @@ import time
 from datetime import datetime
 
 from ._batcher import Batcher
-from ._errors import OutcomeUnknownError, RaftQueueError, is_rejection
+from ._errors import OutcomeUnknownError, PermanentError, RaftQueueError, is_rejection
 from ._logs import logger
 from ._models import Json
 from ._options import encode, encode_list
 from ._outbox import Outbox, is_definite
 from ._running_job import RunningJob
-from ._transport import Transport, backoff_seconds
+from ._transport import Transport, backoff_seconds, new_key, path_of
 
 _PROGRESS_INTERVAL_SECONDS = 1.0
 _WARNING_INTERVAL_SECONDS = 30.0
@@ -60,6 +60,10 @@ class LeaseApi:
 class Lease:
     """The lease of one job. Calls continue after it expires, because they succeed unless the job was leased again."""
 
+    _stored_sequence = 0
+    _is_state_rejected = False
+    _may_only_finish = False
+
     def __init__(self, api: LeaseApi, job: RunningJob, received_at: float) -> None:
         lease = job.raw["lease"]
         self.denied: RaftQueueError | None = None
@@ -82,13 +86,20 @@ class Lease:
         return self._job._progress is not self._sent_progress
 
     @property
+    def _unsent_state(self) -> Json:
+        resumption = self._job._resumption
+        if resumption is None or self._is_state_rejected or resumption.state.sequence <= self._stored_sequence:
+            return {}
+        return resumption.state.fields
+
+    @property
     def _is_abandoned(self) -> bool:
         """Whether the lease has expired and no node has responded for a further lease duration."""
         return time.monotonic() >= max(self._expires_at, self._api.transport.last_response_at) + self._duration_seconds
 
     async def maintain(self) -> bool:
         """Extends the lease if that is due or there is something to report. Returns False if the lease is lost."""
-        if time.monotonic() < self._extend_at and not self.has_unsent_progress and not self._job._logs:
+        if time.monotonic() < self._extend_at and not (self.has_unsent_progress or self._job._logs or self._unsent_state):
             return True
         held = await self.extend()
         self._schedule_extension(time.monotonic())
@@ -102,8 +113,33 @@ class Lease:
                 return
             self._schedule_extension(time.monotonic())
 
+    async def store_state(self) -> bool:
+        """Returns when the cluster has stored or rejected the current resume state, or False if the lease is lost."""
+        sequence, failures = self._unsent_state.get("resumeSequence", 0), 0
+        while self._stored_sequence < sequence and not self._is_state_rejected:
+            if failures:
+                await asyncio.sleep(backoff_seconds(failures))
+            # Log lines are confirmed one batch at a time, so they are left to `maintain`, which may run concurrently.
+            if not await self.extend(with_logs=False) or self._may_only_finish:
+                return False
+            failures += 1
+        return True
+
+    async def enqueue(self, queue: str, job: bytes) -> str:
+        """Enqueues a job for the handler, and retries during an outage until the lease is abandoned."""
+        path, key, failures = path_of("queues", queue) + "/jobs", new_key(), 0
+        while True:
+            try:
+                return str((await self._api.transport.request("POST", path, job, key=key))["id"])
+            except RaftQueueError as error:
+                if is_rejection(error) or error.status in (429, 501) or self._is_abandoned:
+                    raise
+                self._api.warn(error)
+            failures += 1
+            await asyncio.sleep(backoff_seconds(failures))
+
     async def extend(self, *, final: bool = False, with_logs: bool = True) -> bool:
-        """Extends the lease, and sends the job's progress and log lines. Returns False if the lease is lost."""
+        """Extends the lease, and sends the job's progress, log lines and resume state. Returns False if the lease is lost."""
         job, progress, sent_at = self._job, self._job._progress, time.monotonic()
         item = {"token": self._token, "leaseMs": round(self._duration_seconds * 1000)}
         report = dict(progress) if self.has_unsent_progress else {}
@@ -111,11 +147,7 @@ class Lease:
             report["logs"] = logs
         try:
             async with asyncio.timeout(max(1.5 * URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3)):
-                result = await self._send("extend", item | report)
-                if result["status"] == "invalid" and "progress" in report:
-                    logger.warning("The progress of job %s was rejected: %s", job.id, result.get("detail"))
-                    del report["progress"]
-                    result = await self._send("extend", item | report)
+                result = await self._send_extension(item | report | self._unsent_state)
         except (RaftQueueError, TimeoutError) as error:
             self._api.warn(error)
             if not (isinstance(error, RaftQueueError) and error.code in ("unauthorized", "forbidden")):
@@ -131,7 +163,17 @@ class Lease:
             self._sent_progress = progress
             self._expires_at = sent_at + result["remainingMs"] / 1000
         # A job that died because its last lease expired runs nowhere else, and an ack still counts.
-        return result["status"] != "lease_lost" or result.get("mayFinish") is True
+        self._may_only_finish = result.get("mayFinish") is True
+        return result["status"] != "lease_lost" or self._may_only_finish
+
+    async def finish_with_state(self, verb: str, fields: Json) -> Json:
+        """Sends a nack or a release with the resume state, or without it if the cluster rejects that."""
+        if state := self._unsent_state:
+            result = await self.finish(verb, fields | state)
+            if result["status"] != "invalid":
+                return result
+            logger.warning("The latest resume state of job %s was not stored: %s", self._job.id, result.get("detail"))
+        return await self.finish(verb, fields)
 
     async def finish(self, verb: str, fields: Json, *, may_travel: bool = True) -> Json:
         """Ends the lease, and returns the last result. Giving up wastes finished work, so it is retried until it is abandoned.
@@ -149,7 +191,7 @@ class Lease:
                 result = await self._send(verb, item)
             except RaftQueueError as error:
                 if error.code in ("unauthorized", "forbidden"):
-                    is_follow_up = error.code == "forbidden" and "then" in item
+                    is_follow_up = error.code == "forbidden" and ("then" in item or "dependsOn" in item)
                     return {"status": "invalid" if is_follow_up else error.code, "detail": str(error)}
                 self._api.warn(error)
                 result = {"status": "unknown", "detail": str(error)}
@@ -158,11 +200,30 @@ class Lease:
             failures += 1
             await asyncio.sleep(backoff_seconds(failures))
 
+    async def _send_extension(self, item: Json) -> Json:
+        """Repeats a rejected extension without the resume state or the progress, so that neither can cost the lease."""
+        result = await self._send("extend", item)
+        if result["status"] == "ok" and "resumeSequence" in item:
+            self._stored_sequence = max(self._stored_sequence, item["resumeSequence"])
+        if result["status"] != "invalid":
+            return result
+        if "progress" in item:
+            logger.warning("The progress of job %s was rejected: %s", self._job.id, result.get("detail"))
+            return await self._send_extension({name: value for name, value in item.items() if name != "progress"})
+        if "resumeState" in item and (resumption := self._job._resumption):
+            self._is_state_rejected = True
+            error_type = RuntimeError if result.get("code") == "upgrade_required" else PermanentError
+            resumption.failure = resumption.failure or error_type(f"The resume state was rejected: {result.get('detail')}")
+            return await self._send("extend", {name: value for name, value in item.items() if not name.startswith("resume")})
+        return result
+
     async def _send(self, verb: str, item: Json) -> Json:
         """Sends an item, and turns a request that was rejected for its content into the result `invalid`."""
         try:
             return await self._api.send(verb, item)
         except RaftQueueError as error:
+            if error.code == "upgrade_required":
+                return {"status": "invalid", "code": error.code, "detail": str(error)}
             if not is_rejection(error) or error.status not in (400, 413):
                 raise
             if error.status == 413 or any(pointer.endswith(("/logs", "/reason", "/started")) for pointer in error.pointers):

@@ -27,6 +27,10 @@ class Dependency:
     result: Any
     result_omitted: bool
 
+    @property
+    def succeeded(self) -> bool:
+        return self.state == "succeeded"
+
 
 @dataclass(kw_only=True)
 class Job:
@@ -37,6 +41,9 @@ class Job:
         payload: The decoded JSON value, or `bytes` for a binary payload.
         attempt: The number of the current or last attempt, which is 0 before the first.
         runs: How often the job has been rescheduled.
+        external: Whether the job waits for `complete_job` instead of a worker.
+        expires_at: When a waiting external job times out.
+        resume_state: The JSON value that the job's earlier runs stored, such as their finished steps.
         raw: The job as the HTTP API returned it, including the fields that have no attribute.
     """
 
@@ -65,6 +72,9 @@ class Job:
     parent: str | None
     dependencies: list[Dependency]
     cancel_requested: bool
+    external: bool
+    expires_at: datetime | None
+    resume_state: Any
     raw: Json = field(repr=False)
 
 
@@ -128,6 +138,9 @@ def job_fields(data: Json) -> dict[str, Any]:
         "headers": data.get("headers", {}),
         "dependencies": [parse_dependency(item) for item in data.get("dependencies", ())],
         "cancel_requested": data.get("cancelRequested", False),
+        "external": data.get("external", False),
+        "expires_at": datetime.fromisoformat(data["expiresAt"]) if "expiresAt" in data else None,
+        "resume_state": data.get("resumeState"),
         "raw": data,
     }
 

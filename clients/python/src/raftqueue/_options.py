@@ -70,11 +70,13 @@ class JobOptions(TypedDict, total=False):
     keep_dead: Duration | None
     """How long the job is retained after it died."""
     depends_on: Sequence[str] | None
-    """The ids of jobs that must succeed first. In `enqueue_many`, `#name` refers to an earlier job with that `ref`."""
+    """The ids of jobs that must succeed first. `#name` refers to an earlier job with that `ref`."""
     on_dependency_failure: Literal["die", "run"] | None
     """What happens if a dependency dies or is cancelled."""
     ref: str | None
-    """The name by which later jobs of the same `enqueue_many` call refer to this job."""
+    """The name by which later jobs of the same `enqueue_many` or `wait_for_jobs` call, or later `then` jobs, refer to it."""
+    external: bool | None
+    """The job is never leased. It waits for `complete_job`, for at most `expire_after`."""
     tags: Sequence[str] | None
     """Labels by which jobs can be filtered."""
     headers: Mapping[str, str] | None
@@ -90,7 +92,7 @@ class JobOptions(TypedDict, total=False):
 
 
 class NewJob:
-    """A job for `enqueue_many`. It takes the same payload and options as `enqueue`, and serializes them immediately."""
+    """A job for `enqueue_many` or `wait_for_jobs`. It takes the payload and options of `enqueue`, and serializes them now."""
 
     def __init__(self, payload: Any = None, **options: Unpack[JobOptions]) -> None:
         self._encoded = encode(job_json(payload, options))
@@ -177,6 +179,7 @@ _FIELDS: dict[str, tuple[str, Callable[[Any], object] | None]] = {
     "depends_on": ("dependsOn", _strings),
     "on_dependency_failure": ("onDependencyFailure", None),
     "ref": ("ref", None),
+    "external": ("external", None),
     "tags": ("tags", _strings),
     "headers": ("headers", dict),
     "source": ("source", None),

@@ -2,16 +2,24 @@
 
 import asyncio
 import json
-from datetime import datetime
-from typing import Any, Literal, Unpack
+import threading
+from collections.abc import Awaitable, Callable, Iterable
+from datetime import datetime, timedelta
+from typing import Any, Literal, ParamSpec, TypeVar, Unpack, overload
 
 from ._logs import LogBuffer
-from ._models import Job, Json, job_fields
-from ._options import Duration, JobOptions, encode, job_json, milliseconds, payload_json, timestamp
+from ._models import Dependency, Job, Json, job_fields
+from ._options import Duration, JobOptions, NewJob, encode, job_json, milliseconds, payload_json, timestamp
+from ._resuming.cursor import Cursor
+from ._resuming.resumption import Resumption, Run
 
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
 
-class PermanentError(Exception):
-    """Raise this in a handler to make the job dead without further attempts."""
+# An event that arrives long before the handler waits for it must still be there.
+_KEEP_EXTERNAL = timedelta(days=14)
+
+_resumption_lock = threading.Lock()
 
 
 class RetryError(Exception):
@@ -50,11 +58,14 @@ class Reschedule:
 
 
 class RunningJob(Job):
-    """A job that a handler is processing. Its methods do not block, and can be called from any thread.
+    """A job that a handler is processing. Its methods can be called from any thread. Only `step` and `create_external` block.
 
     Attributes:
         fence: A number that increases with every lease. Other systems can compare it to reject a worker that lost its lease.
     """
+
+    _run: Run | None = None
+    _resumption: Resumption | None = None
 
     def __init__(self, data: Json) -> None:
         super().__init__(**job_fields(data))
@@ -84,8 +95,107 @@ class RunningJob(Job):
         self._logs.add(message, level)
 
     def then(self, queue: str, payload: Any = None, **options: Unpack[JobOptions]) -> None:
-        """Enqueues a job if and only if this run succeeds or is rescheduled, in the same step. The limit is 1,000 jobs."""
+        """Enqueues a job if and only if this run succeeds or is rescheduled, in the same step. The limit is 1,000 jobs.
+
+        A job can depend on earlier ones by their `ref`. Calling this inside a step makes the job dead.
+        """
+        if self._resumption:
+            self._resumption.check_follow_up()
         self._follow_ups.append(_snapshot({"queue": queue, **job_json(payload, options)}))
+
+    def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
+        """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.
+
+        The function runs at least once. Its result is always returned as JSON returns it, so a tuple becomes a list.
+        In an `async def` handler, use `step_async`.
+
+        Raises:
+            JobSuspended: The step would have to run, but the worker is stopping.
+            PermanentError: The name was already used in this run, the result is not JSON, or the job's state exceeds 64 KiB.
+            asyncio.CancelledError: The handler is cancelled, for example because its lease is lost.
+        """
+        result: _T = self._resume().step(name, lambda: function(*args, **kwargs))
+        return result
+
+    @overload
+    async def step_async(
+        self, name: str, function: Callable[_P, Awaitable[_T]], /, *args: _P.args, **kwargs: _P.kwargs
+    ) -> _T: ...
+
+    @overload
+    async def step_async(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T: ...
+
+    async def step_async(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Like `step`, but calls the function on the event loop, and awaits its result if that is awaitable."""
+        return await self._resume().step_async(name, lambda: function(*args, **kwargs))
+
+    def cursor(self, name: str, initial: _T) -> Cursor[_T]:
+        """Returns the position of a long loop: the one that an earlier run has stored under this name, or else `initial`."""
+        return self._resume().cursor(name, initial)
+
+    def wait_for_jobs(
+        self, name: str, jobs: Iterable[NewJob], *, queue: str | None = None, on_failure: Literal["die", "run"] = "die"
+    ) -> list[Dependency]:
+        """Enqueues up to 1,000 jobs exactly once, and returns their outcomes in the same order.
+
+        The first call raises `JobSuspended`, unless there are no jobs. The job then waits without a worker or an attempt.
+        When the jobs have finished, the handler runs again from its beginning, and this call returns without reading `jobs`.
+
+        Args:
+            queue: The queue of the jobs, which must be in the shard of this job's queue. The default is this job's queue.
+            on_failure: If one of the jobs dies or is cancelled, this job either dies too or still runs.
+        """
+
+        def release_fields() -> Json:
+            defaults = {"queue": self.queue if queue is None else queue}
+            then = [{**defaults, "ref": f"wait-{index}", **json.loads(job._encoded)} for index, job in enumerate(jobs)]
+            return {"then": then, "dependsOn": [f"#{job['ref']}" for job in then], "onDependencyFailure": on_failure}
+
+        return self._resume().wait(name, release_fields)
+
+    def create_external(self, name: str, payload: Any = None, *, queue: str | None = None, **options: Unpack[JobOptions]) -> str:
+        """A step that enqueues an external job and returns its id. Trigger the event in a later step, then `wait_for_event`.
+
+        In an `async def` handler, use `create_external_async`.
+
+        Args:
+            queue: The default is this job's queue.
+            options: `expire_after` is the event's timeout, and `unique` lets the sender find the job with `find_job`.
+                `keep` defaults to 14 days.
+        """
+        job = _external_job(payload, options)
+        return self.step(name, self._resume().enqueue, self.queue if queue is None else queue, job)
+
+    async def create_external_async(
+        self, name: str, payload: Any = None, *, queue: str | None = None, **options: Unpack[JobOptions]
+    ) -> str:
+        """Like `create_external`, for an `async def` handler."""
+        job = _external_job(payload, options)
+        return await self.step_async(name, self._resume().enqueue_async, self.queue if queue is None else queue, job)
+
+    def wait_for_event(self, name: str, external_id: str) -> Dependency:
+        """Returns the outcome of an external job, which has not `succeeded` if it failed, timed out or was cancelled.
+
+        The first call raises `JobSuspended`, as `wait_for_jobs` does.
+        """
+        return self._resume().wait(name, lambda: {"dependsOn": [external_id], "onDependencyFailure": "run"})[0]
+
+    def _resume(self) -> Resumption:
+        with _resumption_lock:
+            if self._resumption is None:
+                if (run := self._run) is None:
+                    self.raise_if_cancelled()
+                    raise RuntimeError("Steps, cursors and waits are not available in a batch handler, or after a handler ends.")
+                self._resumption = Resumption(run, self.raw.get("resumeState"), self.dependencies)
+            return self._resumption
+
+
+def _external_job(payload: object, options: JobOptions) -> bytes:
+    if "external" in options:
+        raise TypeError("The job is always external, so do not pass that option.")
+    if options.get("timeout") is not None:
+        raise TypeError("An external job has no attempts for timeout to limit. Its timeout is expire_after.")
+    return encode({"keepMs": milliseconds(_KEEP_EXTERNAL), **job_json(payload, options), "external": True})
 
 
 def _snapshot(value: object) -> Any:

@@ -135,6 +135,9 @@ class Client:
         return _run(self._client.enqueue_many(queue, list(jobs), idempotency_key=idempotency_key, wait_if_full=wait_if_full))
 
     get_job = _blocking(AsyncClient.get_job)
+    find_job = _blocking(AsyncClient.find_job)
+    complete_job = _blocking(AsyncClient.complete_job)
+    clear_resume_state = _blocking(AsyncClient.clear_resume_state)
     get_job_log = _blocking(AsyncClient.get_job_log)
     cancel_job = _blocking(AsyncClient.cancel_job)
     wait_for_result = _blocking(AsyncClient.wait_for_result)

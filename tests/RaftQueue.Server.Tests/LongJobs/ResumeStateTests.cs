@@ -1,0 +1,111 @@
+using System.Text.Json.Nodes;
+using RaftQueue.Jobs;
+
+namespace RaftQueue.Server.Tests.LongJobs;
+
+public sealed class ResumeStateTests
+{
+    [Theory]
+    [InlineData("extend", "'leaseMs':1000")]
+    [InlineData("nack", "'delayMs':0")]
+    [InlineData("release", "'delayMs':0")]
+    public Task TheNextLeaseReturnsTheStateByteForByte(string verb, string members) => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a");
+            node.Accepted(verb, node.Lease("$a"), members + ",'resumeState':{'n' : 1.0}");
+            node.Advance(60_000);
+            node.Node.Restart();
+            Assert.Contains("""{"n" : 1.0}""", node.Send($"GET /v1/jobs/{id}").Text, StringComparison.Ordinal);
+            JsonNode? job = node.Lease("$a");
+            Assert.Equal("""{"n":1.0}""", job!["resumeState"]!.ToJsonString());
+            node.Accepted("ack", job);
+            Assert.Null(node.Job(id)["resumeState"]);
+        });
+
+    [Fact]
+    public Task WritesAreOrderedWithinALeaseAndFencedBetweenLeases() => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a");
+            JsonNode? first = node.Lease("$a");
+            Assert.Equal(5, Write(first, "'resumeState':5,'resumeSequence':5"));
+            Assert.Equal(5, Write(first, "'resumeState':4,'resumeSequence':4"));
+            Assert.Equal(6, Write(first, "'resumeState':6"));
+            Assert.Equal(6, Write(first, "'resumeState':3,'resumeSequence':3"));
+            Assert.Null(Write(first, "'resumeState':null,'resumeSequence':7"));
+            Assert.Null(Write(first, "'resumeState':6,'resumeSequence':6"));
+            node.Advance(60_000);
+            JsonNode? second = node.Lease("$a");
+            Assert.Equal(1, Write(second, "'resumeState':1,'resumeSequence':1"));
+            Assert.Equal(1, Write(first, "'resumeState':9,'resumeSequence':9"));
+
+            int? Write(JsonNode? job, string members)
+            {
+                node.Call("extend", job, "'leaseMs':1000," + members);
+                return (int?)node.Job(id)["resumeState"];
+            }
+        });
+
+    [Theory]
+    [InlineData("{'resumeState':null}", false)]
+    [InlineData("{'payload':2}", false)]
+    [InlineData("{'priority':2}", true)]
+    public Task APatchClearsTheStateOnRequestOrWithANewPayload(string patch, bool isKept) => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a");
+            node.Accepted("nack", node.Lease("$a"), "'resumeState':1");
+            Assert.Equal(400, node.Send($"PATCH /v1/jobs/{id}", "{'resumeState':2}").Status);
+            Assert.Equal(isKept, node.Ok($"PATCH /v1/jobs/{id}", patch)["resumeState"] is not null);
+        });
+
+    [Fact]
+    public Task AnInvalidWriteRejectsOnlyItsItem() => LongJobNode.RunAsync(1, node =>
+        {
+            node.Enqueue("$a");
+            JsonNode? job = node.Lease("$a");
+            string largest = new('x', JobLimits.MaxResumeStateBytes - 2);
+            Assert.Equal("payload_too_large", (string?)node.Call("release", job, $"'resumeState':'{largest}x'")["code"]);
+            Assert.Equal("invalid_request", (string?)node.Call("release", job, "'resumeSequence':1")["code"]);
+            node.Accepted("release", job, $"'resumeState':'{largest}'");
+            Assert.Equal(largest, (string?)node.Lease("$a")!["resumeState"]);
+        });
+
+    [Fact]
+    public Task ALeaseResponseCountsStatesTowardItsSize() => LongJobNode.RunAsync(1, node =>
+        {
+            const string All = "{'queues':['$a'],'maxJobs':1000}";
+            node.Ok("POST /v1/queues/$a/jobs", $"{{'jobs':[{string.Join(',', Enumerable.Repeat("{}", 140))}]}}");
+            foreach (JsonNode? job in node.Ok("POST /v1/leases", All)["jobs"]!.AsArray())
+                node.Accepted("release", job, $"'resumeState':'{new string('x', 65_000)}'");
+            Assert.InRange(node.Ok("POST /v1/leases", All)["jobs"]!.AsArray().Count, 1, (8 << 20) / 65_000);
+        });
+
+    [Fact]
+    public Task TheStateNeedsThePermissionForPayloads() => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a");
+            node.Accepted("release", node.Lease("$a"), "'resumeState':'secret'");
+            foreach (string request in new[] { $"GET /v1/jobs/{id}", "GET /v1/jobs", "GET /v1/jobs?fields=resumeState" })
+            {
+                Assert.Contains("secret", Read("true"), StringComparison.Ordinal);
+                Assert.DoesNotContain("secret", Read("false"), StringComparison.Ordinal);
+
+                string Read(string payloads) =>
+                    node.Send(request, token: node.Token($"'roles':['read'],'queues':['*'],'payloads':{payloads}")).Text;
+            }
+        });
+
+    [Theory]
+    [InlineData("", "dead/expired")]
+    [InlineData(",'resumeState':1", "ready")]
+    public Task AJobThatStoredAStateNoLongerExpires(string write, string expected) => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a", "'expireAfterMs':60000");
+            JsonNode? job = node.Lease("$a");
+            node.Accepted("extend", job, "'leaseMs':1000" + write);
+            node.Advance(2_000);
+            node.Accepted("release", job);
+            node.Accepted("release", node.Lease("$a"));
+            node.Advance(120_000);
+            Assert.Equal(expected, node.State(id));
+        });
+}

@@ -43,6 +43,11 @@ public sealed record JobDetails
     public string? Group { get; init; }
     public ulong Owner { get; init; }
     public JobId? Parent { get; init; }
+    public string? ResumeState { get; init; }
+    public bool IsExternal { get; init; }
+
+    /// <summary>The time at which an external job stops waiting for its event.</summary>
+    public long? ExpiresAt { get; init; }
 
     public string Limits { get; init; } = "";
 

@@ -20,6 +20,8 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known))
             return known;
+        if (fields.HasFlag(ChangedFields.ResumeState) && !HasLongJobs)
+            return Head(ResultCode.InvalidCommand);
         if (IsForbidden(sequence))
             return Forbidden();
         ModelJob? job = Touch(sequence);
@@ -40,7 +42,10 @@ public sealed partial class JobModel
                 + $"{(job.EndedBy == Expiry ? "expired " : job.WasRequeued ? "returned " : job.Retrying ? "retried " : "")}"
                 + $"{job.State}{(isTimed ? " and its time" : "")}"
         );
+        CoverLongJob(job, "change");
         job.Version++;
+        if (fields.HasFlag(ChangedFields.Payload) || fields.HasFlag(ChangedFields.ResumeState))
+            ClearResumeState(job, fields.HasFlag(ChangedFields.Payload) ? "a new payload" : "a change");
         if (fields.HasFlag(ChangedFields.Payload))
             ChangePayload(job, given);
         if (fields.HasFlag(ChangedFields.Tags))

@@ -38,8 +38,8 @@ public sealed partial class JobModel
         if (ExceededQuota([name]) is var (exceeded, _))
             return (exceeded, "");
         queue ??= AddQueue(name);
-        _referenced = [.. specs.SelectMany(spec => spec.DependsOn).Where(one => one.Slot == 0).Select(one => one.EarlierJob)];
-        Subscribe(specs);
+        BeginList(specs.SelectMany(spec => spec.DependsOn));
+        Subscribe(specs.SelectMany(spec => spec.DependsOn));
         var rows = new List<string>();
         foreach (PlainJob spec in specs)
         {
@@ -50,8 +50,7 @@ public sealed partial class JobModel
             _earlier.Add(job);
         }
 
-        _earlier.Clear();
-        _referenced.Clear();
+        EndList();
         TrimAfterFinish(); // a new job may have died immediately
         return (ResultCode.Ok, Rows(rows));
     }
@@ -131,8 +130,11 @@ public sealed partial class JobModel
                 continue;
             }
 
-            if (request.TryAdd(job))
-                Grant(job, request.LeaseMs, request.Worker);
+            if (!request.TryAdd(job))
+                continue;
+            if (request.Granted.Count > request.MaxJobs)
+                CoverLongJob(job, "prefetch");
+            Grant(job, request.LeaseMs, request.Worker);
         }
     }
 
@@ -253,6 +255,7 @@ public sealed partial class JobModel
         job.EndedBy = null;
         job.Worker = worker;
         job.Progress = null;
+        job.ResumeSequence = 0;
         job.StartedAt = Now;
         job.LeaseEnd = Math.Min(
             Now + (leaseMs ?? job.Queue.Settings.Default("leaseMs") ?? Settings.DefaultLeaseMs),
@@ -274,6 +277,7 @@ public sealed partial class JobModel
         job.Queue.Rate?.Take(Now);
         AwaitPermit(job.Queue);
         OnJobChanged(job);
+        CoverLongJob(job, "lease");
         Last.Granted.Add(job);
         Granted?.Invoke(job);
     }
@@ -301,7 +305,9 @@ public sealed partial class JobModel
                 IsDead = false, // a copy created by a move must not start out dead
                 Error = null,
                 Parent = HasParents ? spec.Parent : null,
+                IsExternal = spec.IsExternal && HasLongJobs,
             },
+            ResumeState = HasLongJobs ? spec.ResumeState : null,
             Payload = spec.Payload,
             PayloadKind = spec.PayloadKind,
             ContentType = ContentTypeOf(queue, spec),
@@ -324,20 +330,12 @@ public sealed partial class JobModel
         if (unique is not null && !empty)
             TakeKey(job);
         queue.Enqueued++;
-        JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec), spec.RunsAfterFailure);
+        JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec.DependsOn), spec.RunsAfterFailure);
         WaitUntil(job, RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), retry: false);
         job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
         OnJobChanged(job);
         if (spec.Error is { } error)
-            job.Attempts.Add(
-                new ModelAttempt
-                {
-                    StartedAt = Now,
-                    EndedAt = Now,
-                    Outcome = AttemptOutcome.Failed,
-                    Error = error,
-                }
-            );
+            RecordWithoutLease(job, AttemptOutcome.Failed, error);
         if (end is not { } state)
             return job;
         if (_referenced.Contains(_earlier.Count))
@@ -357,11 +355,14 @@ public sealed partial class JobModel
     {
         if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
             return false;
+        if (HasLongJobs && spec.IsExternal && !holder.IsExternal)
+            return false;
         if (AddedBy(spec, holder) is not { } added)
             return false;
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
-        bool keepsPosition = runAt <= Now && !holder.AwaitsDependencies && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
+        bool isNewlyBlocked = added.Count > 0 && holder.AwaitsDependencies;
+        bool keepsPosition = runAt <= Now && !isNewlyBlocked && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
         int priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
         bool staysReady =
             _firing is not null
@@ -376,6 +377,8 @@ public sealed partial class JobModel
         if (holder.EndedBy == Expiry)
             Coverage.Add("replaced after its lease expired");
         InvalidateExpiredToken(holder);
+        CoverLongJob(holder, "replacement");
+        ClearResumeState(holder, "a replacement");
         holder.Payload = spec.Payload;
         holder.PayloadKind = spec.PayloadKind;
         holder.ContentType = ContentTypeOf(holder.Queue, spec);

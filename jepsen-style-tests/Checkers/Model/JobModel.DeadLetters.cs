@@ -96,7 +96,8 @@ public sealed partial class JobModel
         queue ??= AddQueue(letter.Queue);
         ModelJob job = CreateCopy(queue, letter.Job);
         _firing = firing;
-        job.Reason = letter.Reason;
+        job.Reason = job.AwaitsEvent ? JobReason.External : letter.Reason;
+        CoverLongJob(job, "dead letter");
         job.Origin = letter.Origin;
         job.DiedIn = letter.DiedIn;
         job.Log = HasJobLogs ? letter.Log : ModelLog.Empty;

@@ -10,12 +10,12 @@ public sealed partial class JobModel
     private readonly Dictionary<ulong, ModelDependency> _dependencies = [];
 
     /// <summary>
-    /// The jobs that the current enqueue batch has created, or found as duplicates, so far. Later jobs in the batch may depend on
-    /// them.
+    /// The jobs that the current batch or list of follow-ups has created, or found as duplicates, so far. Later jobs in the list
+    /// may depend on them. A follow-up for another shard is null.
     /// </summary>
-    private readonly List<ModelJob> _earlier = [];
+    private readonly List<ModelJob?> _earlier = [];
 
-    /// <summary>The positions, within the current enqueue batch, of the jobs that later jobs in the batch depend on.</summary>
+    /// <summary>The positions, within the current list of new jobs, of those that are referenced as dependencies.</summary>
     private HashSet<int> _referenced = [];
 
     /// <summary>
@@ -156,10 +156,19 @@ public sealed partial class JobModel
 
     private bool IsOwn(Dependency one) => one.Shard < 0 || one.Shard == Shard.Value;
 
-    private List<JobId> Resolve(PlainJob spec) =>
+    private void BeginList(IEnumerable<Dependency> dependencies) =>
+        _referenced = [.. dependencies.Where(one => one.Slot == 0).Select(one => one.EarlierJob)];
+
+    private void EndList()
+    {
+        _earlier.Clear();
+        _referenced.Clear();
+    }
+
+    private List<JobId> Resolve(IEnumerable<Dependency> dependsOn) =>
         [
-            .. spec.DependsOn.Select(one =>
-                one.Slot == 0 ? new JobId(_earlier[one.EarlierJob].Sequence, Shard, 0)
+            .. dependsOn.Select(one =>
+                one.Slot == 0 ? new JobId(_earlier[one.EarlierJob]!.Sequence, Shard, 0)
                 : IsOwn(one) ? new JobId(one.Sequence, Shard, 0)
                 : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot)
             ),
@@ -173,24 +182,38 @@ public sealed partial class JobModel
     {
         if (replacement.DependsOn.Count == 0)
             return [];
+        if (holder.IsExternal || holder.Waits.Count > 0)
+            return null;
         if (holder.Dependencies.Count > 0 && holder.RunsAfterFailure != replacement.RunsAfterFailure)
             return null;
-        List<JobId> added = Resolve(replacement).FindAll(id => !holder.Dependencies.Exists(one => one.Id == id));
+        List<JobId> added = Resolve(replacement.DependsOn).FindAll(id => !holder.Dependencies.Exists(one => one.Id == id));
         bool mayFormCycle = holder.HasDependents || added.Contains(new JobId(holder.Sequence, Shard, 0));
         bool fits = holder.Dependencies.Count + added.Count <= JobLimits.MaxDependencies;
         return added.Count == 0 || (holder.Attempt == 0 && !mayFormCycle && fits) ? added : null;
     }
 
     /// <summary>
-    /// Adds dependencies to a job. If one of them has already failed, returns the state in which the job must end; otherwise
-    /// null.
+    /// Adds dependencies to a job that has never waited. If one of them has already failed, returns the state in which the job
+    /// must end; otherwise null.
     /// </summary>
     private JobState? Depend(ModelJob job, List<JobId> ids, bool runsAfterFailure)
     {
         if (ids.Count == 0)
             return null;
-        JobState? end = null;
         job.RunsAfterFailure = runsAfterFailure;
+        JobState? end = Depend(job, ids);
+        Coverage.Add(
+            end is not null ? "jobs that ended at enqueue because a dependency had failed"
+            : job.AwaitsDependencies ? "jobs blocked by dependencies"
+            : "jobs whose dependencies had already finished"
+        );
+        return end;
+    }
+
+    /// <summary>Adds dependencies with the job's current failure policy.</summary>
+    private JobState? Depend(ModelJob job, List<JobId> ids)
+    {
+        JobState? end = null;
         job.NamesFirstFailure = () => HasLastingSubscriptions;
         foreach (JobId id in ids)
         {
@@ -198,11 +221,7 @@ public sealed partial class JobModel
                 id.Shard == Shard ? DependencyOn(id.Sequence)
                 : HasLastingSubscriptions ? _subscriptionsOfCommand[id]
                 : AddDependency(id, null);
-            job.Dependencies.Add(dependency);
-            dependency.Dependents.Add(job);
-            if (!dependency.IsFinal)
-                dependency.Links.Add((false, job.Sequence, 0));
-            JobState? failure = Track(job, dependency);
+            JobState? failure = Attach(job, dependency);
             end ??= failure;
         }
 
@@ -212,12 +231,16 @@ public sealed partial class JobModel
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies)
             job.Reason = JobReason.Dependency;
-        Coverage.Add(
-            end is not null ? "jobs that ended at enqueue because a dependency had failed"
-            : job.AwaitsDependencies ? "jobs blocked by dependencies"
-            : "jobs whose dependencies had already finished"
-        );
         return end;
+    }
+
+    private static JobState? Attach(ModelJob job, ModelDependency dependency)
+    {
+        job.Dependencies.Add(dependency);
+        dependency.Dependents.Add(job);
+        if (!dependency.IsFinal)
+            dependency.Links.Add((false, job.Sequence, job.ToleratesFailure ? 1 : 0));
+        return Track(job, dependency);
     }
 
     /// <summary>

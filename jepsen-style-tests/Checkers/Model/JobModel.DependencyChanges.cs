@@ -48,11 +48,17 @@ public sealed partial class JobModel
     private void Unlink(ModelJob job)
     {
         DependencyLost(job);
+        Detach(job);
+    }
+
+    private static void Detach(ModelJob job)
+    {
         job.Unmet.Clear();
         foreach (ModelDependency dependency in job.Dependencies)
         {
             dependency.Dependents.Remove(job);
             dependency.Links.Remove((false, job.Sequence, 0));
+            dependency.Links.Remove((false, job.Sequence, 1));
         }
     }
 
@@ -101,7 +107,11 @@ public sealed partial class JobModel
         dependency.LastNotified = next;
         if (dependency.IsFinal)
             dependency.Links.Remove(next);
-        Notify(_jobs[next.Dependent], dependency);
+        ModelJob job = _jobs[next.Dependent];
+        if (dependency.HasSucceeded || (job.ToleratesFailure == (next.Shard == 1) && job.Unsettled.Contains(dependency)))
+            Notify(job, dependency);
+        else
+            Coverage.Add("changes of a settled dependency");
     }
 
     private void Notify(ModelJob job, ModelDependency dependency)
@@ -114,11 +124,13 @@ public sealed partial class JobModel
         if (!job.AwaitsDependencies && hasNotStarted && dependency.Status == DependencyStatus.Pending)
         {
             RemoveFromLists(job);
-            LeaveGroup(job);
+            if (job.Waits.Count == 0)
+                LeaveGroup(job);
             job.AwaitsDependencies = true;
             job.Reason = JobReason.Dependency;
             job.Version++;
             WaitUntil(job, job.RunAt, retry: false);
+            job.IsReleasedHead = job.HasGroupSlot;
             OnJobChanged(job);
             Coverage.Add("waiting jobs blocked by a retried dependency");
         }
@@ -130,6 +142,7 @@ public sealed partial class JobModel
                 || !job.EndedByDependency
             )
                 return;
+            CoverLongJob(job, "revival");
             Coverage.Add(
                 MakeReadyAgain(job) == ResultCode.Ok
                     ? "jobs that were retried with their dependency"
@@ -139,6 +152,7 @@ public sealed partial class JobModel
         else if (end is { } state)
         {
             Finish(job, state, JobReason.Dependency);
+            CoverLongJob(job, "failed dependency");
             Coverage.Add("jobs that ended because a dependency failed");
         }
         else if (job.Unmet.Count == 0)
@@ -148,7 +162,10 @@ public sealed partial class JobModel
             job.Reason = JobReason.None;
             job.Version++;
             job.WaitedUntil = Now;
+            bool keptGroupSlot = job.HasGroupSlot;
             WaitUntil(job, Math.Max(job.RunAt, Now), retry: false);
+            job.IsReleasedHead = keptGroupSlot;
+            CoverLongJob(job, "unblocking");
             OnJobChanged(job);
             Coverage.Add("jobs unblocked by their dependencies");
         }
@@ -161,7 +178,7 @@ public sealed partial class JobModel
     private static JobState? Track(ModelJob job, ModelDependency dependency)
     {
         bool hadFailed = job.Unmet.Remove(dependency, out DependencyStatus seen) && seen == DependencyStatus.Failed;
-        if (dependency.HasSucceeded || (job.RunsAfterFailure && dependency.Status != DependencyStatus.Pending))
+        if (dependency.HasSucceeded || (job.ToleratesFailure && dependency.Status != DependencyStatus.Pending))
             return null;
         job.Unmet.Add(dependency, dependency.Status);
         if (dependency.Status == DependencyStatus.Pending)

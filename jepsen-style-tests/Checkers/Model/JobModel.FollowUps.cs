@@ -1,12 +1,13 @@
 using System.Text;
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
-/// Follow-up jobs, which a worker attaches to an ack, nack or reschedule. They are enqueued atomically with the call, if and only
-/// if the call takes effect, and only once however often it is repeated.
+/// Follow-up jobs, which a worker attaches to an ack, nack, release or reschedule. They are enqueued atomically with the call, if
+/// and only if the call takes effect, and only once however often it is repeated.
 /// </summary>
 /// <remarks>
 /// If a follow-up would be rejected as an enqueue, the call on that lease is rejected as invalid and the lease remains. A full
@@ -15,6 +16,9 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     private readonly Dictionary<ulong, ModelMessage> _undelivered = [];
+
+    // The jobs that are held for the current call's messages. Each shard subscribes to a job once, which ends one hold.
+    private readonly HashSet<(ShardId Subscriber, ulong Sequence)> _heldForMessages = [];
 
     /// <summary>Whether the shard's cluster version records the parent of a follow-up.</summary>
     public bool HasParents { get; set; }
@@ -30,9 +34,13 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
-        Subscribe(followUps.Select(one => one.Job));
+        BeginList(followUps.SelectMany(one => one.Job.DependsOn));
+        Subscribe(followUps.SelectMany(one => one.Job.DependsOn));
         foreach (ModelFollowUp followUp in followUps)
-            EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job, owner);
+            _earlier.Add(EnqueueOne(Queue(followUp.Queue) ?? AddQueue(followUp.Queue), followUp.Job, owner).Job);
+        if (_referenced.Count > 0)
+            Coverage.Add("references between follow-ups from another shard");
+        EndList();
         TrimAfterFinish(); // a new job may have died immediately
         if (key is { } given)
             Received.Add((given.Key, Now));
@@ -46,12 +54,14 @@ public sealed partial class JobModel
     /// </summary>
     private (ResultCode Code, int Position)? Refusal(IReadOnlyList<ModelFollowUp> followUps, ModelJob? succeeding)
     {
+        if (FirstUnresolvable(followUps) is { } unresolvable)
+            return (ResultCode.ReferencesOtherShard, unresolvable);
         for (int i = 0; i < followUps.Count; i++)
         {
             (string name, PlainJob job) = followUps[i];
             if (!IsOwn(name))
                 continue;
-            if (FirstMissing(job, earlierJobs: 0) is not null)
+            if (FirstMissing(job, earlierJobs: HasLongJobs ? i : 0) is not null)
                 return (ResultCode.JobNotFound, i);
             ModelQueue? queue = Queue(name);
             bool isTaken =
@@ -70,55 +80,110 @@ public sealed partial class JobModel
     }
 
     /// <summary>
-    /// Retains the outcomes of the jobs that the follow-up jobs depend on. This must happen before the leased job ends: its
-    /// follow-ups are enqueued only afterwards, but their dependencies must already count as having dependents.
+    /// Returns the position of the first follow-up whose shard cannot learn the id of a follow-up that it refers to, or null. A
+    /// shard knows the ids that it assigns itself, and those that this shard assigns before it sends the message.
     /// </summary>
-    private void HoldDependencies(IReadOnlyList<ModelFollowUp> followUps)
+    private int? FirstUnresolvable(IReadOnlyList<ModelFollowUp> followUps)
     {
-        var held = new HashSet<(ShardId, JobId)>();
-        foreach ((string name, PlainJob job) in followUps)
+        foreach ((int position, (string queue, PlainJob job)) in followUps.Index())
         {
-            foreach (JobId id in Resolve(job).Where(id => id.Shard == Shard && Find(id.Sequence) is not null))
-            {
-                if (IsOwn(name))
-                    Hold(DependencyOn(id.Sequence), 0);
-                else if (held.Add((ShardOf(name), id)))
-                    HoldForOtherShard(DependencyOn(id.Sequence));
-            }
+            IEnumerable<string> referenced = job
+                .DependsOn.Where(one => one.Slot == 0)
+                .Select(one => followUps[one.EarlierJob].Queue);
+            if (referenced.Any(other => !IsOwn(other) && ShardOf(other) != ShardOf(queue)))
+                return position;
         }
+
+        return null;
     }
 
     /// <summary>
-    /// Enqueues follow-ups, sending one message to each other shard involved. Returns their sequence numbers as text.
+    /// Retains the outcomes of the existing jobs that a call names as dependencies. This must happen before the leased job ends:
+    /// its follow-ups are enqueued only afterwards, but their dependencies must already count as having dependents.
     /// </summary>
-    private string EnqueueFollowUps(IReadOnlyList<ModelFollowUp> followUps, ModelJob parent)
+    private void HoldDependencies(ModelItem item)
     {
-        if (followUps.Count == 0)
-            return "";
-        Subscribe(followUps.Where(one => IsOwn(one.Queue)).Select(one => one.Job));
-        var numbers = new List<string>();
+        _heldForMessages.Clear();
+        foreach ((string name, PlainJob job) in item.FollowUps)
+            HoldExisting(job.DependsOn, IsOwn(name) ? Shard : ShardOf(name));
+        HoldExisting(item.DependsOn, Shard);
+    }
+
+    private void HoldExisting(IEnumerable<Dependency> dependsOn, ShardId subscriber)
+    {
+        foreach (Dependency one in dependsOn.Where(one => one.Slot != 0 && IsOwn(one) && Find(one.Sequence) is not null))
+            HoldFor(subscriber, one.Sequence);
+    }
+
+    private void HoldFor(ShardId subscriber, ulong sequence)
+    {
+        if (subscriber == Shard)
+            Hold(DependencyOn(sequence), 0);
+        else if (_heldForMessages.Add((subscriber, sequence)))
+            HoldForOtherShard(DependencyOn(sequence));
+    }
+
+    /// <summary>
+    /// Enqueues a call's follow-ups, sending one message to each other shard involved. Returns their sequence numbers as text,
+    /// and the ids of the jobs for which a release waits.
+    /// </summary>
+    private (string Text, List<JobId> Awaited) EnqueueFollowUps(ModelItem item, ModelJob parent)
+    {
+        IReadOnlyList<ModelFollowUp> followUps = item.FollowUps;
+        if (followUps.Count == 0 && item.DependsOn.Count == 0)
+            return ("", []);
+        BeginList(followUps.SelectMany(one => one.Job.DependsOn).Concat(item.DependsOn));
+        Subscribe(followUps.Where(one => IsOwn(one.Queue)).SelectMany(one => one.Job.DependsOn).Concat(item.DependsOn));
         foreach ((string name, PlainJob job) in followUps)
         {
             PlainJob child = job with { Parent = new JobId(parent.Sequence, Shard, 0) };
-            numbers.Add(
-                IsOwn(name) ? $"{EnqueueOne(Queue(name) ?? AddQueue(name), child, _caller?.Owner ?? 0).Job.Sequence}" : "-"
-            );
+            _earlier.Add(IsOwn(name) ? EnqueueOne(Queue(name) ?? AddQueue(name), child, _caller?.Owner ?? 0).Job : null);
+            if (IsOwn(name) && job.DependsOn.Any(one => one.Slot == 0))
+                Coverage.Add("references between follow-ups");
         }
 
         foreach (
             ushort shard in followUps.Where(one => !IsOwn(one.Queue)).Select(one => ShardOf(one.Queue).Value).Distinct().Order()
         )
-            Send(new ShardId(shard));
+            SendFollowUps(followUps, new ShardId(shard));
 
+        string numbers = string.Join(',', _earlier.Select(job => job is null ? "-" : $"{job.Sequence}"));
+        List<JobId> awaited = Resolve(item.DependsOn);
+        EndList();
+        if (followUps.Count == 0)
+            return ("", awaited);
         Coverage.Add("follow-ups");
-        return $" then {string.Join(',', numbers)}";
+        return ($" then {numbers}", awaited);
+    }
+
+    private void SendFollowUps(IReadOnlyList<ModelFollowUp> followUps, ShardId to)
+    {
+        List<int> positions = [.. Enumerable.Range(0, followUps.Count).Where(i => ShardOf(followUps[i].Queue) == to)];
+        Send(to, dependencies: [.. positions.Select(i => followUps[i].Job.DependsOn.Select(Translate).ToList())]);
+
+        Dependency Translate(Dependency one)
+        {
+            if (one.Slot != 0)
+                return one;
+            if (_earlier[one.EarlierJob] is not { } local)
+                return new Dependency { EarlierJob = positions.IndexOf(one.EarlierJob) };
+            HoldFor(to, local.Sequence);
+            Coverage.Add("references from a follow-up for another shard");
+            return new Dependency
+            {
+                Sequence = local.Sequence,
+                Slot = 1,
+                Shard = Shard.Value,
+            };
+        }
     }
 
     private void Send(
         ShardId to,
         (ModelJob Job, ModelMove Move)? moved = null,
         (ModelJob Job, ModelDeadLetter Letter)? dead = null,
-        string? named = null
+        string? named = null,
+        IReadOnlyList<IReadOnlyList<Dependency>>? dependencies = null
     )
     {
         var message = new ModelMessage(++_sequence, Shard, to)
@@ -126,6 +191,7 @@ public sealed partial class JobModel
             Moved = moved,
             Dead = dead,
             Named = named,
+            DependenciesOfFollowUps = dependencies,
             Index = Index,
         };
         Sent.Add(message);

@@ -19,6 +19,7 @@ public sealed partial class JobModel
             EndAttempt(job, "ack", AttemptOutcome.Succeeded, null);
             job.Version--;
             job.Result = item.Text;
+            ClearResumeState(job, "an ack");
             job.Queue.Succeeded++;
             Finish(job, JobState.Succeeded, JobReason.None);
         });
@@ -34,8 +35,11 @@ public sealed partial class JobModel
         });
 
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
-        EndLeases(items, key, "release", (job, item) =>
-            ReturnToQueue(job, "release", item.DelayMs ?? 0, item.Text, item.Started)
+        EndLeases(
+            HasLongJobs ? items : [.. items.Select(item => item with { FollowUps = [], DependsOn = [] })],
+            key,
+            "release",
+            (job, item) => ReturnToQueue(job, "release", item)
         );
 
     /// <summary>
@@ -43,12 +47,14 @@ public sealed partial class JobModel
     /// cannot send this command.
     /// </summary>
     public string Revoke(IReadOnlyList<ModelItem> items) =>
-        EndLeases(items, null, "revoke", (job, _) => ReturnToQueue(job, "revoke", 0, null, started: false));
+        EndLeases(items, null, "revoke", (job, item) => ReturnToQueue(job, "revoke", item));
 
     public string Reschedule(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "reschedule", (job, item) =>
         {
             EndAttempt(job, "reschedule", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Rescheduled, null);
+            ClearResumeState(job, "a reschedule");
+            DropWaits(job);
             if (job.CancelRequested)
             {
                 job.Version--;
@@ -85,7 +91,7 @@ public sealed partial class JobModel
         var rows = new List<string>();
         foreach (ModelItem item in items)
         {
-            bool live = IsLive(item.Token, "extend", out ModelJob? job);
+            bool live = IsLive(item, "extend", out ModelJob? job);
             Last.Statuses.Add(live ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost);
             if (live)
             {
@@ -93,6 +99,7 @@ public sealed partial class JobModel
                 job.Version++;
                 job.Progress = item.Text ?? job.Progress;
                 AppendLog(job, item, endsLease: false);
+                StoreResumeState(job, item.Resume);
                 OnJobChanged(job);
             }
 
@@ -127,18 +134,22 @@ public sealed partial class JobModel
         foreach (ModelItem item in items)
         {
             if (
-                item.FollowUps.Count > 0
+                item.FollowUps.Count + item.DependsOn.Count > 0
                 && IsTokenValid(item.Token, verb, out ModelJob? ending, out _)
-                && Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null) is { } refusal
+                && (
+                    RefusalOfWait(ending!, item)
+                    ?? Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null)
+                )
+                    is { } refusal
             )
             {
                 Last.Statuses.Add(refusal.Code.IsQuotaExceeded() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused);
                 rows.Add($"{Last.Statuses[^1]} {refusal.Code} {refusal.Position}");
-                Coverage.Add("follow-up jobs rejected");
+                Coverage.Add($"{(item.DependsOn.Count > 0 ? "waits" : "follow-up jobs")} rejected with {refusal.Code}");
                 continue;
             }
 
-            bool live = IsLive(item.Token, verb, out ModelJob? job);
+            bool live = IsLive(item, verb, out ModelJob? job);
             bool repeat = !live && job is not null && job.Fence == item.Token.Fence && job.EndedBy == verb;
             Last.Statuses.Add(live || repeat ? LeaseVerbStatus.Ok : LeaseVerbStatus.LeaseLost);
             if (!live)
@@ -147,24 +158,37 @@ public sealed partial class JobModel
                 continue;
             }
 
-            HoldDependencies(item.FollowUps);
+            HoldDependencies(item);
             AppendLog(job!, item, endsLease: true);
-            end(job!, item);
-            OnJobChanged(job!);
-            rows.Add("Ok" + EnqueueFollowUps(item.FollowUps, job!));
+            StoreResumeState(job!, item.Resume);
+            if (item.DependsOn.Count > 0)
+            {
+                rows.Add("Ok" + ReleaseAndWait(job!, item, verb));
+            }
+            else
+            {
+                end(job!, item);
+                OnJobChanged(job!);
+                rows.Add("Ok" + EnqueueFollowUps(item, job!).Text);
+            }
+
             TrimAfterFinish();
         }
 
         return Accept(key, Rows(rows), isRepeatable: true);
     }
 
-    private void ReturnToQueue(ModelJob job, string by, long delayMs, string? reason, bool started)
+    /// <param name="failure">The state in which the job must end because a job that it waits for has already failed.</param>
+    private void ReturnToQueue(ModelJob job, string by, ModelItem item, JobState? failure = null)
     {
+        long delayMs = item.DelayMs ?? 0;
+        long runAt = delayMs > 0 ? Math.Max(Now + delayMs, _postponedUntil) : job.RunAt;
+        bool started = item.Started || item.DependsOn.Count > 0;
         EndAttempt(
             job,
             by,
             job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Released,
-            HasJobLogs && !job.CancelRequested ? reason : null
+            HasJobLogs && !job.CancelRequested ? item.Text : null
         );
         job.Attempt--;
         if (job is { DiesAtIfReleased: not null, CancelRequested: false })
@@ -179,7 +203,18 @@ public sealed partial class JobModel
             job.Version--;
             Finish(job, JobState.Cancelled, JobReason.None);
         }
-        else if (delayMs > 0 || job.RunAt > Now)
+        else if (failure is { } state)
+        {
+            job.Version--;
+            job.RunAt = runAt;
+            Finish(job, state, JobReason.Dependency);
+        }
+        else if (item.DependsOn.Count > 0 && (job.AwaitsDependencies || runAt > Now))
+        {
+            WaitUntil(job, runAt, retry: false);
+            job.IsReleasedHead = true;
+        }
+        else if (runAt > Now)
         {
             // A job that was leased before its due time (with pullAheadMs) and is released without a delay waits for that due
             // time again.
@@ -189,7 +224,7 @@ public sealed partial class JobModel
                 );
             if (delayMs == 0 && job.BorrowsGroupSlot)
                 LeaveGroup(job);
-            WaitUntil(job, delayMs > 0 ? Math.Max(Now + delayMs, _postponedUntil) : job.RunAt, retry: false);
+            WaitUntil(job, runAt, retry: false);
             job.IsReleasedHead = delayMs > 0 || !job.BorrowsGroupSlot;
         }
         else
@@ -203,14 +238,18 @@ public sealed partial class JobModel
     /// Returns whether the token's lease is active. If the lease has expired but its token is still valid for this kind of call,
     /// the lease is restored first.
     /// </summary>
-    private bool IsLive(LeaseToken token, string verb, out ModelJob? job)
+    private bool IsLive(ModelItem item, string verb, out ModelJob? job)
     {
-        if (!IsTokenValid(token, verb, out job, out bool isLate))
+        if (!IsTokenValid(item.Token, verb, out job, out bool isLate))
             return false;
         _postponedUntil = isLate && job is { State: JobState.Scheduled, Retrying: false } ? job.RunAt : 0;
         if (!isLate)
             return true;
         Coverage.Add($"late {verb} of {job!.State}");
+        if (item.Resume is not null)
+            Coverage.Add("resume states of a late call");
+        if (item.DependsOn.Count > 0)
+            Coverage.Add("waits of a late release");
         RestoreLease(job);
         if (verb == "extend")
             Resumed?.Invoke(job);

@@ -76,6 +76,7 @@ public sealed partial class JobModel
         ModelQueue queue = Queue(move.Queue) ?? AddQueue(move.Queue);
         ModelJob created = CreateCopy(queue, move.Job);
         created.Origin = move.Origin;
+        CoverLongJob(created, "move");
         if (move.HasJoinedGroup && created.Group is not null && created.RunAt > Now)
         {
             created.HasJoinedGroupEarly = true;

@@ -224,7 +224,7 @@ public sealed partial class JobModel
             ReleaseKey(job);
         if (!job.State.IsFinished())
         {
-            if (job.AwaitsDependencies)
+            if (job.AwaitsDependencies || job.AwaitsEvent)
                 job.Reason = JobReason.None;
             job.AwaitsDependencies = false;
             job.State = JobState.Cancelled;
@@ -264,8 +264,9 @@ public sealed partial class JobModel
         job.FinishedAt = null;
         job.Result = job.Progress = null;
         DependencyRetried(job);
-        if (job.RunsAfterFailure)
-            job.Dependencies.ForEach(dependency => Track(job, dependency));
+        CoverLongJob(job, "retry");
+        foreach (ModelDependency dependency in job.ToleratesFailure ? job.Unsettled : [])
+            Track(job, dependency);
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies)
             job.Reason = JobReason.Dependency;

@@ -154,6 +154,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
                 ExpireLease(job);
                 break;
             case Dies:
+                CoverLongJob(job, "expiry");
                 Finish(job, JobState.Dead, JobReason.Expired);
                 break;
             case BecomesDueAt:
@@ -447,7 +448,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
         // A removed job stays visible in only one way: while its unique key's window lasts, an enqueue with that key returns it
         // as the duplicate. That response omits these fields.
-        job.Payload = job.Result = job.Progress = null;
+        job.Payload = job.Result = job.Progress = job.ResumeState = null;
         job.PayloadKind = PayloadKind.None;
         job.StartedAt = job.FinishedAt = null;
         job.Attempts.Clear();
@@ -455,14 +456,16 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     /// <summary>
     /// Sets the job's due time. A due job becomes ready immediately, unless earlier due jobs of its queue are not ready yet. A
-    /// job with unmet dependencies stays blocked.
+    /// job that awaits dependencies or an event stays blocked.
     /// </summary>
     private void WaitUntil(ModelJob job, long runAt, bool retry)
     {
         job.RunAt = runAt;
         job.IsReleasedHead = job.HasJoinedGroupEarly = false;
         job.DueBeforeReplacement = null;
-        if (job.AwaitsDependencies)
+        if (job.IsExternal)
+            job.Reason = JobReason.External;
+        if (job.AwaitsDependencies || job.IsExternal)
         {
             job.State = JobState.Blocked;
             job.Queue.Dependent.AddLast(job.ListNode);

@@ -76,6 +76,12 @@ public sealed record PlainJob
     /// <summary>The job that enqueued this one as a follow-up. The slot is 0, because the model does not know it.</summary>
     public JobId? Parent { get; init; }
 
+    /// <summary>Whether the job waits for an event instead of a worker.</summary>
+    public bool IsExternal { get; init; }
+
+    /// <summary>The resume state that a dead letter or moved job inherits.</summary>
+    public string? ResumeState { get; init; }
+
     public PayloadKind PayloadKind =>
         Payload is null ? PayloadKind.None
         : Bytes ? PayloadKind.Bytes
@@ -104,11 +110,13 @@ public sealed record PlainJob
             TimeoutMs = TimeoutMs,
             Group = Utf8(Group),
             UnorderedGroup = Utf8(UnorderedGroup),
-            DependsOn = EncodedDependencies(),
+            DependsOn = EncodeDependencies(DependsOn, RunsAfterFailure),
             Limits = Encode(Limits),
             IsDead = IsDead,
             Error = Utf8(Error),
             Parent = Parent,
+            IsExternal = IsExternal,
+            ResumeState = Utf8(ResumeState),
         };
         spec.Write(writer);
     }
@@ -124,14 +132,24 @@ public sealed record PlainJob
         return buffer.WrittenSpan.ToArray();
     }
 
-    private byte[] EncodedDependencies()
+    public static IReadOnlyList<Dependency> DecodeDependencies(ReadOnlySpan<byte> encoded)
     {
-        if (DependsOn.Count == 0)
+        var dependsOn = new List<Dependency>();
+        for (var each = new DependencyList(encoded); each.MoveNext(); )
+            dependsOn.Add(each.Current);
+        return dependsOn;
+    }
+
+    /// <summary>Encodes a <see cref="DependencyList"/>. Returns an empty array if there are no dependencies.</summary>
+    public static byte[] EncodeDependencies(IReadOnlyList<Dependency> dependsOn, bool runsAfterFailure)
+    {
+        ArgumentNullException.ThrowIfNull(dependsOn);
+        if (dependsOn.Count == 0)
             return [];
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
-        DependencyList.WriteStart(writer, DependsOn.Count, RunsAfterFailure);
-        foreach (Dependency one in DependsOn)
+        DependencyList.WriteStart(writer, dependsOn.Count, runsAfterFailure);
+        foreach (Dependency one in dependsOn)
             one.Write(writer);
         return buffer.WrittenSpan.ToArray();
     }

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
@@ -11,13 +12,13 @@ public sealed partial class JobModel
 
     private bool HasLastingSubscriptions => _clusterVersion >= ClusterVersions.LastingSubscriptions;
 
-    /// <summary>Subscribes once to each job of another shard that one of these jobs depends on.</summary>
-    private void Subscribe(IEnumerable<PlainJob> jobs)
+    /// <summary>Subscribes once to each job of another shard among these dependencies.</summary>
+    private void Subscribe(IEnumerable<Dependency> dependencies)
     {
         if (!HasLastingSubscriptions)
             return;
         _subscriptionsOfCommand.Clear();
-        IEnumerable<JobId> remote = jobs.SelectMany(job => job.DependsOn)
+        IEnumerable<JobId> remote = dependencies
             .Where(one => one.Slot != 0 && !IsOwn(one))
             .Select(one => new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot));
         foreach (JobId id in remote.Distinct())

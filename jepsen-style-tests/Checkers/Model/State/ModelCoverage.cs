@@ -11,6 +11,8 @@ public sealed class ModelCoverage
     /// <summary>The number of commands applied between the acceptance and the end of a purge, redrive or bulk change.</summary>
     public long InterleavedCommands { get; set; }
 
+    public long this[string what] => _jobs.GetValueOrDefault(what);
+
     public void Add(string what, long jobs = 1) => _jobs[what] = _jobs.GetValueOrDefault(what) + jobs;
 
     public void Add(ModelCoverage other)

@@ -29,7 +29,8 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     /// <summary>
     /// The subscribers to status changes, in notification order: jobs of this shard by sequence number, then other shards by the
-    /// id under which they subscribed.
+    /// id under which they subscribed. For a job, <c>Shard</c> is instead 1 if the job runs after a failure, and 0 otherwise. A
+    /// job whose waits name the dependency with both policies has two links.
     /// </summary>
     public SortedSet<(bool IsRemote, ulong Dependent, int Shard)> Links { get; } = [];
 
@@ -64,10 +65,11 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
     /// <summary>
     /// Returns the text that describes this dependency in the <c>dependencies</c> field of a job that depends on it.
     /// </summary>
-    public string TextFor(ModelJob dependent)
+    /// <param name="isSettled">Whether a later wait of that job has superseded the dependency.</param>
+    public string TextFor(ModelJob dependent, bool isSettled)
     {
         ArgumentNullException.ThrowIfNull(dependent);
-        bool isReleased = !dependent.AwaitsDependencies && !dependent.State.IsFinished();
+        bool isReleased = isSettled || (!dependent.AwaitsDependencies && !dependent.State.IsFinished());
         JobState? state =
             HasSucceeded ? JobState.Succeeded
             : Status != DependencyStatus.Pending || isReleased
@@ -75,7 +77,7 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
                     : JobState.Dead
             : job is { Queue.IsDeleted: false } ? job.State
             : null;
-        bool isMet = HasSucceeded || (dependent.RunsAfterFailure && Status != DependencyStatus.Pending);
+        bool isMet = isSettled || HasSucceeded || (dependent.ToleratesFailure && Status != DependencyStatus.Pending);
         return ViewText.Dependency(id.Sequence, id.Shard, state, dependent.AwaitsDependencies && !isMet, Result);
     }
 }

@@ -4,7 +4,7 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;
 
-/// <summary>A follow-up job, which is enqueued atomically with the ack, nack or reschedule of another job.</summary>
+/// <summary>A follow-up job, which is enqueued atomically with the end of another job's lease.</summary>
 public sealed record ModelFollowUp(string Queue, PlainJob Job)
 {
     /// <inheritdoc cref="RequestedJob.Payload"/>

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -40,6 +41,15 @@ public sealed record ModelItem(LeaseToken Token)
     /// <summary>For reschedules: the new priority, or null to keep it.</summary>
     public int? Priority { get; init; }
 
-    /// <summary>For acks, nacks and reschedules: the jobs to enqueue with the call.</summary>
+    /// <summary>For all calls but extends: the jobs to enqueue with the call.</summary>
     public IReadOnlyList<ModelFollowUp> FollowUps { get; init; } = [];
+
+    /// <summary>For extends, nacks and releases: the new resume state, or null to keep the current one.</summary>
+    public ModelResume? Resume { get; init; }
+
+    /// <summary>For releases: the jobs to wait for, which are external jobs or references to <see cref="FollowUps"/>.</summary>
+    public IReadOnlyList<Dependency> DependsOn { get; init; } = [];
+
+    /// <summary>For releases: whether the job also continues if a job in <see cref="DependsOn"/> fails.</summary>
+    public bool RunsAfterFailure { get; init; }
 }

@@ -120,7 +120,28 @@ public sealed class ModelJob
     /// <summary>The job's dependencies, in the order given.</summary>
     public List<ModelDependency> Dependencies { get; } = [];
 
+    /// <summary>The failure policy of the dependencies with which the job was enqueued.</summary>
     public bool RunsAfterFailure { get; set; }
+
+    /// <summary>For each waiting release, the position of its first entry in <see cref="Dependencies"/> and its policy.</summary>
+    public List<(int First, bool RunsAfterFailure)> Waits { get; } = [];
+
+    /// <summary>The dependencies that can still block the job: those of its last wait, or all if it has never waited.</summary>
+    public IEnumerable<ModelDependency> Unsettled => Dependencies.Skip(SettledCount);
+
+    /// <summary>Whether the job runs even if one of the <see cref="Unsettled"/> dependencies fails.</summary>
+    public bool ToleratesFailure => Waits.Count == 0 ? RunsAfterFailure : Waits[^1].RunsAfterFailure;
+
+    private int SettledCount => Waits.Count == 0 ? 0 : Waits[^1].First;
+
+    public bool IsExternal => Spec.IsExternal;
+
+    public bool AwaitsEvent => IsExternal && State == JobState.Blocked;
+
+    public string? ResumeState { get; set; }
+
+    /// <summary>The highest sequence number with which the last lease has stored a resume state.</summary>
+    public long ResumeSequence { get; set; }
 
     /// <summary>
     /// The dependencies that keep the job from running, each with the status of which the job was last notified.
@@ -165,7 +186,11 @@ public sealed class ModelJob
     public string Dependents =>
         string.Join(
             ' ',
-            (AsDependency?.Links ?? []).Where(link => !link.IsRemote).Take(MaxShownDependents).Select(link => link.Dependent)
+            (AsDependency?.Links ?? [])
+                .Where(link => !link.IsRemote)
+                .Select(link => link.Dependent)
+                .Distinct()
+                .Take(MaxShownDependents)
         );
 
     /// <summary>
@@ -371,14 +396,19 @@ public sealed class ModelJob
             Group = AnyGroup,
             Owner = Owner,
             Parent = Spec.Parent,
+            ResumeState = withPayload ? ResumeState : null,
+            IsExternal = IsExternal,
+            ExpiresAt = AwaitsEvent ? DiesAt : null,
             Limits = string.Join(' ', Limits),
             HeldBackBy = HeldBackBy,
-            Dependencies = withPayload ? string.Join("; ", Dependencies.Select(one => one.TextFor(this))) : "",
+            Dependencies = withPayload
+                ? string.Join("; ", Dependencies.Select((one, i) => one.TextFor(this, i < SettledCount)))
+                : "",
             Dependents = withPayload ? Dependents : "",
         };
 
     /// <summary>
-    /// Returns the job as it appears in the response to a command that changed it, without a large payload or result.
+    /// Returns the job as the response to a command that changed it shows it, without a large payload, result or resume state.
     /// </summary>
     public JobDetails SnapshotForResponse(bool withPayload)
     {
@@ -387,6 +417,7 @@ public sealed class ModelJob
         {
             Payload = snapshot.Payload is { } payload && !ViewText.IsLong(payload) ? payload : null,
             Result = snapshot.Result is { } result && !ViewText.IsLong(result) ? result : null,
+            ResumeState = snapshot.ResumeState is { } state && !ViewText.IsLong(state) ? state : null,
         };
     }
 
@@ -412,6 +443,8 @@ public sealed class ModelJob
             KeepMs = Given.KeepMs,
             KeepDeadMs = Given.KeepDeadMs,
             Parent = Spec.Parent,
+            IsExternal = IsExternal,
+            ResumeState = ResumeState,
         };
 
     private string DependencyError()
@@ -434,7 +467,7 @@ public sealed class ModelJob
         return $"dependency {failed.Id.Sequence} {what}";
     }
 
-    private string? Error() =>
+    internal string? Error() =>
         Attempts
             .AsEnumerable()
             .Reverse()

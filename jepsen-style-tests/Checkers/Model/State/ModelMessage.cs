@@ -1,3 +1,4 @@
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
@@ -23,6 +24,12 @@ public sealed record ModelMessage(ulong Number, ShardId From, ShardId To)
 
     /// <summary>For a message about a changed <c>deadLetterQueue</c>: that queue, which determines the target shard.</summary>
     public string? Named { get; init; }
+
+    /// <summary>
+    /// For a message with follow-up jobs: the dependencies of each. A reference to a job of the sender has become that job's id,
+    /// with slot 1 because the model does not know the slot.
+    /// </summary>
+    public IReadOnlyList<IReadOnlyList<Dependency>>? DependenciesOfFollowUps { get; init; }
 
     /// <summary>The key by which the receiving shard deduplicates the message.</summary>
     public Int128 Key => (Int128)Number | ((Int128)From.Value << 96);

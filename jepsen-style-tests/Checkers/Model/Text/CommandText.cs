@@ -74,6 +74,8 @@ internal static class CommandText
             case CommandType.Retry:
                 Require.Readable(CancelOrRetryCommand.TryRead(frame.Body, out CancelOrRetryCommand retry));
                 return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope));
+            case CommandType.Complete:
+                return Complete(model, frame.Body);
             case CommandType.Purge or CommandType.Redrive:
                 Require.Readable(QueueCommand.TryRead(frame.Body, out QueueCommand queue));
                 return model.PurgeOrRedrive(Text(queue.Queue), type == CommandType.Purge, KeyOf(queue.Envelope));
@@ -110,15 +112,27 @@ internal static class CommandText
             case CommandType.HoldDependencies:
                 return HoldDependencies(model, frame.Body);
             case CommandType.Delivered:
-                Require.Readable(DeliveredCommand.TryRead(frame.Body, out DeliveredCommand delivered));
-                var result = new MessagePackReader(delivered.Result);
-                Require.Readable(JobReference.TryRead(ref result, out JobReference there));
-                return model.Moved(delivered.Sequence, ViewText.Reference(there.Id.Sequence, ViewText.Text(there.Queue)));
+                return Delivered(model, frame.Body);
             case CommandType.ScheduleTimes:
                 return ScheduleTimes(model, frame.Body);
             default:
                 return OnTokens(model, type, frame.Body);
         }
+    }
+
+    private static string Complete(JobModel model, ReadOnlySpan<byte> body)
+    {
+        Require.Readable(CompleteCommand.TryRead(body, out CompleteCommand command));
+        (string? result, string? error) = (ViewText.Text(command.Result), ViewText.Text(command.Error));
+        return model.Complete(command.Sequence, result, error, KeyOf(command.Envelope));
+    }
+
+    private static string Delivered(JobModel model, ReadOnlySpan<byte> body)
+    {
+        Require.Readable(DeliveredCommand.TryRead(body, out DeliveredCommand delivered));
+        var result = new MessagePackReader(delivered.Result);
+        Require.Readable(JobReference.TryRead(ref result, out JobReference there));
+        return model.Moved(delivered.Sequence, ViewText.Reference(there.Id.Sequence, ViewText.Text(there.Queue)));
     }
 
     private static string OnBulkChange(JobModel model, CommandType type, ReadOnlySpan<byte> body)
@@ -348,11 +362,6 @@ internal static class CommandText
     private static PlainJob Plain(scoped in JobSpec spec)
     {
         bool hasKey = !spec.UniqueKey.IsEmpty;
-        var dependencies = new DependencyList(spec.DependsOn);
-        bool runsAfterFailure = dependencies.RunsAfterFailure;
-        var dependsOn = new List<Dependency>(dependencies.Count);
-        while (dependencies.MoveNext())
-            dependsOn.Add(dependencies.Current);
         return new PlainJob
         {
             Payload = spec.PayloadKind == PayloadKind.None ? null : ViewText.PayloadText(spec.PayloadKind, spec.Payload),
@@ -375,11 +384,13 @@ internal static class CommandText
             Group = ViewText.Text(spec.Group),
             UnorderedGroup = ViewText.Text(spec.UnorderedGroup),
             Limits = ViewText.Names(spec.Limits),
-            DependsOn = dependsOn,
-            RunsAfterFailure = runsAfterFailure,
+            DependsOn = PlainJob.DecodeDependencies(spec.DependsOn),
+            RunsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure,
             IsDead = spec.IsDead,
             Error = ViewText.Text(spec.Error),
             Parent = ViewText.WithoutSlot(spec.Parent),
+            IsExternal = spec.IsExternal,
+            ResumeState = ViewText.Text(spec.ResumeState),
         };
     }
 
@@ -457,6 +468,7 @@ internal static class CommandText
                     AllowsAck = nack.AllowsAck,
                     FollowUps = Plain(nack.FollowUps),
                     Logs = ModelLog.DecodeLines(nack.Logs),
+                    Resume = ModelResume.Of(nack.Resume),
                 };
             case CommandType.Extend:
                 Require.Readable(ExtendItem.TryRead(ref reader, out ExtendItem extend));
@@ -465,6 +477,7 @@ internal static class CommandText
                     LeaseMs = extend.LeaseMs,
                     Text = ViewText.Text(extend.Progress),
                     Logs = ModelLog.DecodeLines(extend.Logs),
+                    Resume = ModelResume.Of(extend.Resume),
                 };
             case CommandType.Release or CommandType.Revoke:
                 Require.Readable(ReleaseItem.TryRead(ref reader, out ReleaseItem release));
@@ -473,6 +486,10 @@ internal static class CommandText
                     DelayMs = release.DelayMs,
                     Text = ViewText.Text(release.Reason),
                     Started = release.Started,
+                    Resume = ModelResume.Of(release.Resume),
+                    FollowUps = Plain(release.FollowUps),
+                    DependsOn = PlainJob.DecodeDependencies(release.DependsOn),
+                    RunsAfterFailure = new DependencyList(release.DependsOn).RunsAfterFailure,
                 };
             default:
                 Require.Readable(RescheduleItem.TryRead(ref reader, out RescheduleItem reschedule));

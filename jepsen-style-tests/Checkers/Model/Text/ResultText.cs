@@ -35,6 +35,7 @@ public static class ResultText
                 is CommandType.Cancel
                     or CommandType.Retry
                     or CommandType.Change
+                    or CommandType.Complete
                     or CommandType.Purge
                     or CommandType.Redrive
                     or CommandType.Bulk
@@ -149,7 +150,7 @@ public static class ResultText
             return Accepted(operation.Number);
         }
 
-        if (type is CommandType.Cancel or CommandType.Retry or CommandType.Change)
+        if (type is CommandType.Cancel or CommandType.Retry or CommandType.Change or CommandType.Complete)
         {
             Require.Readable(JobView.TryRead(ref body, out JobView job));
             return ViewText.Of(job).ToString();

@@ -9,7 +9,7 @@ namespace RaftQueue.Checkers.Model;
 /// <remarks>
 /// A job is ahead if it has started and is not finished, or if it became due earlier. The moved copy of a postponed head counts
 /// as started once it is no longer blocked. The check uses only job state that clients can see, not the model's own bookkeeping
-/// of groups.
+/// of groups. An external job never runs, so it is ahead of no job.
 /// </remarks>
 public static class GroupWatch
 {
@@ -20,7 +20,7 @@ public static class GroupWatch
         var unfinished = new Dictionary<(ModelQueue Queue, string Group), HashSet<ModelJob>>();
         model.Changed += job =>
         {
-            if (job.Group is null)
+            if (job.Group is null || job.IsExternal)
                 return;
             if (!unfinished.TryGetValue((job.Queue, job.Group), out HashSet<ModelJob>? group))
                 unfinished[(job.Queue, job.Group)] = group = [];

@@ -1,0 +1,47 @@
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>Resume states, which a lease stores and every later lease of the job receives.</summary>
+public sealed partial class JobModel
+{
+    /// <summary>Whether the cluster version has resume states, external jobs, references in follow-ups and waits.</summary>
+    public bool HasLongJobs => Supports(ClusterVersions.LongJobs);
+
+    private void StoreResumeState(ModelJob job, ModelResume? write)
+    {
+        if (write is null || !HasLongJobs)
+            return;
+        if (write.Sequence < job.ResumeSequence)
+        {
+            Coverage.Add("resume states that a later one had overtaken");
+            return;
+        }
+
+        job.ResumeSequence = write.Sequence ?? job.ResumeSequence;
+        job.ResumeState = write.State == "null" ? null : write.State;
+        Coverage.Add("resume states");
+        if (job.DiesAtIfReleased is null)
+            return;
+        (job.DiesAtIfReleased, job.HasBegun) = (null, true);
+        Coverage.Add("resume states that ended an expiry");
+    }
+
+    private void ClearResumeState(ModelJob job, string by)
+    {
+        if (job.ResumeState is not null)
+            Coverage.Add($"resume states cleared by {by}");
+        job.ResumeState = null;
+    }
+
+    /// <summary>Counts an event once for each of the features of long jobs that the job uses.</summary>
+    private void CoverLongJob(ModelJob job, string what)
+    {
+        if (job.ResumeState is not null)
+            Coverage.Add($"{what} with a resume state");
+        if (job.IsExternal)
+            Coverage.Add($"{what} of an external job");
+        if (job.Waits.Count > 0)
+            Coverage.Add($"{what} after a waiting release");
+    }
+}

@@ -1,0 +1,117 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+
+namespace RaftQueue.Checkers.Model;
+
+/// <summary>
+/// Waiting releases, which append dependencies to their job. Only those of the last wait can block the job. The earlier ones are
+/// settled: they remain visible, but have no effect.
+/// </summary>
+public sealed partial class JobModel
+{
+    /// <summary>
+    /// Checks the rules that keep a waiting release from forming a cycle. Returns the result code and the position of the
+    /// offending follow-up, which is -1 for the release's own dependencies, or null if the job may wait.
+    /// </summary>
+    private (ResultCode Code, int Position)? RefusalOfWait(ModelJob job, ModelItem item)
+    {
+        if (item.DependsOn.Count == 0)
+            return null;
+        var newKeys = new Dictionary<(string Queue, string Key), PlainJob>();
+        foreach ((int position, ModelFollowUp followUp) in item.FollowUps.Index())
+        {
+            if (RefusalOfIds(followUp.Job.DependsOn) is { } code)
+                return (code, position);
+            if (IsInGroupOf(job, followUp))
+                return (ResultCode.WaitsForOwnGroup, position);
+            if (IsOwn(followUp.Queue) && Original(followUp, newKeys) is { IsExternal: false })
+                return (ResultCode.WaitsForDuplicate, position);
+        }
+
+        foreach (Dependency reference in item.DependsOn.Where(one => one.Slot == 0))
+        {
+            if (!IsOwn(item.FollowUps[reference.EarlierJob].Queue))
+                return (ResultCode.WaitsForOtherShard, reference.EarlierJob);
+        }
+
+        if (job.Dependencies.Count + item.DependsOn.Count > JobLimits.MaxDependencies)
+            return (ResultCode.TooManyDependencies, -1);
+        return RefusalOfIds(item.DependsOn) is { } own ? (own, -1) : null;
+    }
+
+    /// <summary>Requires that the jobs of this shard that are named by id exist and are external.</summary>
+    private ResultCode? RefusalOfIds(IReadOnlyList<Dependency> dependsOn)
+    {
+        List<Dependency> ids = [.. dependsOn.Where(one => one.Slot != 0 && IsOwn(one))];
+        if (!ids.TrueForAll(one => IsAvailable(one.Sequence)))
+            return ResultCode.JobNotFound;
+        return ids.Exists(one => Find(one.Sequence) is { IsExternal: false }) ? ResultCode.WaitsForOrdinaryJob : null;
+    }
+
+    /// <summary>An external job never waits for its group, so a group from its queue's defaults is harmless.</summary>
+    private static bool IsInGroupOf(ModelJob job, ModelFollowUp followUp) =>
+        job.Group is not null
+        && followUp.Queue == job.Queue.Name
+        && job.Group == (followUp.Job.Group ?? (followUp.Job.IsExternal ? null : job.Queue.Settings.DefaultText("group")));
+
+    /// <summary>Returns the job that a follow-up would duplicate, or null if there is none.</summary>
+    /// <param name="newKeys">The unique keys that the earlier follow-ups take. The key of this one is added.</param>
+    private PlainJob? Original(ModelFollowUp followUp, Dictionary<(string Queue, string Key), PlainJob> newKeys)
+    {
+        ModelQueue? queue = Queue(followUp.Queue);
+        if (KeyOf(queue, followUp.Job) is not { } key)
+            return null;
+        if (queue is not null && Holder(queue, key) is { } holder)
+            return holder.Spec;
+        return newKeys.TryAdd((followUp.Queue, key), followUp.Job) ? null : newKeys[(followUp.Queue, key)];
+    }
+
+    /// <summary>
+    /// Enqueues the follow-ups of a waiting release, and then releases the job with its new dependencies. Returns the text of
+    /// <see cref="EnqueueFollowUps"/>.
+    /// </summary>
+    private string ReleaseAndWait(ModelJob job, ModelItem item, string by)
+    {
+        (string then, List<JobId> ids) = EnqueueFollowUps(item, job);
+        job.Unmet.Clear();
+        job.Waits.Add((job.Dependencies.Count, item.RunsAfterFailure));
+        JobState? failure = Depend(job, ids);
+        CoverWait(job, ids, failure);
+        ReturnToQueue(job, by, item, failure);
+        OnJobChanged(job);
+        return then;
+    }
+
+    private void CoverWait(ModelJob job, List<JobId> ids, JobState? failure)
+    {
+        Coverage.Add(
+            job.CancelRequested ? "waits of jobs whose cancellation was requested"
+            : failure is not null ? "waits for a job that had failed"
+            : job.AwaitsDependencies ? "waits"
+            : "waits for jobs that had finished"
+        );
+        if (job.Waits.Count > 1)
+            Coverage.Add("waits after an earlier wait");
+        if (job.HasGroupSlot)
+            Coverage.Add("waits in a group");
+        if (job.AllLimits.Count > 0)
+            Coverage.Add("waits that freed permits");
+        if (ids.Exists(id => id.Shard != Shard))
+            Coverage.Add("waits for another shard");
+        if (ids.Exists(id => id.Shard == Shard && Find(id.Sequence) is { IsExternal: true }))
+            Coverage.Add("waits for an external job");
+    }
+
+    /// <summary>Removes the dependencies that releases have added, because the job starts a new run.</summary>
+    private void DropWaits(ModelJob job)
+    {
+        if (job.Waits.Count == 0)
+            return;
+        List<ModelDependency> kept = job.Dependencies[..job.Waits[0].First];
+        Detach(job);
+        job.Dependencies.Clear();
+        job.Waits.Clear();
+        kept.ForEach(dependency => Attach(job, dependency));
+        Coverage.Add("waits dropped by a reschedule");
+    }
+}

@@ -65,7 +65,11 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         {
             DependencyLink link = default;
             while (links.Count < MaxShownDependents && _dependencies.TryNextLink(slot, ref link) && !link.IsRemote)
-                links.Add(link);
+            {
+                // A job that has waited for this one with both failure policies has two adjacent links.
+                if (links.Count == 0 || links[^1].Dependent != link.Dependent)
+                    links.Add(link);
+            }
         }
 
         writer.WriteArrayHeader(links.Count);

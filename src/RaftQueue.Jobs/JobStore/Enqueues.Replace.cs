@@ -24,6 +24,9 @@ internal sealed partial class Enqueues
         JobRecord job = _jobs.Load(slot);
         if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
             return false;
+        // A worker would receive the payload of the external job, which must never be leased.
+        if (spec.IsExternal && _state.HasLongJobs && !job.AwaitsEvent)
+            return false;
         List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, _earlier);
         bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
         if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure))

@@ -234,8 +234,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
 
     /// <summary>
     /// Examines the jobs of the filter's group that are ready, leased, waiting for a retry, or waiting for earlier jobs of the
-    /// group. The group does not track jobs that are not due, wait for dependencies or are finished, so those must be searched
-    /// separately.
+    /// group. Unless they hold a slot, the group does not track jobs that are not due, wait for dependencies or are finished, so
+    /// those must be searched separately.
     /// </summary>
     private void ScanGroup(scoped ref Search search, QueueState queue)
     {
@@ -258,7 +258,12 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         if (!stage.IsInTree())
         {
             for (long slot = queue.ListOf(stage).Head; slot != 0 && !IsOverBudget(search); )
-                slot = Examine(ref search, queue, slot).Next;
+            {
+                // A job that waits after a release keeps its slot in its group.
+                bool wasExamined = !includeSlotHolders && _jobs.Load(slot).Has(JobFlags.HasGroupSlot);
+                slot = (wasExamined ? _jobs.Load(slot) : Examine(ref search, queue, slot)).Next;
+            }
+
             return;
         }
 

@@ -216,8 +216,8 @@ internal sealed class LeaseVerbs(
 
         lifecycle.SaveRun(ref job, isDelayed ? _state.DistrictOf(job.RunAt) : 0);
         // A job that was leased before its due time gives up its place in its group when it is released, so that it does not
-        // block jobs of the group that are already due.
-        if (isDelayed && item.DelayMs is null or 0 && job.BorrowsGroupSlot)
+        // block jobs of the group that are already due. A job that waits has begun its work, and keeps its place.
+        if (!isWait && isDelayed && item.DelayMs is null or 0 && job.BorrowsGroupSlot)
             states.Groups.LeaveGroup(queue, slot, ref job);
         if (isWait && _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None)
             states.Await(queue, slot, ref job);

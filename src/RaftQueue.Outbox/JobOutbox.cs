@@ -28,7 +28,7 @@ public sealed class JobOutbox(RaftQueueClient client)
     /// <param name="options">Additional job options.</param>
     /// <param name="cancellationToken">Cancels the wait for the database.</param>
     /// <exception cref="ArgumentException">
-    /// <see cref="NewJob.DependsOn"/> contains a <c>#name</c> reference instead of a job id.
+    /// <see cref="NewJob.Ref"/> is set, or <see cref="NewJob.DependsOn"/> contains a <c>#name</c> reference instead of a job id.
     /// </exception>
     /// <exception cref="DbException">The database rejected the insert. Roll the transaction back.</exception>
     public Task EnqueueAsync<T>(

@@ -19,6 +19,7 @@ public sealed class OpenApiTests
         ("Job", typeof(Job)),
         ("JobHead", typeof(Job)),
         ("JobChange", typeof(JobChange)),
+        ("Completion", typeof(CompleteRequest)),
         ("JobEvent", typeof(JobEvent)),
         ("JobLog", typeof(JobLog)),
         ("Flow", typeof(Flow)),

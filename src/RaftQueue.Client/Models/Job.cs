@@ -165,7 +165,10 @@ public sealed record Job
         init => Rare = (value ?? ResumeState) is null ? Rare : Rare with { ResumeState = value };
     }
 
-    /// <summary>Whether the job is finished by <see cref="RaftQueueClient.CompleteAsync"/> instead of a worker.</summary>
+    /// <summary>
+    /// Whether the job is finished by <see cref="RaftQueueClient.CompleteAsync"/> instead of a worker. Omitted when jobs are
+    /// listed without their content, but <see cref="Reason"/> still shows that such a job is waiting.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool External
     {
@@ -173,7 +176,10 @@ public sealed record Job
         init => Rare = value == External ? Rare : Rare with { External = value };
     }
 
-    /// <summary>The time at which a waiting external job times out, or null if it has no timeout.</summary>
+    /// <summary>
+    /// The time at which a waiting external job times out, or null if it has no timeout. Omitted when jobs are listed without
+    /// their content.
+    /// </summary>
     public DateTimeOffset? ExpiresAt
     {
         get => Rare.ExpiresAt;

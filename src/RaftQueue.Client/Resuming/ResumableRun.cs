@@ -7,8 +7,6 @@ namespace RaftQueue.Client;
 /// <summary>The steps, cursors and waits of one run of a job. It exists only if the handler uses one. Thread-safe.</summary>
 internal sealed partial class ResumableRun
 {
-    private const string StartOver = "Clear the job's resume state to run it from the beginning.";
-
     /// <summary>The step whose body is running. A step may start another job's handler, as it does in tests.</summary>
     private static readonly AsyncLocal<(ResumableRun? Run, string Name)> CurrentStep = new();
 
@@ -141,17 +139,13 @@ internal sealed partial class ResumableRun
         }
     }
 
-    private ResumeDocument Load()
-    {
-        ResumeDocument stored = ResumeDocument.Parse(_run.Job.ResumeState)
-            ?? throw Fail($"The job's resume state was not written by steps, cursors or waits. {StartOver}");
-
-        // A copy that a move has created has the state of the original but not its dependencies, so it must wait again.
-        return stored with
-        {
-            Waits = stored.Waits.RemoveAll(wait => (long)wait.First + wait.Count > _run.Job.Dependencies.Count),
-        };
-    }
+    private ResumeDocument Load() =>
+        ResumeDocument.Parse(_run.Job.ResumeState) is { } stored
+        && stored.Waits.TrueForAll(wait => (long)wait.First + wait.Count <= _run.Job.Dependencies.Count)
+            ? stored
+            : throw Fail(
+                "The job's resume state was not written by steps, cursors or waits. Clear it to run the job from the beginning."
+            );
 
     private void Claim(string kind, string name)
     {

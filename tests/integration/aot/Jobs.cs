@@ -31,10 +31,13 @@ internal sealed class ResizeHandler : IJobHandler<Resize>
         context.Progress = JsonText.From(50, AppJson.Default.Int32);
         while ((await context.Client.GetJobAsync(context.Job.Id, cancellationToken: cancellationToken))?.Progress?.Text != "50")
             await Task.Delay(50, cancellationToken);
-        context.Then(new Notify("follow-up"));
-        context.Outcome = JobOutcome.Done(
-            JsonText.From(new Thumbnail($"{(job as Crop)?.Width}-{job.File}"), AppJson.Default.Thumbnail)
+        context.Cursor("percent", 0).Advance(50);
+        Thumbnail thumbnail = await context.StepAsync("resize", () =>
+            Task.FromResult(new Thumbnail($"{(job as Crop)?.Width}-{job.File}"))
         );
+        await context.StepAsync("upload", () => Task.CompletedTask);
+        context.Then(new Notify("follow-up"));
+        context.Outcome = JobOutcome.Done(JsonText.From(thumbnail, AppJson.Default.Thumbnail));
     }
 }
 

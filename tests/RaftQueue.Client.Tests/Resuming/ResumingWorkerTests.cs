@@ -1,0 +1,198 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+
+namespace RaftQueue.Client.Tests;
+
+/// <summary>Tests steps, cursors and waits when the worker stops or the cluster refuses a request.</summary>
+public sealed class ResumingWorkerTests : IDisposable
+{
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _abort = new();
+    private readonly ConcurrentQueue<JobOutcome> _outcomes = new();
+    private FakeQueue _queue = new("1") { RemainingMs = 600_000 };
+    private TimeSpan _progressInterval = TimeSpan.FromHours(1);
+
+    public void Dispose()
+    {
+        _stop.Dispose();
+        _abort.Dispose();
+    }
+
+    [Fact]
+    public async Task AStoppingWorkerStoresTheStepInProgressAndBeginsNoOther()
+    {
+        var gate = new TaskCompletionSource<int>();
+        await RunAsync(async run =>
+        {
+            _ = run.StepAsync("running", () => gate.Task);
+            await _stop.CancelAsync();
+            await Assert.ThrowsAsync<JobInterruptedException>(() => run.StepAsync("next", () => throw new IOException()));
+
+            // The step ends only after the handler has, which also ignores the interruption.
+            _ = Task.Delay(50).ContinueWith(_ => gate.SetResult(7), TaskScheduler.Default);
+        });
+        Assert.Equal("""{"steps":{"running":7}}""", StateOf(Assert.Single(_queue.Calls("extend"))));
+        Assert.True(Assert.Single(_queue.Calls("release")).GetProperty("started").GetBoolean());
+        Assert.True(Assert.Single(_outcomes).IsRelease);
+    }
+
+    [Fact]
+    public async Task AdvancingSendsNothingUntilTheWorkerStops()
+    {
+        await RunAsync(async run =>
+        {
+            for (JobCursor<int> cursor = run.Cursor("line", 0); cursor.Value < 2000; cursor.Advance(cursor.Value + 1))
+            {
+                if (cursor.Value == 999)
+                    await _stop.CancelAsync();
+            }
+        });
+        Assert.Empty(_queue.Calls("extend"));
+        Assert.Equal("""{"cursors":{"line":1000}}""", StateOf(Assert.Single(_queue.Calls("release"))));
+    }
+
+    [Fact]
+    public async Task TheKeeperSendsACursorOnceAndStepsHaveHigherNumbers()
+    {
+        _progressInterval = TimeSpan.FromMilliseconds(5);
+        await RunAsync(async run =>
+        {
+            run.Cursor("line", 0).Advance(1);
+            await UntilAsync(() => _queue.Calls("extend").Count > 0 && !run.State!.IsPending);
+            await run.StepAsync("a", () => Task.CompletedTask);
+        });
+        (long, string)[] writes =
+        [
+            .. _queue.Calls("extend").Select(extend => (extend.GetProperty("resumeSequence").GetInt64(), StateOf(extend))),
+        ];
+        Assert.Equal(
+            [(1, """{"cursors":{"line":1}}"""), (2, """{"steps":{"a":null},"cursors":{"line":1}}""")],
+            writes.Distinct()
+        );
+    }
+
+    [Fact]
+    public async Task AFailureInALeaseRequestCarriesTheCursor()
+    {
+        await RunAsync(run =>
+        {
+            run.Cursor("line", 0).Advance(5);
+            throw new IOException();
+        });
+        Assert.Equal("""{"cursors":{"line":5}}""", StateOf(Assert.Single(_queue.Calls("nack"))));
+    }
+
+    [Theory]
+    [InlineData("false", false)]
+    [InlineData("true", true)]
+    public async Task ALostLeaseStopsTheHandlerUnlessItMayFinish(string mayFinish, bool continues)
+    {
+        _queue.ExtendReply = $$"""{"token":"TOKEN","status":"lease_lost","mayFinish":{{mayFinish}}}""";
+        bool hasContinued = false;
+        await RunAsync(async run =>
+        {
+            await run.StepAsync("a", () => Task.CompletedTask);
+            hasContinued = true;
+        });
+        Assert.Equal((continues, continues), (hasContinued, _queue.Calls("ack").Count == 1));
+        Assert.Empty(_queue.Calls("nack"));
+    }
+
+    [Fact]
+    public async Task AStepOutlastsTheClientsRetries()
+    {
+        int refusals = 0;
+        _queue.Before = request =>
+            request.Path == "/v1/leases/extend" && refusals++ == 0 ? FakeServers.Problem(401, "unauthorized") : null;
+        await RunAsync(run => run.StepAsync("a", () => Task.CompletedTask));
+        Assert.Equal((1, 1), (_queue.Calls("extend").Count, _queue.Calls("ack").Count));
+    }
+
+    [Theory]
+    [InlineData("step")]
+    [InlineData("keeper")]
+    [InlineData("outcome")]
+    public async Task ARejectedStateDoesNotCostTheOutcome(string sender)
+    {
+        _progressInterval = sender == "keeper" ? TimeSpan.FromMilliseconds(5) : _progressInterval;
+        _queue.Before = request =>
+            request.Body.Contains("resumeState", StringComparison.Ordinal) ? FakeServers.Problem(409, "upgrade_required") : null;
+        await RunAsync(async run =>
+        {
+            JobCursor<int> cursor = run.Cursor("line", 0);
+            cursor.Advance(1);
+            if (sender == "step")
+                await run.StepAsync("a", () => Task.CompletedTask);
+            for (; sender == "keeper"; cursor.Advance(2))
+                await Task.Delay(5);
+            throw new IOException("own error");
+        });
+        string? error = Assert.Single(_queue.Calls("nack")).GetProperty("error").GetString();
+        Assert.Contains(sender == "outcome" ? "own error" : "resume state was rejected", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, """{"cursors":{"c":1},"waits":{"w":{"first":0,"count":2}}}""")]
+    [InlineData(true, """{"cursors":{"c":1}}""")]
+    public async Task AWaitThatExceedsAQuotaIsRepeatedUntilTheWorkerIsAborted(bool aborts, string state)
+    {
+        _queue.PostponesFollowUps = true;
+        Task running = RunAsync(run =>
+        {
+            run.Cursor("c", 0).Advance(1);
+            return run.WaitForJobsAsync("w", [1, 2]);
+        });
+        await UntilAsync(() => _queue.Postponed > 1);
+        if (aborts)
+            await _abort.CancelAsync();
+        else
+            _queue.PostponesFollowUps = false;
+        await running;
+        JsonElement release = Assert.Single(_queue.Calls("release"));
+        Assert.Equal((state, !aborts), (StateOf(release), release.TryGetProperty("dependsOn", out _)));
+    }
+
+    [Fact]
+    public async Task AnInterruptionReleasesTheOtherJobsOfABatch()
+    {
+        _queue = new FakeQueue("1", "2");
+        using RaftQueueClient client = _queue.Servers.Client();
+        var batch = new BatchHandlerOptions { MaxSize = 2, MaxWait = TestTimeout };
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], MaxJobs = 2 }, batch, async (runs, _) =>
+        {
+            await runs[0].WaitForEventAsync("w", "id");
+            return [JobOutcome.Done(), JobOutcome.Done()];
+        });
+        await worker.RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
+        Assert.Equal([false, true], _queue.Calls("release").Select(item => item.TryGetProperty("dependsOn", out _)).Order());
+    }
+
+    private static string StateOf(JsonElement item) => item.GetProperty("resumeState").GetRawText();
+
+    private static async Task UntilAsync(Func<bool> condition)
+    {
+        using var timeout = new CancellationTokenSource(TestTimeout);
+        while (!condition())
+            await Task.Delay(5, timeout.Token);
+    }
+
+    private async Task RunAsync(Func<JobRun, Task> handle)
+    {
+        using RaftQueueClient client = _queue.Servers.Client();
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            StopWhenEmpty = true,
+            ProgressInterval = _progressInterval,
+            OnFinished = (_, outcome, _) => _outcomes.Enqueue(outcome),
+        };
+        var worker = new Worker(client, options, async (run, _) =>
+        {
+            await handle(run);
+            return JobOutcome.Done();
+        });
+        await worker.RunAsync(_stop.Token, _abort.Token).WaitAsync(TestTimeout);
+    }
+}

@@ -54,7 +54,8 @@ suite release     both     $integration/release/run.sh       packaging README.md
                                                              src/RaftQueue/{Commands,Dev,Work} src/RaftQueue.Server/Dashboard/lib
 suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Commands,Work}
 suite tour        program  $integration/tour/run.sh          "${core[@]}"
-suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}"
+suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \
+                                                             samples/import/typescript
 
 suite upgrade     program  $faults/upgrade/run.sh            "${core[@]}"
 suite simulation  -        "jepsen-style-tests/Simulation/run.sh $minutes" "${core[@]}"

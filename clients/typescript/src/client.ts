@@ -4,13 +4,14 @@ import { JobCancelledError, JobDeadError, RequestError, RequestFailedError, Wait
 import { requireAtLeast } from "./settings.js";
 import { Transport, type ApiRequest } from "./transport.js";
 import type { CallOptions, ClientOptions, EnqueueOptions, WaitOptions, WriteOptions } from "./types/client.js";
-import type { AnyJobs, Dependency, EnqueuedJob, Job, JobLogs, NewJob } from "./types/jobs.js";
+import type { AnyJobs, Completion, Dependency, EnqueuedJob, Job, JobLogs, NewJob } from "./types/jobs.js";
 import type { NewSchedule, Schedule } from "./types/schedules.js";
 import type { WorkerOptions } from "./types/worker.js";
 import { decodePayload, encodeJob, segment } from "./wire.js";
 import { Worker } from "./worker/worker.js";
 
 const POLL_MS = 20_000;
+const DEATH_REASONS = ["expired", "attempts", "nacked", "external"];
 
 /** How long the response to the last poll of `waitForResult` may take after the timeout. */
 const LAST_RESPONSE_MS = 1_000;
@@ -48,6 +49,36 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   async getJob(id: string, { signal }: CallOptions = {}): Promise<Job | undefined> {
     const job = await this.#find<Job>({ method: "GET", path: jobPath(id), signal });
     return job && decodePayload(job);
+  }
+
+  /** Returns the newest job in the queue that has this unique key, even if it has finished, or `undefined` if there is none. */
+  async findJob(queue: string, uniqueKey: string, { signal }: CallOptions = {}): Promise<Job | undefined> {
+    // A missing key must not select an arbitrary job.
+    if (typeof uniqueKey !== "string" || uniqueKey === "") throw new TypeError("uniqueKey must be a string that is not empty.");
+    const query = { queue, uniqueKey, order: "newest", limit: "1" };
+    for await (const job of this.#list<Job>("v1/jobs", "jobs", signal, query)) return decodePayload(job);
+    return undefined;
+  }
+
+  /**
+   * Reports the event that an external job waits for, and returns the job. The same call can be repeated.
+   *
+   * @throws `RequestFailedError` with the code `job_not_found`, or `wrong_state` if the job is not external or has ended in
+   * another way, such as by its timeout.
+   */
+  async completeJob(id: string, completion: Completion = {}, { signal }: CallOptions = {}): Promise<Job> {
+    const body = JSON.stringify(completion);
+    return decodePayload(await this.#transport.send<Job>({ method: "POST", path: `${jobPath(id)}/complete`, body, signal }));
+  }
+
+  /**
+   * Discards a job's finished steps, cursors and waits, so that its next run starts over, and returns the job.
+   *
+   * @throws `RequestFailedError` with the code `job_not_found`, or `wrong_state` if the job is running.
+   */
+  async clearResumeState(id: string, { idempotencyKey = crypto.randomUUID(), signal }: WriteOptions = {}): Promise<Job> {
+    const body = '{"resumeState":null}';
+    return decodePayload(await this.#transport.send<Job>({ method: "PATCH", path: jobPath(id), body, idempotencyKey, signal }));
   }
 
   /**
@@ -133,7 +164,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * was revoked (`unauthorized`) or lacks a role or queue (`forbidden`).
    */
   async work(options: WorkerOptions<Jobs>): Promise<void> {
-    await new Worker(this.#transport, options as WorkerOptions).run();
+    await new Worker(this as RaftQueue<any>, this.#transport, options as WorkerOptions).run();
   }
 
   /** Returns `undefined` if the job is unfinished at the deadline. */
@@ -159,17 +190,18 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     }
   }
 
-  async *#list<T>(path: string, field: string, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
-    let query = "";
+  async *#list<T>(path: string, field: string, signal: AbortSignal | undefined, parameters = {}): AsyncGenerator<T, void> {
+    let cursor: string | undefined;
     do {
+      const query = String(new URLSearchParams(cursor ? { ...parameters, cursor } : parameters));
       const page = await this.#transport.send<Record<string, T[]> & { next?: string }>({
         method: "GET",
-        path: path + query,
+        path: query ? `${path}?${query}` : path,
         signal,
       });
       yield* page[field]!;
-      query = page.next ? `?cursor=${encodeURIComponent(page.next)}` : "";
-    } while (query);
+      cursor = page.next;
+    } while (cursor);
   }
 }
 
@@ -178,7 +210,7 @@ const schedulePath = (name: string) => `v1/schedules/${segment(name)}`;
 
 /** A job that went to a dead letter queue is `cancelled` in its own queue, but keeps the reason for its death. */
 function hasDied(job: Job): boolean {
-  return job.state === "dead" || (job.state === "cancelled" && ["expired", "attempts", "nacked"].includes(job.reason ?? ""));
+  return job.state === "dead" || (job.state === "cancelled" && DEATH_REASONS.includes(job.reason ?? ""));
 }
 
 function decodeSchedule(schedule: Schedule): Schedule {

@@ -91,6 +91,23 @@ export class JobAbortedError extends RaftQueueError {
   }
 }
 
+const interruptionMessages = {
+  shutdown: "The worker is shutting down, so the job continues in a later run.",
+  waiting: "The job waits for other jobs, and continues in a later run.",
+};
+
+/**
+ * Unwinds a handler whose job continues in a later run, without using an attempt. Steps, cursors and waits throw it. A handler
+ * should let it pass, and the run ends in the same way if it does not.
+ */
+export class JobInterruptedError extends RaftQueueError {
+  override name = "JobInterruptedError";
+
+  constructor(readonly code: "shutdown" | "waiting") {
+    super(interruptionMessages[code]);
+  }
+}
+
 /** A handler throws this error to make its job dead, even if attempts remain. */
 export class PermanentError extends Error {
   override name = "PermanentError";

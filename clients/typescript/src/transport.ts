@@ -11,7 +11,7 @@ const MAX_BODY_BYTES = 8 * 1024 * 1024;
 
 /** A request that is safe to repeat, because it is a read, is naturally idempotent, or has an idempotency key. */
 export interface ApiRequest {
-  method: "GET" | "POST" | "PUT" | "DELETE";
+  method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   path: string;
   body?: string;
   idempotencyKey?: string;

@@ -40,6 +40,11 @@ examples_compile() {
     in_app "$package/node_modules/.bin/tsc" --strict --module nodenext --types node "$app"/*.ts
 }
 
+sample_has_no_type_errors() {
+  cp samples/import/typescript/worker.mjs "$app/sample.mjs" &&
+    in_app "$package/node_modules/.bin/tsc" --strict --noEmit --checkJs --module nodenext --types node sample.mjs
+}
+
 types_match_the_api() {
   in_app node openapi-types.mjs "$PWD/src/RaftQueue.Server/OpenApi/v1.json" &&
     in_app "$package/node_modules/.bin/tsc" --strict --noEmit --module nodenext --types node openapi.ts
@@ -51,6 +56,7 @@ has_the_version_of_the_program() {
 
 check "the package has the version of the program" has_the_version_of_the_program
 check "the examples compile, and wrong payloads do not" examples_compile
+check "the import sample has no type errors" sample_has_no_type_errors
 check "the types have every field of the OpenAPI document" types_match_the_api
 await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
 

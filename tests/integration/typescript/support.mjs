@@ -76,6 +76,18 @@ export function startWorker(t, options, owner = client) {
   return { done, stop, messages };
 }
 
+/** Enqueues one job, optionally with a resume state from an earlier lease, and starts a worker that handles it with `run`. */
+export async function runJob(t, run, { job, resumeState, handlers, worker, proxy } = {}) {
+  const queue = uniqueName();
+  const { id } = await client.enqueue(queue, { type: "run", ...job });
+  if (resumeState !== undefined) {
+    const { jobs } = await api("POST", "leases", { queues: [queue] });
+    await api("POST", "leases/release", { releases: [{ token: jobs[0].lease.token, resumeState }] });
+  }
+  const started = startWorker(t, { queues: [queue], handlers: { run, ...handlers }, ...worker }, proxy?.client);
+  return { id, queue, worker: started, result: () => client.waitForResult(id, { timeoutMs: 90_000 }) };
+}
+
 /**
  * Starts a proxy for the node. `intercept(request, forward)` may return a response `{ status, headers, text }`, `"drop"` to break
  * the connection, or nothing to forward the request. `forward()` sends the request to the node and returns its response.

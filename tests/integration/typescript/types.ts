@@ -54,6 +54,29 @@ await client.work({
 // @ts-expect-error: the handler is for another payload
 await client.work({ queues: ["q"], handlers: { count: batchHandler<Jobs["resize"]>(() => {}) } });
 
+await client.work({
+  queues: ["q"],
+  handlers: {
+    async cleanup(job) {
+      const stored: { at: string; ids: number[] } = await job.step("a", async () => ({ at: new Date(), ids: [1] }));
+      const nothing: null = await job.step("b", () => {});
+      const cursor = job.cursor("c", 0);
+      await cursor.advance(cursor.value + 1);
+      // @ts-expect-error: the cursor holds a number
+      await cursor.advance("text");
+      const [sum] = await job.waitForJobs<number>("d", [{ type: "count", payload: 1, queue: "other" }]);
+      // @ts-expect-error: the payload belongs to another type
+      await job.waitForJobs("e", [{ type: "resize", payload: 1 }]);
+      const [risky] = await job.waitForJobs<number>("f", [], { onFailure: "run" });
+      // @ts-expect-error: a job that did not succeed has no result
+      risky.result + 1;
+      return [stored, nothing, sum.result + 1];
+    },
+  },
+});
+// @ts-expect-error: an external job either succeeds or fails
+await client.completeJob("id", { result: 1, error: "no" });
+
 const untyped = new RaftQueue();
 await untyped.enqueue("q", { payload: [1] });
 await untyped.work({ queues: ["q"], handlers: { any: (job) => job.payload.anything } });

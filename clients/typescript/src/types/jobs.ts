@@ -28,7 +28,7 @@ export interface JobOptions {
   maxAttempts?: number;
   /** The delay between attempts. Default: exponential from 5,000 to 3,600,000 ms, with a jitter of 0.2. */
   retry?: { backoff?: "exponential" | "linear" | "fixed"; baseMs?: number; maxMs?: number; jitter?: number };
-  /** The job dies if it has not started this long after it became due. */
+  /** The job dies if it has not started this long after it became due. For an external job, this is the timeout. */
   expireAfterMs?: number;
   /** The maximum duration of one attempt. */
   timeoutMs?: number;
@@ -44,12 +44,14 @@ export interface JobOptions {
   source?: string;
   /** The named limits that must each have a free permit before the job starts. */
   limits?: readonly string[];
-  /** The ids of jobs that must succeed first. In `enqueueMany`, `#name` refers to an earlier job with that `ref`. */
+  /** The ids of jobs that must succeed first. `#name` refers to an earlier job with that `ref`. */
   dependsOn?: readonly string[];
   /** What happens to this job if a dependency dies or is cancelled. Default: `die`. */
   onDependencyFailure?: "die" | "run";
-  /** The name by which later jobs in the same `enqueueMany` call refer to this job. */
+  /** The name by which later jobs of the same `enqueueMany` call, or later follow-ups of the same run, refer to this job. */
   ref?: string;
+  /** Makes the job stand for an event: no worker runs it, and it is blocked until `completeJob`. Excludes `dependsOn`. */
+  external?: boolean;
   /** Stores a job that died elsewhere as a dead job with the given `error`. Needs the `admin` role. */
   state?: "dead";
   error?: string;
@@ -85,7 +87,7 @@ export interface Job<Payload = unknown> {
   contentType?: string;
   state: JobState;
   /** Why the job died, or why it is waiting. */
-  reason?: "expired" | "attempts" | "nacked" | "dependency" | "limit";
+  reason?: "expired" | "attempts" | "nacked" | "dependency" | "limit" | "external";
   /** The named limit that holds the job back. */
   limit?: string;
   priority: number;
@@ -101,6 +103,11 @@ export interface Job<Payload = unknown> {
   finishedAt?: string;
   result?: unknown;
   progress?: unknown;
+  /** What earlier runs have stored for the next one, such as the results of their steps. */
+  resumeState?: unknown;
+  /** Whether the job waits for `completeJob` instead of a worker, and when it times out while it is waiting. */
+  external?: boolean;
+  expiresAt?: string;
   error?: string;
   cancelRequested?: boolean;
   /** The last ten attempts, oldest first. */
@@ -124,9 +131,12 @@ export interface Job<Payload = unknown> {
   /** The original of a job that was moved or dead-lettered, and the copy of such a job. */
   origin?: { id: string; queue: string };
   movedTo?: { id: string; queue: string };
-  /** Whether the payload, result and headers are omitted because the token may not read them. */
+  /** Whether the payload, result, resume state and headers are omitted because the token may not read them. */
   payloadHidden?: boolean;
 }
+
+/** How an external job ends: it succeeds with an optional JSON result, or dies with an error that is not empty. */
+export type Completion = { result?: unknown; error?: never } | { error: string; result?: never };
 
 export interface Attempt {
   attempt: number;

@@ -1,5 +1,6 @@
 import type { BatchHandler } from "../worker/batch.js";
 import type { AnyJobs, Job, NewJob } from "./jobs.js";
+import type { Steps } from "./steps.js";
 
 export interface WorkerOptions<Jobs = AnyJobs> {
   /** The queues in strict order of priority, or with weights that determine their shares. */
@@ -59,7 +60,7 @@ export interface BatchOptions {
 }
 
 /** The job that a handler is running. Its functions can be destructured. */
-export interface RunningJob<Payload = any, Jobs = any> extends Omit<Job<Payload>, "lease"> {
+export interface RunningJob<Payload = any, Jobs = any> extends Omit<Job<Payload>, "lease">, Steps<Jobs> {
   /** The fencing token, which increases with every lease. Other systems can use it to reject a worker that lost its lease. */
   readonly fence: number;
   /** Aborted with a `JobAbortedError` when the job is cancelled, its lease is lost, or the grace period of a shutdown ends. */
@@ -68,7 +69,10 @@ export interface RunningJob<Payload = any, Jobs = any> extends Omit<Job<Payload>
   readonly setProgress: (progress: unknown) => void;
   /** Adds a line to the job's log. New lines are sent about once per second. The default level is `info`. */
   readonly log: (message: string, level?: "debug" | "info" | "warning" | "error") => void;
-  /** Enqueues a job atomically with the success of this run (`then` in the HTTP API). It is dropped if the attempt fails. */
+  /**
+   * Enqueues a job atomically with the success of this run (`then` in the HTTP API). It is dropped if the run ends otherwise.
+   * Calling this or `reschedule` inside a step fails the job permanently, because a later run would skip the call.
+   */
   readonly followUp: (queue: string, job: NewJob<Jobs>) => void;
   /** Makes the same job run again later if this run succeeds. Such a run has no result, so the handler must return nothing. */
   readonly reschedule: (next: NextRun<Payload>) => void;

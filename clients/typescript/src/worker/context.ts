@@ -1,3 +1,4 @@
+import type { RaftQueue } from "../client.js";
 import type { Transport } from "../transport.js";
 import type { Logger } from "../types/worker.js";
 import type { LeaseOperations } from "./leases.js";
@@ -6,6 +7,7 @@ import type { PostponedJobs } from "./postponed.js";
 
 /** What the jobs of a worker share. The signals are the stages of a shutdown, in their order. */
 export interface WorkerContext {
+  client: Pick<RaftQueue, "enqueue" | "listDependencies">;
   transport: Transport;
   leases: LeaseOperations;
   outbox: Outbox;

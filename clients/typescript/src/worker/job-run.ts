@@ -1,11 +1,12 @@
 import { after, backoffMs, deferred, onAbort, sleep } from "../async.js";
-import { JobAbortedError, PermanentError, RetryAfterError } from "../errors.js";
+import { JobAbortedError, JobInterruptedError, PermanentError, RetryAfterError } from "../errors.js";
 import type { Job } from "../types/jobs.js";
 import type { Handler, RunningJob } from "../types/worker.js";
 import { decodePayload, encodeJob, snapshot, truncate } from "../wire.js";
 import type { WorkerContext } from "./context.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type { LeasedJob, LeaseResult, Verb } from "./leases.js";
+import { ResumableRun } from "./resume/resumable-run.js";
 
 const MAX_ERROR_BYTES = 4 * 1024;
 
@@ -24,6 +25,12 @@ const SHUTDOWN_REASON = "The worker shut down.";
 /** The outcome of a handler that a shutdown has interrupted. Its job no longer expires, because part of the work may be done. */
 const SHUTDOWN: Outcome = { verb: "release", fields: { reason: SHUTDOWN_REASON, started: true } };
 
+/** The outcome of a job whose batch handler was unwound because another job of the batch waits. */
+const BATCH_INTERRUPTED: Outcome = {
+  verb: "release",
+  fields: { reason: "Another job of its batch began a wait.", started: true },
+};
+
 const CANCELLED: Outcome = { verb: "nack", fields: { error: "cancelled" } };
 
 /** One lease of a job, from the grant until its outcome has been reported. */
@@ -36,6 +43,8 @@ export class JobRun {
   readonly #abandoned = deferred<Outcome>();
   readonly #cleanups: (() => void)[] = [];
   #nextRun: object | undefined;
+  /** Created when the handler first uses a step, a cursor or a wait. */
+  #resumable: ResumableRun | undefined;
   #isCancelRequested = false;
 
   /** `grantedAt` is the `performance.now()` at which the grant arrived. */
@@ -59,6 +68,7 @@ export class JobRun {
       outcome = await Promise.race([this.#handle(handler), this.#abandoned.promise]);
     } finally {
       for (const cleanup of this.#cleanups) cleanup();
+      this.#resumable?.finish();
       onEnded();
       await this.#keeper.stop(outcome.verb === "release");
     }
@@ -86,18 +96,37 @@ export class JobRun {
   async #handle(handler: Handler): Promise<Outcome> {
     try {
       const result = await handler(this.#describe());
+      if (this.#resumable?.ending) throw this.#resumable.ending.error;
       const then = this.#followUps.length > 0 ? [...this.#followUps] : undefined;
       if (!this.#nextRun) return { verb: "ack", fields: { result: snapshotResult(result), then } };
       if (result !== undefined) this.#worker.logger.warn(`${this.#name} was rescheduled, so its result is discarded.`);
       return { verb: "reschedule", fields: { ...this.#nextRun, then } };
     } catch (error) {
-      if (this.#isCancelRequested) return CANCELLED;
-      // Libraries wrap the reason of an aborted signal in their own errors, so any error may be the result of the shutdown.
-      const isDeliberate = error instanceof PermanentError || error instanceof RetryAfterError;
-      if (this.#worker.aborting.aborted && !isDeliberate) return SHUTDOWN;
-      const delayMs = error instanceof RetryAfterError ? Math.ceil(error.delayMs) : undefined;
-      return this.#failure(describeError(error), { delayMs, dead: error instanceof PermanentError || undefined });
+      return this.#outcomeOf(this.#resumable ? await this.#resumable.settle(error) : error);
     }
+  }
+
+  #outcomeOf(error: unknown): Outcome {
+    if (this.#isCancelRequested) return CANCELLED;
+    if (error instanceof JobInterruptedError) return error.code === "shutdown" ? SHUTDOWN : this.#waitingRelease();
+    // Libraries wrap the reason of an aborted signal in their own errors, so any error may be the result of the shutdown.
+    const isDeliberate = error instanceof PermanentError || error instanceof RetryAfterError;
+    if (this.#worker.aborting.aborted && !isDeliberate) return SHUTDOWN;
+    const delayMs = error instanceof RetryAfterError ? Math.ceil(error.delayMs) : undefined;
+    return this.#failure(describeError(error), { delayMs, dead: error instanceof PermanentError || undefined });
+  }
+
+  #waitingRelease(): Outcome {
+    try {
+      const fields = this.#resumable?.waitingRelease();
+      return fields ? { verb: "release", fields } : BATCH_INTERRUPTED;
+    } catch (error) {
+      return this.#outcomeOf(error);
+    }
+  }
+
+  get #steps(): ResumableRun {
+    return (this.#resumable ??= new ResumableRun(this.#worker, this.#job, this.#keeper, this.#controller.signal));
   }
 
   #describe(): RunningJob {
@@ -107,9 +136,22 @@ export class JobRun {
       signal: this.#controller.signal,
       setProgress: (progress) => void (this.#keeper.progress = { value: snapshot(progress) ?? null }),
       log: (message, level = "info") => this.#keeper.logs.add(String(message), truncate(String(level), 32)),
-      followUp: (queue, next) => void this.#followUps.push(snapshot({ ...encodeJob(next), queue })),
-      reschedule: (next) => void (this.#nextRun = snapshot({ ...encodeJob(next) }) as object),
+      followUp: (queue, next) => {
+        this.#resumable?.requireOutsideSteps("followUp");
+        this.#followUps.push(snapshot({ ...encodeJob(next), queue }));
+      },
+      reschedule: (next) => {
+        this.#resumable?.requireOutsideSteps("reschedule");
+        this.#nextRun = snapshot({ ...encodeJob(next) }) as object;
+      },
+      step: (name, action) => this.#steps.step(name, action),
+      cursor: (name, initial) => this.#steps.cursor(name, initial),
+      waitForJobs: (...args: Parameters<ResumableRun["waitForJobs"]>) => this.#steps.waitForJobs(...args),
+      createExternal: (name, options) => this.#steps.createExternal(name, options),
+      waitForEvent: (name, id) => this.#steps.waitForEvent(name, id),
     };
+    // Waits find their outcomes by position, so the handler must not be able to reorder the original.
+    if (job.dependencies) job.dependencies = [...job.dependencies];
     // In Node.js 20, a literal that adds properties after a spread takes several microseconds for each of them.
     return Object.assign(job, members);
   }
@@ -126,20 +168,35 @@ export class JobRun {
 
   /** Reports the outcome. If the cluster rejects its content, the attempt fails with that reason instead of expiring. */
   async #report(outcome: Outcome): Promise<void> {
-    let result = await this.#send(outcome);
+    let result = await this.#sendWithState(outcome);
     if (isPostponed(result)) result = await this.#repeatPostponed(outcome, result);
     if (isPostponed(result) && outcome.fields.then) {
       if (this.#isCancelRequested) return this.#report(CANCELLED);
       await this.#keeper.stop(true);
       return this.#report({ verb: "release", fields: { reason: POSTPONED_REASON, started: true } });
     }
-    if (result.status === "invalid" && result.code !== "unauthorized" && outcome.verb !== "release") {
-      result = await this.#send(this.#failure(`The cluster rejected the job's ${outcome.verb}: ${result.detail ?? result.code}`));
+    const subject = outcome.fields.dependsOn ? "wait" : outcome.verb;
+    if (result.status === "invalid" && result.code !== "unauthorized" && subject !== "release") {
+      result = await this.#sendWithState(
+        this.#failure(`The cluster rejected the job's ${subject}: ${result.detail ?? result.code}`),
+      );
     }
     // A released job is meant to run again, so it does not matter if it has already been leased again.
     if (result.status === "ok" || (result.status === "lease_lost" && outcome.verb === "release")) return;
     const reason = result.detail ?? result.status;
     this.#worker.logger.warn(`${this.#name} may run again, because its ${outcome.verb} was not confirmed: ${reason}`);
+  }
+
+  /** Adds the unconfirmed resume state to a nack or a release. A state that the cluster rejects must not cost the outcome. */
+  #sendWithState(outcome: Outcome): Promise<LeaseResult> {
+    const { verb, fields } = outcome;
+    const unsaved = (verb === "nack" || verb === "release") && !fields.resumeState && this.#resumable?.unsaved;
+    if (!unsaved) return this.#send(outcome);
+    return this.#send({ verb, fields: { ...fields, ...unsaved } }).then((result) => {
+      if (result.status !== "invalid") return result;
+      this.#worker.logger.warn(`The latest resume state of job ${this.#job.id} was discarded: ${result.detail ?? result.code}`);
+      return this.#send(outcome);
+    });
   }
 
   /** Keeps the lease and repeats the outcome. The result is still postponed if the job is cancelled or the worker stops. */

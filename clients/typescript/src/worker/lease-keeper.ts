@@ -1,4 +1,4 @@
-import { after, sleep, withTimeout } from "../async.js";
+import { after, backoffMs, sleep, withTimeout } from "../async.js";
 import type { WorkerContext } from "./context.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
 import { LogBuffer } from "./log-buffer.js";
@@ -73,6 +73,28 @@ export class LeaseKeeper {
     }
   }
 
+  /**
+   * Sends a resume state with an extension of its own, and repeats it until the cluster accepts or rejects it. Returns nothing if
+   * the lease or the run ends first. The regular extensions decide when an unreachable cluster means that the lease is lost.
+   */
+  async store(fields: object): Promise<LeaseResult | undefined> {
+    for (let round = 0; !this.isLost && !this.#isStopped && !this.#worker.deadline.aborted; round++) {
+      const result = await this.#send(fields);
+      if (result.status === "ok" || (result.status === "invalid" && !isDenial(result))) return result;
+      if (result.status === "lease_lost") return result.mayFinish ? undefined : void this.#lose();
+      await sleep(backoffMs(round, 100, 2_000), this.#worker.deadline);
+    }
+    return undefined;
+  }
+
+  #lose(): void {
+    // If the handler ended during the request, its outcome is reported, because a late one may still count.
+    if (this.#isStopped || this.isLost) return;
+    this.isLost = true;
+    this.#cancelTimer?.();
+    this.#abortHandler("lease_lost");
+  }
+
   #planExtension(): void {
     const remainingMs = this.#expiresAt - performance.now();
     const intervalMs = this.#leaseMs / 3;
@@ -81,7 +103,7 @@ export class LeaseKeeper {
   }
 
   #planCheck(): void {
-    if (this.#isStopped) return;
+    if (this.#isStopped || this.isLost) return;
     this.#cancelTimer = after(Math.min(this.#extendAt - performance.now(), REPORT_INTERVAL_MS), () => {
       this.#checking = this.#check().catch(this.#worker.fail);
     });
@@ -90,12 +112,7 @@ export class LeaseKeeper {
   async #check(): Promise<void> {
     const hasNews = this.progress !== undefined || !this.logs.isEmpty;
     if (performance.now() >= this.#extendAt || (hasNews && !this.#isDenied)) {
-      if (!(await this.#extend())) {
-        // The handler ended during the request. Its outcome is reported, because a late one may still count.
-        if (this.#isStopped) return;
-        this.isLost = true;
-        return this.#abortHandler("lease_lost");
-      }
+      if (!(await this.#extend())) return this.#lose();
       this.#planExtension();
     }
     this.#planCheck();
@@ -103,30 +120,37 @@ export class LeaseKeeper {
 
   /** Returns false if the lease is lost. The request is sent however late it is, because the process may have been suspended. */
   async #extend(withLogs = true): Promise<boolean> {
-    const { leases, logger, deadline } = this.#worker;
     const { progress } = this;
     const logs = withLogs ? this.logs.nextBatch() : undefined;
-    const item = { token: this.#job.lease.token, leaseMs: this.#leaseMs, progress: progress?.value, logs };
-    const sentAt = performance.now();
-    const result = await withTimeout(CALL_TIMEOUT_MS, deadline, (signal) => leases.send("extend", item, signal));
+    const result = await this.#send({ progress: progress?.value, logs });
     // A job that died because its last lease expired runs nowhere else, and an ack still counts.
     if (result.status === "lease_lost") return result.mayFinish === true;
     if (result.status === "invalid") return this.#onRejected(result, progress, withLogs);
     if (result.status !== "ok") {
-      logger.warn(`The lease of job ${this.#job.id} was not extended: ${result.detail ?? result.status}`);
+      this.#worker.logger.warn(`The lease of job ${this.#job.id} was not extended: ${result.detail ?? result.status}`);
       return !this.isAbandoned;
     }
 
-    this.#isDenied = false;
-    this.#expiresAt = sentAt + (result.remainingMs ?? this.#leaseMs);
     if (withLogs) this.logs.confirm();
     if (this.progress === progress) this.progress = undefined;
-    if (result.cancelRequested) this.#abortHandler("cancelled");
     return true;
   }
 
-  async #onRejected({ code, detail }: LeaseResult, progress: LeaseKeeper["progress"], withLogs: boolean): Promise<boolean> {
-    if (progress && code !== "unauthorized" && code !== "forbidden") {
+  async #send(fields: object): Promise<LeaseResult> {
+    const { leases, deadline } = this.#worker;
+    const item = { token: this.#job.lease.token, leaseMs: this.#leaseMs, ...fields };
+    const sentAt = performance.now();
+    const result = await withTimeout(CALL_TIMEOUT_MS, deadline, (signal) => leases.send("extend", item, signal));
+    if (result.status !== "ok") return result;
+    this.#isDenied = false;
+    this.#expiresAt = sentAt + (result.remainingMs ?? this.#leaseMs);
+    if (result.cancelRequested) this.#abortHandler("cancelled");
+    return result;
+  }
+
+  async #onRejected(result: LeaseResult, progress: LeaseKeeper["progress"], withLogs: boolean): Promise<boolean> {
+    const { detail } = result;
+    if (progress && !isDenial(result)) {
       // Invalid progress must not cost the lease. Newer progress is dropped too, so that the next request succeeds.
       this.#worker.logger.warn(`The progress of job ${this.#job.id} was discarded: ${detail}`);
       this.progress = undefined;
@@ -137,4 +161,9 @@ export class LeaseKeeper {
     this.#isDenied = true;
     return performance.now() < this.#expiresAt;
   }
+}
+
+/** Whether the cluster refuses the worker instead of the content of its request. */
+function isDenial({ code }: LeaseResult): boolean {
+  return code === "unauthorized" || code === "forbidden";
 }

@@ -54,7 +54,7 @@ export class Worker {
   #isAwake = false;
   #failure: { error: unknown } | undefined;
 
-  constructor(transport: Transport, options: WorkerOptions) {
+  constructor(client: WorkerContext["client"], transport: Transport, options: WorkerOptions) {
     const { queues, leaseMs, pullAheadMs, name = defaultWorkerName(), logger = console } = options;
     if (!Array.isArray(queues) || queues.length === 0) throw new TypeError("queues must be an array with at least one queue.");
     requireFinite({ leaseMs });
@@ -65,6 +65,7 @@ export class Worker {
     this.#maxPrefetch = requireInteger("maxPrefetch", options.maxPrefetch ?? 200, 0);
     this.#gracePeriodMs = requireAtLeast("gracePeriodMs", options.gracePeriodMs ?? 20_000, 0);
     this.#context = {
+      client,
       transport,
       leases: new LeaseOperations(transport),
       outbox: this.#outbox,

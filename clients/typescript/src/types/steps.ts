@@ -1,0 +1,90 @@
+import type { AnyJobs, JobOptions, NewJob } from "./jobs.js";
+
+/**
+ * The functions with which a handler resumes where an earlier run of its job stopped. The handler always starts from the top, and
+ * these functions skip what is done. They share the job's `resumeState`, which holds up to 64 KiB of JSON.
+ *
+ * Steps, cursors and waits each have their own names. The job fails permanently if a name is used twice in one run, a value
+ * cannot be stored as JSON, the state outgrows its limit, or the job has a `resumeState` that these functions did not write.
+ */
+export interface Steps<Jobs = AnyJobs> {
+  /**
+   * Runs `action` and stores its result, or returns the stored result if an earlier run has finished the step. A step runs at
+   * least once: it runs again if the worker crashes before the result is stored.
+   *
+   * @throws `JobInterruptedError` instead of running `action` if the worker is stopping; `JobAbortedError` if the job was
+   * cancelled or its lease is lost.
+   */
+  readonly step: <Result>(name: string, action: () => Result) => Promise<Stored<Awaited<Result>>>;
+  /** Returns a position in a long loop, which starts at `initial`, or where an earlier run left it. */
+  readonly cursor: <Value>(name: string, initial: Value) => Cursor<Value>;
+  /**
+   * Enqueues up to 1,000 jobs atomically, and returns their outcomes in the same order when all have finished. The job waits
+   * without a worker and without using an attempt: the first call throws `JobInterruptedError`, and the handler runs again later.
+   * If one of the jobs dies or is cancelled, so is this job, unless `onFailure` is `run`.
+   */
+  readonly waitForJobs: {
+    <Result = unknown>(
+      name: string,
+      jobs: readonly ChildJob<Jobs>[],
+      options?: { onFailure?: "die" },
+    ): Promise<Success<Result>[]>;
+    <Result = unknown>(
+      name: string,
+      jobs: readonly ChildJob<Jobs>[],
+      options: { onFailure: "die" | "run" },
+    ): Promise<JobOutcome<Result>[]>;
+  };
+  /** A step that enqueues an external job and returns its id. Trigger the event in a later step, so that it cannot be missed. */
+  readonly createExternal: (name: string, options?: ExternalOptions) => Promise<string>;
+  /** Waits like `waitForJobs` until the external job `id` has finished. It is `dead` if it failed or timed out. */
+  readonly waitForEvent: <Result = unknown>(name: string, id: string) => Promise<JobOutcome<Result>>;
+}
+
+export interface Cursor<Value> {
+  /** The latest value, after a round trip through JSON. */
+  readonly value: Stored<Value>;
+  /**
+   * Records that the work before `value` is done. It does not wait for the network: the value is sent about once per second, and
+   * when the run fails or is interrupted. Await it, which lets the worker extend its leases during a loop that does no I/O.
+   *
+   * @throws `JobInterruptedError` if the worker is stopping; `JobAbortedError` if the job was cancelled or its lease is lost.
+   */
+  readonly advance: (value: Value) => Promise<void>;
+}
+
+/** A job that `waitForJobs` enqueues. Its queue, by default that of the waiting job, must be in the waiting job's shard. */
+export type ChildJob<Jobs = AnyJobs> = NewJob<Jobs> & { queue?: string };
+
+export interface ExternalOptions extends Pick<JobOptions, "contentType" | "tags" | "headers"> {
+  /** Default: the queue of the running job. */
+  queue?: string;
+  type?: string;
+  payload?: unknown;
+  /** How long after its creation the external job dies if it has not been completed. Default: no limit. */
+  timeoutMs?: number;
+  /** The key by which the event's sender finds the job with `findJob`. */
+  uniqueKey?: string;
+  /** How long the completed job is retained, and therefore how much later the wait may begin. Default: 14 days. */
+  keepMs?: number;
+}
+
+/** How an awaited job ended. Its result is not checked against `Result`. */
+export type JobOutcome<Result = unknown> = Success<Result> | { id: string; state: "dead" | "cancelled"; result?: undefined };
+
+export interface Success<Result = unknown> {
+  id: string;
+  state: "succeeded";
+  result: Result;
+}
+
+/** The type of a value after a round trip through JSON, in which a `Date` becomes a string and `undefined` becomes `null`. */
+export type Stored<T> = unknown extends T ? T : T extends void ? null : StoredMember<T>;
+
+type StoredMember<T> = unknown extends T
+  ? T
+  : T extends { toJSON(): infer Json }
+    ? Json
+    : T extends object
+      ? { [Key in keyof T]: StoredMember<T[Key]> }
+      : T;

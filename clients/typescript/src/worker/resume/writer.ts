@@ -1,0 +1,66 @@
+import { after } from "../../async.js";
+import type { LeaseKeeper } from "../lease-keeper.js";
+import type { ResumeState, Section } from "./state.js";
+
+/** How long a cursor's new value waits for the next one before it is sent. */
+const SAVE_DELAY_MS = 1_000;
+
+/** Sends the changes of a resume state, one request at a time. Their sequence lets the cluster ignore a delayed request. */
+export class StateWriter {
+  readonly #state: ResumeState;
+  readonly #keeper: LeaseKeeper;
+  readonly #onError: (error: unknown) => void;
+  #sequence = 0;
+  #savedSequence = 0;
+  #saving = Promise.resolve();
+  #cancelTimer: (() => void) | undefined;
+
+  /** `onError` is called if the cluster rejects the state. */
+  constructor(state: ResumeState, keeper: LeaseKeeper, onError: (error: unknown) => void) {
+    this.#state = state;
+    this.#keeper = keeper;
+    this.#onError = onError;
+  }
+
+  /** The fields that add the unconfirmed changes, if there are any, to an extension, a nack or a release. */
+  get unsaved(): { resumeState: object; resumeSequence: number } | undefined {
+    if (this.#savedSequence === this.#sequence) return undefined;
+    return { resumeState: this.#state.toJSON(), resumeSequence: this.#sequence };
+  }
+
+  /** A sequence above that of every write so far. */
+  get nextSequence(): number {
+    return this.#sequence + 1;
+  }
+
+  set(section: Section, name: string, value: unknown): void {
+    this.#state.set(section, name, value);
+    this.#sequence++;
+  }
+
+  /** Resolves when the changes so far are stored or rejected, or the lease has ended. Concurrent calls share a request. */
+  save(): Promise<void> {
+    return (this.#saving = this.#saving.then(() => this.#write()).catch(this.#onError));
+  }
+
+  saveSoon(): void {
+    this.#cancelTimer ??= after(SAVE_DELAY_MS, () => {
+      this.#cancelTimer = undefined;
+      void this.save();
+    });
+  }
+
+  stop(): void {
+    this.#cancelTimer?.();
+  }
+
+  async #write(): Promise<void> {
+    const { unsaved } = this;
+    const result = unsaved && (await this.#keeper.store(unsaved));
+    if (!result) return;
+    // A rejected state is not sent again, because it would make the cluster reject the job's outcome too.
+    this.#savedSequence = unsaved.resumeSequence;
+    if (result.status === "invalid")
+      throw new Error(`The cluster rejected the job's resume state: ${result.detail ?? result.code}`);
+  }
+}

@@ -40,9 +40,9 @@ const models = [
   ["LeaseResult", "poller.LeaseResponse"],
   // The worker handles these messages without a named type, so all their fields are listed.
   ["Ack", "{}", "token result logs then"],
-  ["Nack", "{}", "token error delayMs dead logs then"],
-  ["Extends.extends", "{}", "token leaseMs progress logs"],
-  ["Releases.releases", "{}", "token reason started delayMs"],
+  ["Nack", "{}", "token error delayMs dead logs then resumeState resumeSequence"],
+  ["Extends.extends", "{}", "token leaseMs progress logs resumeState resumeSequence"],
+  ["Releases.releases", "{}", "token reason started delayMs resumeState resumeSequence then dependsOn onDependencyFailure"],
   ["NewLogLines", "{}", "at level message"],
 ];
 

@@ -94,7 +94,7 @@ describe("a batch handler", { concurrency: true }, () => {
     await joined(run.ids[0]);
     await client.cancelJob(run.ids[0]);
     await assert.rejects(client.waitForResult(run.ids[0]), JobCancelledError);
-    await until(() => run.messages.some((message) => message.includes("lost its lease")));
+    await until(() => run.messages.some((message) => message.includes(run.ids[1]) && message.includes("lost its lease")));
     await run.stop();
     assert.deepEqual([run.calls, (await client.getJob(run.ids[2])).state], [[[run.ids[2]]], "succeeded"]);
   });

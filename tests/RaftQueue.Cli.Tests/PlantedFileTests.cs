@@ -66,7 +66,7 @@ public sealed class PlantedFileTests : IDisposable
     [Fact]
     public void WorkDoesNotReuseATemporaryDirectory()
     {
-        using var files = new FollowUpFiles();
+        using var files = new AttemptFiles();
         string first = Attempt(1);
         Assert.NotEqual(first, Attempt(2));
         Assert.False(Directory.Exists(first));
@@ -77,7 +77,7 @@ public sealed class PlantedFileTests : IDisposable
                 $$$"""{"id":"j","queue":"q","lease":{"token":"t","fence":{{{fence}}}}}""",
                 System.Text.Json.JsonSerializerOptions.Web
             )!;
-            string directory = Path.GetDirectoryName(files.Begin(job, FollowUpFiles.Then))!;
+            string directory = Path.GetDirectoryName(files.PathOf(job, AttemptFiles.Then))!;
             Assert.Equal(OwnerOnly | UnixFileMode.UserExecute, File.GetUnixFileMode(directory));
             files.Delete(job);
             return directory;

@@ -10,7 +10,7 @@ namespace RaftQueue.Cli.Tests;
 /// stops.
 /// </summary>
 [Trait("Category", "Long")]
-public sealed class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
+public sealed partial class WorkTests(LocalCluster cluster) : IClassFixture<LocalCluster>, IDisposable
 {
     private readonly Scratch _scratch = new();
 

@@ -74,7 +74,8 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
 
     /// <summary>
     /// Prints a resource that the command has just changed. With --json, it is fetched again, so that the output includes the
-    /// fields that this release does not know. That needs the read role, so without it, <paramref name="changed"/> is printed.
+    /// fields that this release does not know. If the token lacks the read role, or the job was not kept after it
+    /// finished, <paramref name="changed"/> is printed.
     /// </summary>
     public async Task<int> ConfirmAsync<T>(string path, T changed, JsonTypeInfo<T> type, Action<T> write)
     {
@@ -88,7 +89,7 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
         {
             return await ShowAsync(path, type, write);
         }
-        catch (RaftQueueException exception) when (exception.Code == "forbidden")
+        catch (RaftQueueException exception) when (exception.Code is "forbidden" or "job_not_found")
         {
             JsonLine.Write(JsonSerializer.SerializeToElement(changed, type));
             return ExitCode.Success;

@@ -62,6 +62,17 @@ internal static class EnqueueCommand
         HelpName = "ID",
     };
 
+    private static readonly Option<bool> External = new("--external")
+    {
+        Description = "Enqueue a job that no worker runs. It waits for 'raftqueue job complete'.",
+    };
+
+    private static readonly Option<TimeSpan?> ExpireAfter = Durations.Option(
+        "--expire-after",
+        "7d",
+        "Make the job dead if it has not started this long after it is due. With --external, this is the timeout."
+    );
+
     internal static readonly Option<string?> Type = new("--type") { Description = "The job type.", HelpName = "TYPE" };
 
     private static readonly Option<string[]> Tags = new("--tag")
@@ -109,6 +120,8 @@ internal static class EnqueueCommand
                 Group,
                 Limits,
                 DependsOn,
+                External,
+                ExpireAfter,
                 Type,
                 Tags,
                 MaxAttempts,
@@ -171,6 +184,8 @@ internal static class EnqueueCommand
     {
         if (parsed.GetValue(Delay) is not null && parsed.GetValue(RunAt) is not null)
             throw new UsageException("--delay and --run-at cannot be used together.");
+        if (parsed.GetValue(External) && parsed.GetValue(DependsOn) is { Length: > 0 })
+            throw new UsageException("--external and --depends-on cannot be used together.");
         if (parsed.GetValue(Skip) < 0)
             throw new UsageException($"--skip is {parsed.GetValue(Skip)}; it must be at least 0.");
         return new NewJob
@@ -181,6 +196,8 @@ internal static class EnqueueCommand
             Group = parsed.GetValue(Group),
             Limits = parsed.GetValue(Limits) is { Length: > 0 } limits ? limits : null,
             DependsOn = parsed.GetValue(DependsOn) is { Length: > 0 } others ? others : null,
+            External = parsed.GetValue(External),
+            ExpireAfter = parsed.GetValue(ExpireAfter),
             Type = parsed.GetValue(Type),
             Source = $"raftqueue {Primitives.Release.Version}",
             MaxAttempts = parsed.GetValue(MaxAttempts),

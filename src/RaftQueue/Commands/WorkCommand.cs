@@ -95,12 +95,12 @@ internal static class WorkCommand
         TimeSpan grace = parsed.GetValue(Grace) ?? DefaultGrace;
         if (grace > MaxGrace)
             throw new UsageException("--grace must be at most 1d.");
-        using var followUps = new FollowUpFiles();
-        var child = new ChildCommand(childCommand, followUps, sendsLogs: !parsed.GetValue(NoLogs));
+        using var files = new AttemptFiles();
+        var child = new ChildCommand(childCommand, files, sendsLogs: !parsed.GetValue(NoLogs));
         child.Check();
         using var signals = new StopSignals();
         using var abort = CancellationTokenSource.CreateLinkedTokenSource(signals.Abort);
-        var jobs = new WorkRun(child, followUps, childCommand[0], run.IsJson, abort, signals.Stop);
+        var jobs = new WorkRun(child, files, childCommand[0], run.IsJson, abort, signals.Stop);
         using CancellationTokenRegistration stopping = signals.Stop.Register(() =>
         {
             if (jobs.Running > 0)

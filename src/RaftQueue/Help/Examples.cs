@@ -22,6 +22,7 @@ internal static class Examples
         [
             """raftqueue enqueue mail '{"to":"ada@example.org"}' --delay 5m""",
             "seq 1000 | raftqueue enqueue numbers -",
+            "raftqueue enqueue approvals --external --unique-key order-7 --expire-after 7d",
         ],
         ["raftqueue import"] =
         [
@@ -53,6 +54,11 @@ internal static class Examples
         [
             "raftqueue job change 0000000000000g000000000001 --priority 9",
             """raftqueue job change 0000000000000g000000000001 '{"to":"bob@example.org"}'""",
+        ],
+        ["raftqueue job complete"] =
+        [
+            """raftqueue job complete 0000000000000g000000000001 --result '{"by":"ada"}'""",
+            "raftqueue job complete --queue approvals --unique-key order-7 --error 'over budget'",
         ],
         ["raftqueue jobs"] =
         [

@@ -12,7 +12,7 @@ namespace RaftQueue.Work;
 /// unchanged) and replaces {} in its arguments. The command can be terminated with all its descendants; see
 /// <see cref="ProcessSession"/>.
 /// </summary>
-internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles followUps, bool sendsLogs)
+internal sealed class ChildCommand(IReadOnlyList<string> command, AttemptFiles files, bool sendsLogs)
 {
     private const int MaxOutputBytes = 1 << 20;
     private const int MaxErrorBytes = 4096;
@@ -35,12 +35,12 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
     /// <summary>Runs the command for a job.</summary>
     /// <exception cref="Win32Exception">The command cannot be started.</exception>
     /// <exception cref="OperationCanceledException">The command and its descendants were terminated.</exception>
-    public async Task<ChildResult> RunAsync(JobRun run, CancellationToken cancellationToken)
+    public async Task<ChildResult> RunAsync(JobRun run, string? statePath, CancellationToken cancellationToken)
     {
         Job job = run.Job;
         LineSplitter? log = sendsLogs ? new LineSplitter(line => run.Log(line)) : null;
         byte[] input = Input(job, out string placeholder);
-        using Process process = Start(job, placeholder);
+        using Process process = Start(job, placeholder, statePath);
         var output = new ByteHead(MaxOutputBytes);
         var error = new ByteTail(MaxErrorBytes);
         using Stream ownError = Console.OpenStandardError(); // the command's standard error is forwarded to the worker's
@@ -94,7 +94,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
             || name.StartsWith("KESTREL:CERTIFICATES:", StringComparison.Ordinal);
     }
 
-    private Process Start(Job job, string placeholder)
+    private Process Start(Job job, string placeholder, string? statePath)
     {
         string file = command[0].Replace("{}", placeholder, StringComparison.Ordinal);
         ProcessStartInfo start = Platform.IsLinux ? ProcessSession.Begin(file) : new ProcessStartInfo(file);
@@ -111,8 +111,9 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, FollowUpFiles 
             start.Environment.Remove(name);
         start.Environment["RAFTQUEUE_JOB_ID"] = job.Id;
         start.Environment["RAFTQUEUE_QUEUE"] = job.Queue;
-        start.Environment[FollowUpFiles.Then] = followUps.Begin(job, FollowUpFiles.Then);
-        start.Environment[FollowUpFiles.ThenIfDead] = followUps.Begin(job, FollowUpFiles.ThenIfDead);
+        start.Environment[ResumeStateFile.Variable] = statePath;
+        start.Environment[AttemptFiles.Then] = files.PathOf(job, AttemptFiles.Then);
+        start.Environment[AttemptFiles.ThenIfDead] = files.PathOf(job, AttemptFiles.ThenIfDead);
         if (job.Schedule is { } schedule)
             start.Environment["RAFTQUEUE_SCHEDULE"] = schedule;
         if (job.ScheduledFor is { } time)

@@ -9,7 +9,7 @@ namespace RaftQueue.Work;
 /// <summary>Converts a command's result into the job's outcome, and prints one line per job.</summary>
 internal sealed class WorkRun(
     ChildCommand command,
-    FollowUpFiles followUps,
+    AttemptFiles files,
     string name,
     bool json,
     CancellationTokenSource abort,
@@ -41,8 +41,7 @@ internal sealed class WorkRun(
         Interlocked.Increment(ref Running);
         try
         {
-            JobOutcome outcome = ToOutcome(run.Job, await command.RunAsync(run, cancellationToken));
-            return await AddFollowUpsAsync(run, outcome);
+            return await AddFollowUpsAsync(run, await RunCommandAsync(run, cancellationToken));
         }
         catch (Win32Exception exception)
             when (exception.NativeErrorCode is NotFound or NotAllowed && !name.Contains("{}", StringComparison.Ordinal))
@@ -59,7 +58,7 @@ internal sealed class WorkRun(
         }
         finally
         {
-            followUps.Delete(run.Job);
+            files.Delete(run.Job);
             Interlocked.Decrement(ref Running);
         }
     }
@@ -100,6 +99,22 @@ internal sealed class WorkRun(
     }
 
     /// <summary>
+    /// Runs the command while its resume state is stored. An invalid final state does not fail a command that succeeded, because
+    /// success clears the state.
+    /// </summary>
+    private async Task<JobOutcome> RunCommandAsync(JobRun run, CancellationToken cancellationToken)
+    {
+        var state = ResumeStateFile.Create(run, files);
+        Task<ChildResult> running = command.RunAsync(run, state?.Path, cancellationToken);
+        if (state is not null)
+            await state.WatchAsync(running);
+        JobOutcome outcome = ToOutcome(run.Job, await running);
+        return state?.Problem is { } problem && outcome.ErrorMessage is { } error
+            ? JobOutcome.Failed($"{problem}\n{error}")
+            : outcome;
+    }
+
+    /// <summary>
     /// Reads the follow-up jobs that the worker's command wrote to files, and adds them to <c>run</c>. Those for the case that
     /// the job becomes dead are read even after a success, because the worker chooses between the two lists by the outcome that
     /// it finally reports. An invalid file fails the attempt.
@@ -110,11 +125,11 @@ internal sealed class WorkRun(
             return outcome;
         try
         {
-            foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.ThenIfDead))
+            foreach (NewJob job in await files.ReadFollowUpsAsync(run.Job, AttemptFiles.ThenIfDead))
                 run.ThenIfDead(job.Queue!, job);
             if (!outcome.IsSuccess)
                 return outcome;
-            foreach (NewJob job in await followUps.ReadAsync(run.Job, FollowUpFiles.Then))
+            foreach (NewJob job in await files.ReadFollowUpsAsync(run.Job, AttemptFiles.Then))
                 run.Then(job.Queue!, job);
             return outcome;
         }

@@ -4,7 +4,7 @@ using RaftQueue.Output;
 
 namespace RaftQueue.Commands;
 
-/// <summary>Shows, cancels, changes or retries a job.</summary>
+/// <summary>Shows, cancels, changes, retries or completes a job.</summary>
 internal static class JobCommand
 {
     private static readonly Argument<string> Ids = new("ID")
@@ -27,6 +27,11 @@ internal static class JobCommand
     private static readonly Option<bool> Force = new("--force")
     {
         Description = "End the lease of a running job now, which frees its permits, its group and its unique key.",
+    };
+
+    private static readonly Option<bool> ClearResumeState = new("--clear-resume-state")
+    {
+        Description = "Forget the job's finished steps, so that it starts from the beginning. A new payload also does this.",
     };
 
     private const int MaxIdsShown = 20;
@@ -53,14 +58,16 @@ internal static class JobCommand
         command.Add(
             BuildChange(
                 "change",
-                "Change the payload, priority or due time of a job that is not running.",
+                "Change the payload, priority or due time of a job that is not running, or clear its resume state.",
                 static (run, id) => run.Client.ChangeAsync(id, Changed(run.Parsed)),
                 Payload,
                 EnqueueCommand.Text,
                 EnqueueCommand.Priority,
-                EnqueueCommand.Delay
+                EnqueueCommand.Delay,
+                ClearResumeState
             )
         );
+        command.Add(JobCompleteCommand.Build());
         return command;
     }
 
@@ -104,15 +111,20 @@ internal static class JobCommand
     {
         var id = new Argument<string>("ID") { Description = "The job's id." };
         return ClientCommand.Build(name, description, [id, .. more], async run =>
-        {
-            if (await change(run, run.Parsed.GetValue(id)!) is not { } job)
-                return NotFound(run.Parsed.GetValue(id)!);
-            return await run.ConfirmAsync($"v1/jobs/{job.Id}", job, ClientJson.Default.Job, static now =>
-                Console.Out.WriteLine(
-                    $"{now.Id} {(now.CancelRequested && !now.IsFinished ? "cancellation requested" : StateName(now.State))}"
-                )
-            );
-        });
+            await ConfirmAsync(run, run.Parsed.GetValue(id)!, await change(run, run.Parsed.GetValue(id)!))
+        );
+    }
+
+    /// <summary>Prints a job that has just been changed, or an error if it is null because the job does not exist.</summary>
+    internal static async Task<int> ConfirmAsync(ClientCommand run, string id, Job? job)
+    {
+        if (job is null)
+            return NotFound(id);
+        return await run.ConfirmAsync($"v1/jobs/{job.Id}", job, ClientJson.Default.Job, static now =>
+            Console.Out.WriteLine(
+                $"{now.Id} {(now.CancelRequested && !now.IsFinished ? "cancellation requested" : StateName(now.State))}"
+            )
+        );
     }
 
     private static JobChange Changed(ParseResult parsed) =>
@@ -123,6 +135,7 @@ internal static class JobCommand
                 : null,
             Priority = parsed.GetValue(EnqueueCommand.Priority),
             Delay = parsed.GetValue(EnqueueCommand.Delay),
+            ClearResumeState = parsed.GetValue(ClearResumeState),
         };
 
     private static async Task<int> ShowAsync(ClientCommand run, string id, TimeSpan wait)
@@ -142,8 +155,26 @@ internal static class JobCommand
 
     private static void Write(Job job)
     {
-        var lines = new List<(string Name, string? Value)>
+        foreach ((string name, string? value) in Fields(job))
         {
+            if (value is not null)
+                Colored.WriteLine(Console.Out, $"{name + ":", -11} ", value, name == "state" ? Color(job.State) : null);
+        }
+
+        foreach (Attempt attempt in job.Attempts)
+        {
+            string? outcome = attempt.Count > 1 ? $"{attempt.Outcome} {attempt.Count} times" : attempt.Outcome;
+            Colored.WriteLine(
+                Console.Out,
+                $"attempt {attempt.Number}: ",
+                $"{attempt.Worker} {Times.Text(attempt.StartedAt)} {outcome} {attempt.Error ?? attempt.Reason}".TrimEnd(),
+                color: null
+            );
+        }
+    }
+
+    private static (string Name, string? Value)[] Fields(Job job) =>
+        [
             ("id", job.Id),
             ("queue", job.Queue),
             ("type", job.Type),
@@ -169,6 +200,7 @@ internal static class JobCommand
             ("started", Times.Text(job.StartedAt)),
             ("finished", Times.Text(job.FinishedAt)),
             ("group", job.Group),
+            ("waits for", job is { External: true, State: JobState.Blocked } ? AwaitedEvent(job) : null),
             ("waits for", FormatIds(job.Dependencies.Where(other => IsAwaited(job, other)).Select(other => other.Id))),
             ("waited for", FormatIds(job.Dependencies.Where(other => !IsAwaited(job, other)).Select(other => other.Id))),
             ("awaited by", FormatIds(job.Dependents)),
@@ -183,6 +215,7 @@ internal static class JobCommand
             ),
             ("result", job.Result?.Text),
             ("progress", job.Progress?.Text),
+            .. ResumeStateLines.Of(job.ResumeState),
             ("error", job.Error),
             (
                 "leased by",
@@ -190,24 +223,10 @@ internal static class JobCommand
                     ? $"{lease.Worker ?? "an unnamed worker"} until {Times.Text(lease.ExpiresAt)}, fence {lease.Fence}"
                     : null
             ),
-        };
-        foreach ((string name, string? value) in lines)
-        {
-            if (value is not null)
-                Colored.WriteLine(Console.Out, $"{name + ":", -11} ", value, name == "state" ? Color(job.State) : null);
-        }
+        ];
 
-        foreach (Attempt attempt in job.Attempts)
-        {
-            string? outcome = attempt.Count > 1 ? $"{attempt.Outcome} {attempt.Count} times" : attempt.Outcome;
-            Colored.WriteLine(
-                Console.Out,
-                $"attempt {attempt.Number}: ",
-                $"{attempt.Worker} {Times.Text(attempt.StartedAt)} {outcome} {attempt.Error ?? attempt.Reason}".TrimEnd(),
-                color: null
-            );
-        }
-    }
+    private static string AwaitedEvent(Job job) =>
+        $"an event ('raftqueue job complete {job.Id}')" + (job.ExpiresAt is { } end ? $" until {Times.Text(end)}" : "");
 
     private static bool IsAwaited(Job job, JobDependency other) => other.IsPending && job.State == JobState.Blocked;
 
@@ -215,7 +234,7 @@ internal static class JobCommand
     /// Formats a list of job ids, or returns null if it is empty. Only the first ids are shown, because there may be ten
     /// thousand.
     /// </summary>
-    private static string? FormatIds(IEnumerable<string> ids)
+    internal static string? FormatIds(IEnumerable<string> ids)
     {
         string[] all = [.. ids];
         if (all.Length == 0)

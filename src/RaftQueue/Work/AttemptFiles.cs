@@ -6,10 +6,11 @@ using RaftQueue.Client;
 namespace RaftQueue.Work;
 
 /// <summary>
-/// The files into which a command writes its follow-up jobs, as consecutive JSON objects: <c>{"queue":"mail","payload":…}</c> and
-/// any other enqueue fields. Each file is identified by the environment variable that holds its path.
+/// The temporary files of the running commands. Each file is identified by the environment variable that holds its path. A
+/// command writes its follow-up jobs as consecutive JSON objects: <c>{"queue":"mail","payload":…}</c> and any other enqueue
+/// fields.
 /// </summary>
-internal sealed class FollowUpFiles : IDisposable
+internal sealed class AttemptFiles : IDisposable
 {
     /// <summary>The environment variable that names the file of jobs to enqueue if the command succeeds.</summary>
     public const string Then = "RAFTQUEUE_THEN";
@@ -30,10 +31,9 @@ internal sealed class FollowUpFiles : IDisposable
     private readonly ConcurrentDictionary<(string JobId, long Fence), string> _directories = new();
 
     /// <summary>
-    /// Returns the path to which an attempt's command may write follow-up jobs. The file does not exist yet. Returns null if
-    /// temporary files cannot be written.
+    /// Returns the path of one of an attempt's files without creating it, or null if temporary files cannot be written.
     /// </summary>
-    public string? Begin(Job job, string variable)
+    public string? PathOf(Job job, string variable)
     {
         try
         {
@@ -48,7 +48,7 @@ internal sealed class FollowUpFiles : IDisposable
 
     /// <summary>Reads an attempt's follow-up jobs. Returns an empty list if the command wrote no file.</summary>
     /// <exception cref="FormatException">The file contains an invalid job.</exception>
-    public async Task<IReadOnlyList<NewJob>> ReadAsync(Job job, string variable)
+    public async Task<IReadOnlyList<NewJob>> ReadFollowUpsAsync(Job job, string variable)
     {
         var jobs = new List<NewJob>();
         if (!_directories.TryGetValue(KeyOf(job), out string? directory) || !File.Exists(Path.Combine(directory, variable)))

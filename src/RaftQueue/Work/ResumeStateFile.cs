@@ -1,0 +1,109 @@
+using System.Text.Json;
+using System.Text.Unicode;
+using RaftQueue.Client;
+using RaftQueue.Output;
+
+namespace RaftQueue.Work;
+
+/// <summary>
+/// The file in which a command receives its job's resume state, and which the command replaces to store a new one. Only a
+/// complete JSON value is passed to the worker, because the command may be writing the file or may have been killed while it did.
+/// </summary>
+internal sealed class ResumeStateFile
+{
+    /// <summary>The environment variable that names the file.</summary>
+    public const string Variable = "RAFTQUEUE_STATE";
+
+    private const int MaxStateBytes = 65_536;
+
+    /// <summary>Leaves room for the line break that most programs write after a value.</summary>
+    private const int MaxFileBytes = MaxStateBytes + 2;
+
+    /// <summary>The worker sends a change up to a second after this class has found it.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly JobRun _run;
+    private JsonText? _state;
+    private string? _reported;
+
+    private ResumeStateFile(JobRun run, string path) => (_run, Path, _state) = (run, path, run.Job.ResumeState);
+
+    public string Path { get; }
+
+    /// <summary>Gets why the file's last content was not stored, or null if it was valid.</summary>
+    public string? Problem { get; private set; }
+
+    /// <summary>
+    /// Creates the file, which is empty if the job has no state. Returns null if such a job runs without temporary files.
+    /// </summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public static ResumeStateFile? Create(JobRun run, AttemptFiles files)
+    {
+        if (files.PathOf(run.Job, Variable) is not { } path)
+            return run.Job.ResumeState is null
+                ? null
+                : throw new IOException($"{Variable} needs a writable temporary directory.");
+        File.WriteAllText(path, run.Job.ResumeState?.Text);
+        return new ResumeStateFile(run, path);
+    }
+
+    /// <summary>Passes the file's changes to the worker until the command has ended, and then its final content.</summary>
+    public async Task WatchAsync(Task command)
+    {
+        while (await Task.WhenAny(command, Task.Delay(PollInterval)) != command)
+            Check(isFinal: false);
+        Check(isFinal: true);
+    }
+
+    private void Check(bool isFinal)
+    {
+        string? previous = Problem;
+        Problem = Load() is { } reason ? $"{Variable} was not stored: {reason}" : null;
+
+        // A problem that is seen only once while the command runs is probably a write in progress.
+        if (Problem is null || Problem == _reported || !(isFinal || Problem == previous))
+            return;
+        _reported = Problem;
+        Colored.WriteError($"{_run.Job.Id}: {Problem}");
+    }
+
+    /// <summary>Passes a changed state to the worker. Returns the reason if the file does not hold a valid state.</summary>
+    private string? Load()
+    {
+        byte[] bytes;
+        try
+        {
+            // On Windows, the command could not replace the file during a read that does not share it.
+            using var file = new FileStream(Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            bytes = new byte[Math.Min(file.Length, MaxFileBytes + 1)];
+            Array.Resize(ref bytes, file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false));
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or NotSupportedException)
+        {
+            return exception.Message;
+        }
+
+        if (bytes.Length == 0)
+            return _state is { IsNull: false } ? "the file is empty. Write null to clear the state." : null;
+        if (bytes.Length > MaxFileBytes || bytes.AsSpan().TrimEnd("\r\n"u8).Length > MaxStateBytes)
+            return "it exceeds 64 KiB. Store large data elsewhere, and keep only a reference to it.";
+        if (!Utf8.IsValid(bytes))
+            return "it is not valid UTF-8.";
+        JsonText state;
+        try
+        {
+            // The default limit of 64 levels is also the server's.
+            using JsonDocument document = JsonDocument.Parse(bytes);
+            state = new JsonText(document.RootElement.GetRawText());
+        }
+        catch (JsonException exception)
+        {
+            return $"it is not one JSON value. {exception.Message}";
+        }
+
+        if (state != _state)
+            _run.SetResumeState(state);
+        _state = state;
+        return null;
+    }
+}

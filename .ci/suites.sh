@@ -47,11 +47,13 @@ suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{pro
                                                              docs/operations/{keda,runbooks}.md \
                                                              src/RaftQueue.Server/{Hosting,Observability} \
                                                              src/RaftQueue.Runtime/Apply/JobTimes.cs src/RaftQueue/{Commands,Help}
-suite python      program  $integration/python/run.sh        {clients,samples}/python docs/README.md docs/guides/python.md \
-                                                             "${http[@]}"
+suite python      program  $integration/python/run.sh        {clients,samples,samples/import}/python docs/README.md \
+                                                             docs/guides/python.md "${http[@]}"
 suite recovery    program  $integration/recovery/run.sh      "${core[@]}" docs/operations
 suite release     both     $integration/release/run.sh       packaging README.md LICENSE docs/operations/installing.md \
                                                              src/RaftQueue/{Commands,Dev,Work} src/RaftQueue.Server/Dashboard/lib
+suite resume      program  $integration/resume/run.sh        samples/import $integration/conformance/driver clients \
+                                                             "${client[@]}" "${http[@]}" src/RaftQueue.Jobs
 suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Commands,Work}
 suite tour        program  $integration/tour/run.sh          "${core[@]}"
 suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \

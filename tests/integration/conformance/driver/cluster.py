@@ -17,10 +17,10 @@ SHARDS = 2
 class Cluster:
     """Uses six ports, starting at `port`. The driver talks to the last node, which is never killed."""
 
-    def __init__(self, executable, directory, port):
+    def __init__(self, executable, directory, port, *, with_tokens=True):
         self.ports = [port, port + 1, port + 2]
         self.urls = [f"http://127.0.0.1:{port}" for port in self.ports]
-        self._admin_token = secrets.token_hex(16)
+        self._admin_token = secrets.token_hex(16) if with_tokens else None
         members = [{"Id": i + 1, "Http": url, "Peer": f"127.0.0.1:{port + 3 + i}"} for i, url in enumerate(self.urls)]
         self._nodes = [self._start(executable, directory, member, members) for member in members]
         until("the cluster is ready", self._is_ready)
@@ -35,7 +35,7 @@ class Cluster:
             "Peer": member["Peer"],
             "Members": members,
             "Shards": SHARDS,
-            "AdminToken": self._admin_token,
+            **({"AdminToken": self._admin_token} if self._admin_token else {}),
             # A stopping worker waits only briefly for the cluster. These settings keep a busy processor or a slow disk from
             # causing an outage that no scenario asked for.
             "ElectionTimeoutMs": 2000,
@@ -54,7 +54,9 @@ class Cluster:
             return False
 
     def _send(self, port, method, path, body=None, key=None):
-        headers = {"Authorization": f"Bearer {self._admin_token}", "Content-Type": "application/json"}
+        headers = {"Content-Type": "application/json"}
+        if self._admin_token:
+            headers["Authorization"] = f"Bearer {self._admin_token}"
         if key:
             headers["Idempotency-Key"] = key
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)

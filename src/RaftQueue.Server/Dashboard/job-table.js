@@ -10,7 +10,7 @@ import { WhyWaiting } from './waiting.js';
 
 /** The job fields that the table requests from the cluster. */
 export const shownFields =
-  'type,source,queue,state,limit,attempt,maxAttempts,version,' +
+  'type,source,queue,state,reason,limit,attempt,maxAttempts,version,' +
   'createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
 
 /**
@@ -77,7 +77,7 @@ function Row({ job, refresh, selection }) {
       <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
       <td data-label="State"><${State} of=${job.state} /> ${
         job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`
-      }</td>
+      }${job.state === 'blocked' && job.reason === 'external' && html`<small>awaits an event</small>`}</td>
       <td data-label="When"><span>${label} <${Time} at=${job[field]} /></span></td>
       <td data-label="Attempts" class="number">${job.attempt} of ${job.maxAttempts}</td>
       <td class="actions">${

@@ -24,10 +24,10 @@ export function inside(text) {
   return values.filter(([, value]) => value.trim()); // an empty array produces one blank value
 }
 
-/** Parses the response to GET jobs/ID, leaving `payload`, `result` and `progress` as JSON text. */
+/** Parses the response to GET jobs/ID, leaving `payload`, `result`, `progress` and `resumeState` as JSON text. */
 export function parseJob(text) {
-  const { payload, result, progress } = Object.fromEntries(inside(text));
-  return { ...JSON.parse(text), payload, result, progress };
+  const { payload, result, progress, resumeState } = Object.fromEntries(inside(text));
+  return { ...JSON.parse(text), payload, result, progress, resumeState };
 }
 
 /** Removes insignificant whitespace from JSON text. */

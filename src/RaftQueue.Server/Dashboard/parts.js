@@ -22,9 +22,10 @@ export const State = ({ of }) => html`<span class="state ${of}">${stateName(of)}
 /** Descriptions of the reasons for which a job can be dead. */
 export const deadReasons = {
   attempts: 'attempts exhausted',
-  expired: 'expired before it was leased',
+  expired: 'expired while waiting',
   nacked: 'discarded by the worker',
   dependency: 'a dependency failed',
+  external: 'its event reported a failure',
 };
 
 /** A link to a job, which shows its type and short ID. */

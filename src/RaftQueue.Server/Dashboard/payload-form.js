@@ -67,6 +67,7 @@ export function PayloadForm({ job, path, refresh, close }) {
             }}></textarea>
         <small id="payload-error">${error && html`<span class="alarm" role="alert">${error}</span>`}</small>
       </div>
+      ${job.resumeState !== undefined && html`<p class="notice">Saving clears the resume state, so the job starts over.</p>`}
       <div class="buttons">
         <button type="button" onClick=${close}>Cancel</button>
         <button name="save" class=${run ? '' : 'main'} disabled=${busy}>Save</button>

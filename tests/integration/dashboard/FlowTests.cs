@@ -7,7 +7,7 @@ namespace RaftQueue.Dashboard.Tests;
 /// <summary>Tests finding and retrying the failed steps of a flow. Set SCREENSHOTS to a directory to save images.</summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
-public sealed class FlowTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
+public sealed partial class FlowTests(Chromium chromium, LocalCluster cluster) : IClassFixture<LocalCluster>
 {
     private const string LogLine = "No decoder for the codec prores_raw";
 

@@ -126,6 +126,10 @@ public sealed partial class JobsTests(Chromium chromium, LocalCluster cluster) :
             await page.GetByRole(AriaRole.Link, new() { Name = "Retrying 1" }).ClickAsync();
             await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "Sync" })).ToContainTextAsync("ServerBusy");
             await Expect(page.GetByText("Later")).ToHaveCountAsync(0);
+            await page.GetByRole(AriaRole.Link, new() { Name = "Sync #" }).ClickAsync();
+            await Expect(page.Locator("main > .card").First).ToContainTextAsync("Last failure attempt 1 of 25, next attempt in");
+            await Expect(page.Locator("main > .card").First).ToContainTextAsync("ServerBusy");
+            await page.GoBackAsync();
             await page.GetByRole(AriaRole.Button, new() { Name = "Cancel all" }).ClickAsync();
             ILocator dialog = page.GetByRole(AriaRole.Dialog);
             await Expect(dialog).ToContainTextAsync("Cancel 1 retrying job in flaky?");

@@ -76,6 +76,12 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await SignInAsync(page, secret);
             await ExpectButtonsAsync(page, "jobs", "Filter by", "Payload hidden", ["Add filter", "Retry"]);
             await ExpectButtonsAsync(page, $"jobs/{id}", "may not read payloads", buttons: ["Retry", "Copy"]);
+            await ExpectButtonsAsync(
+                page,
+                $"jobs/{await CreateExternalJobAsync("shop")}",
+                "no timeout",
+                buttons: ["Cancel", "Copy"]
+            );
             await ExpectButtonsAsync(page, "schedules", "cannot edit", buttons: ["New schedule", "Run now", "Pause", "Delete"]);
             await page.GotoAsync(new Uri(cluster.Http(2), "#/jobs?queue=shop").AbsoluteUri);
             await Expect(Button(page, "Retry all")).ToBeVisibleAsync();
@@ -87,6 +93,30 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await Button(page, "Save").ClickAsync();
             await Expect(page.GetByText("Concurrency limit: 3 jobs.")).ToBeVisibleAsync();
             await Expect(page.GetByText("Dead letter queue: central.")).ToBeVisibleAsync();
+        });
+    }
+
+    [Fact]
+    public async Task AProducerMayFailAnExternalJobButNotClearAResumeState()
+    {
+        JsonElement job = await cluster.PostAsync("v1/queues/hooks/jobs", "{}");
+        JsonElement lease = (await cluster.PostAsync("v1/leases", """{"queues":["hooks"]}""")).GetProperty("jobs")[0];
+        JsonElement token = lease.GetProperty("lease").GetProperty("token");
+        await cluster.PostAsync("v1/leases/release", $$$"""{"releases":[{"token":"{{{token}}}","resumeState":{"offset":7}}]}""");
+        JsonElement external = await CreateExternalJobAsync("hooks");
+        JsonElement producer = await cluster.PostAsync(
+            "v1/tokens",
+            """{"name":"producer","roles":["read","enqueue"],"queues":["hooks"],"payloads":true}"""
+        );
+        await chromium.VisitAsync(cluster.Http(1), "cluster", async page =>
+        {
+            await SignInAsync(page, producer.GetProperty("token").GetString()!);
+            await ExpectButtonsAsync(page, $"jobs/{job.GetProperty("id")}", "\"offset\": 7", buttons: ["Copy"]);
+            await ExpectButtonsAsync(page, $"jobs/{external}", "no timeout", buttons: ["Complete", "Fail", "Copy"]);
+            await Button(page, "Fail").ClickAsync();
+            await page.GetByLabel("Error").FillAsync("Rejected by legal");
+            await Button(page, "Fail job").ClickAsync();
+            await Expect(page.Locator("main > .card").First).ToHaveTextAsync("Failure reason Rejected by legal");
         });
     }
 
@@ -192,6 +222,9 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
         using HttpResponseMessage response = await http.GetAsync(new Uri(cluster.Http(1), "v1/queues"));
         return response.StatusCode == HttpStatusCode.OK;
     }
+
+    private async Task<JsonElement> CreateExternalJobAsync(string queue) =>
+        (await cluster.PostAsync($"v1/queues/{queue}/jobs", """{"external":true}""")).GetProperty("id");
 
     private async Task<string> CreateDeadJobAndScheduleAsync(string queue)
     {

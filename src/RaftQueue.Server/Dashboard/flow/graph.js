@@ -23,6 +23,7 @@ function arrange(jobs, currentId) {
       ...node,
       ...graph.node(node.key),
       after: edges.filter((edge) => edge.to === node).map((edge) => nameOf(edge.from)),
+      awaits: edges.filter((edge) => edge.from === node && edge.isAwaited).map((edge) => nameOf(edge.to)),
     })),
     edges: edges.map((edge) => ({ ...edge, points: graph.edge(edge.from.key, edge.to.key).points })),
   };
@@ -56,10 +57,11 @@ export function FlowGraph({ jobs, currentId }) {
     <section class="card flow" aria-label="Graph">
       <div class="viewport" ref=${viewport}><div class="canvas" style=${{ width: `${width}px`, height: `${height}px` }}>
         <svg width=${width} height=${height} aria-hidden="true">
-          <marker id="arrow" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
+          <marker id="arrow" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto-start-reverse">
             <path d="M0 0L8 4L0 8z" /></marker>
           ${edges.map(
-            (edge) => html`<polyline key=${edge.key} class=${edge.isDependency ? null : 'follow-up'}
+            (edge) => html`<polyline key=${edge.key} class=${edge.isDependency || edge.isAwaited ? null : 'follow-up'}
+            marker-start=${edge.isAwaited ? 'url(#arrow)' : null}
             points=${edge.points.map(({ x, y }) => `${x},${y}`).join(' ')} marker-end="url(#arrow)" />`,
           )}
         </svg>
@@ -69,6 +71,7 @@ export function FlowGraph({ jobs, currentId }) {
         )}</ol>
       </div></div>
       <p class="legend quiet"><span class="key">Dependency</span> <span class="key dashed">Follow-up</span>
+        ${edges.some((edge) => edge.isAwaited) && html`<span>↕ The parent waits for these jobs</span>`}
         ${hasGaps && html`<span>Unconnected jobs are related through a job that no longer exists.</span>`}</p>
     </section>
     ${
@@ -83,13 +86,14 @@ export function FlowGraph({ jobs, currentId }) {
 
 /** A link to a job, or a button that lists the jobs of a fold. Its description names the edges for screen readers. */
 function Node({ node, isCurrent, open }) {
-  const { jobs, failed, x, y, width, height, after } = node;
+  const { jobs, failed, x, y, width, height, after, awaits } = node;
   const [job] = jobs;
   const style = { left: `${x - width / 2}px`, top: `${y - height / 2}px`, width: `${width}px`, height: `${height}px` };
   const isFold = jobs.length > 1;
   const mark = failed.length > 0 && html`<strong class="error">${isFold ? `${count(failed.length)} failed` : 'Failed'}</strong>`;
   const summary = isFold ? stateCounts(jobs) : `${stateName(job.state)} in queue ${job.queue}`;
-  const title = `${nameOf(node)}: ${summary}.${after.length > 0 ? ` After ${list(after)}.` : ''}`;
+  const sentence = (start, names) => (names.length > 0 ? ` ${start} ${list(names)}.` : '');
+  const title = `${nameOf(node)}: ${summary}.${sentence('After', after)}${sentence('Waits for', awaits)}`;
   const kind = `step${isFold ? ' fold' : ''}${mark ? ' failed' : ''}`;
   return html`<li style=${style}>${
     isFold

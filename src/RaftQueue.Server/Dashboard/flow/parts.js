@@ -6,7 +6,7 @@ import { count, plural, shortId } from '../format.js';
 import { retry } from '../job-lists.js';
 import { Action, Failure, JobLink, State, stateName, states } from '../parts.js';
 import { may } from '../session.js';
-import { failedSteps, hasMoved } from './steps.js';
+import { awaitedChildren, failedSteps, hasMoved } from './steps.js';
 
 const maxShownLinks = 5;
 const maxLinks = 1000; // a job can have up to 10,000 dependencies
@@ -36,10 +36,11 @@ export function stateCounts(jobs) {
 /** Lists a job's parent, follow-ups and dependents. The job itself names only the dependents that wait in its own shard. */
 export function relativesOf(job, flow) {
   const others = flow?.jobs ?? [];
+  const awaited = awaitedChildren(others); // these are listed as dependencies
   const dependents = others.filter((other) => other.dependsOn?.includes(job.id)).map((other) => other.id);
   return {
     parent: job.parent ? [{ id: job.parent }] : [],
-    followUps: others.filter((other) => other.parent === job.id),
+    followUps: others.filter((other) => other.parent === job.id && !awaited.has(other.id)),
     dependents: [...new Set([...(job.dependents ?? []), ...dependents])].map((id) => ({ id })),
   };
 }
@@ -87,7 +88,8 @@ export function FlowStatus({ flow, currentId, refresh, children }) {
     setOutcome(result);
     await refresh();
   };
-  const followUps = Map.groupBy(flow.jobs, (job) => job.parent);
+  const awaited = awaitedChildren(flow.jobs); // these are part of their parent's work, and cannot compensate for its failure
+  const followUps = Map.groupBy(flow.jobs, (job) => (awaited.has(job.id) ? undefined : job.parent));
   const question = retriable.some((job) => job.id !== currentId || followUps.has(job.id)) && {
     title: `Retry ${plural(retriable.length, 'failed step')}?`,
     text:

@@ -22,17 +22,27 @@ export function failedSteps(jobs) {
   return jobs.filter((job) => (hasMoved(job) && !job.copy) || (job.state === 'dead' && !isConsequence(job)));
 }
 
-const predecessorsOf = (job) => new Set([job.parent ?? [], job.dependsOn ?? []].flat());
+/** Returns the IDs of the jobs that their own parent waits for. */
+export function awaitedChildren(jobs) {
+  const parents = new Map(jobs.map((job) => [job.id, job.parent]));
+  return new Set(jobs.flatMap((job) => job.dependsOn?.filter((id) => parents.get(id) === job.id) ?? []));
+}
+
+/** A parent's wait for its own child is left out, because it would form a cycle with the link from the parent. */
+function predecessorsIn(jobs) {
+  const parents = new Map(jobs.map((job) => [job.id, job.parent]));
+  return (job) => new Set([job.parent ?? [], job.dependsOn?.filter((id) => parents.get(id) !== job.id) ?? []].flat());
+}
 
 /** Groups the jobs by the length of the longest path that leads to them. */
-function levelsOf(jobs) {
+function levelsOf(jobs, predecessorsOf) {
   const steps = new Map(jobs.map((job) => [job.id, { job, level: 0, waiting: predecessorsOf(job).size, successors: [] }]));
   for (const step of steps.values()) for (const id of predecessorsOf(step.job)) steps.get(id).successors.push(step);
   const left = new Set(steps.values());
   const ready = [...left].filter((step) => step.waiting === 0);
   const levels = [];
   while (left.size > 0) {
-    // No job is ready in a cycle, which arises if a job is given one of its own follow-ups as a dependency.
+    // No job is ready in a cycle, which arises if a job depends on a follow-up of one of its follow-ups.
     const step = ready.shift() ?? left.values().next().value;
     if (!left.delete(step)) continue;
     (levels[step.level] ??= []).push(step.job);
@@ -60,7 +70,8 @@ function foldLevel(jobs, pinned) {
 export function fold(jobs, currentId) {
   const failed = failedSteps(jobs);
   const pinned = new Set([currentId, ...failed.slice(0, maxPinnedFailures).map((job) => job.id)]);
-  const levels = levelsOf(jobs);
+  const predecessorsOf = predecessorsIn(jobs);
+  const levels = levelsOf(jobs, predecessorsOf);
   const groups = [];
   let run = [];
   for (const [index, level] of levels.entries()) {
@@ -75,13 +86,15 @@ export function fold(jobs, currentId) {
   const isFailed = new Set(failed);
   const nodes = groups.map((group) => ({ key: group[0].id, jobs: group, failed: group.filter((job) => isFailed.has(job)) }));
   const nodeOf = new Map(nodes.flatMap((node) => node.jobs.map((job) => [job.id, node])));
+  const awaited = awaitedChildren(jobs);
   const edges = new Map();
   for (const job of jobs) {
     for (const id of predecessorsOf(job)) {
       const [from, to] = [nodeOf.get(id), nodeOf.get(job.id)];
       const key = `${from.key} ${to.key}`;
+      const isAwaited = edges.get(key)?.isAwaited || (id === job.parent && awaited.has(job.id));
       const isDependency = edges.get(key)?.isDependency || id !== job.parent || job.dependsOn?.includes(id);
-      if (from !== to) edges.set(key, { key, from, to, isDependency });
+      if (from !== to) edges.set(key, { key, from, to, isDependency, isAwaited });
     }
   }
   return { nodes, edges: [...edges.values()] };

@@ -8,6 +8,9 @@ import { JobLog, ReleaseNotice } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
+import { ExternalButtons } from '../resume/external.js';
+import { ResumeState } from '../resume/state.js';
+import { CurrentWait, openWaitOf } from '../resume/waits.js';
 import { isAccessible, may } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 import { CeleryTask } from './celery-task.js';
@@ -30,19 +33,13 @@ export function Job({ id }) {
     !job.movedTo &&
     html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
   return html`
-    <${Heading} title=${job.type ?? 'Job'}>${
-      may('operate') && !error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`
-    }<//>
+    <${Heading} title=${job.type ?? 'Job'}>
+      ${may('enqueue') && job.external && html`<${ExternalButtons} key=${job.id} job=${job} path=${path} refresh=${refresh} />`}
+      ${may('operate') && !error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}
+    <//>
     <${Failure} error=${error} />
-    ${
-      job.state === 'dead' &&
-      job.error &&
-      html`
-      <section class="card"><h2>Failure reason</h2><strong class="error">${withShortId(headline(job.error))}</strong>
-        ${
-          job.error.trim().includes('\n') && html`<pre tabindex="0" aria-label="Failure reason">${job.error.trim()}</pre>`
-        }</section>`
-    }
+    <${LastFailure} job=${job} />
+    <${CurrentWait} job=${job} flow=${flow.data} />
     <${FlowSummary} job=${job} flow=${flow} refresh=${refresh} />
     <${ReleaseNotice} job=${job} />
     <${JobLog} key=${job.id} job=${job} path=${path} />
@@ -59,11 +56,28 @@ export function Job({ id }) {
                 ? html`<${PayloadForm} job=${job} path=${path} refresh=${refresh} close=${close} />`
                 : html`<${Content} title="Payload" json=${job.payload}>${edit}<//>`
         }
+        <${ResumeState} job=${job} path=${path} refresh=${refresh} />
         ${job.progress && html`<${Content} title="Progress" json=${job.progress} />`}
         ${job.result && job.result !== '""' && html`<${Content} title="Result" json=${job.result} />`}
         <${Attempts} job=${job} />
       </div>
     </div>`;
+}
+
+/** Whether the job's last attempt failed and the next one has not started. A manual retry resets the attempt count. */
+const awaitsRetry = (job) => !job.finishedAt && job.attempt > 0 && ['failed', 'expired'].includes(job.attempts.at(-1)?.outcome);
+
+function LastFailure({ job }) {
+  const isDead = job.state === 'dead';
+  if (!job.error || !(isDead || awaitsRetry(job))) return null;
+  const title = isDead ? 'Failure reason' : 'Last failure';
+  const next = job.state === 'scheduled' && html`, next attempt <${Time} at=${job.runAt} />`;
+  return html`
+    <section class="card">
+      <h2>${title} ${!isDead && html`<small>attempt ${job.attempt} of ${job.maxAttempts}${next}</small>`}</h2>
+      <strong class="error">${withShortId(headline(job.error))}</strong>
+      ${job.error.trim().includes('\n') && html`<pre tabindex="0" aria-label=${title}>${job.error.trim()}</pre>`}
+    </section>`;
 }
 
 function Buttons({ job, path, refresh }) {
@@ -77,7 +91,7 @@ function Buttons({ job, path, refresh }) {
     text:
       job.state === 'leased'
         ? 'The worker will be signaled to stop, but may still finish the job.'
-        : 'The job will not run unless you retry it.',
+        : `The job will not ${job.external ? 'accept its event' : 'run'} unless you retry it.`,
     yes: 'Cancel job',
   };
   const force = {
@@ -87,7 +101,7 @@ function Buttons({ job, path, refresh }) {
   };
   const again = {
     title: 'Run this job again?',
-    text: 'The job has already succeeded. Its side effects will be repeated.',
+    text: `The job has already succeeded. ${job.external ? 'It will wait for another event.' : 'Its side effects will be repeated.'}`,
     yes: 'Run again',
   };
   return html`
@@ -116,22 +130,19 @@ function Facts({ job, flow }) {
   );
   const { parent, followUps, dependents } = relativesOf(job, flow);
   const links = (others) => others.length > 0 && html`<${JobLinks} jobs=${others} flow=${flow} />`;
+  const awaited = { dependency: plural(open.length, 'other job'), external: 'an event' };
+  const ending = job.external && job.reason === 'expired' ? 'timed out' : (deadReasons[job.reason] ?? job.reason);
   const facts = {
     State: html`<${State}
-      of=${job.state} /> ${job.finishedAt && (deadReasons[job.reason] ?? job.reason)}${job.cancelRequested && ' cancel requested'}
+      of=${job.state} /> ${job.finishedAt && ending}${job.cancelRequested && ' cancel requested'}
       ${job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} />`}
-      ${
-        job.state === 'blocked' &&
-        (job.reason === 'dependency'
-          ? `Waiting for ${plural(open.length, 'other job')}.`
-          : 'Waiting for earlier jobs in its group.')
-      }`,
+      ${job.state === 'blocked' && `Waiting for ${awaited[job.reason] ?? 'earlier jobs in its group'}.`}`,
     ID: html`<${Copyable} text=${job.id} label="Copy job ID" /> <small>${shortId(job.id)}</small>`,
     Queue: html`<a href=${to('queues', job.queue)}>${job.queue}</a>`,
     Worker: lease && jobs('worker', lease.worker),
     'Lease expires': at(lease?.expiresAt),
     [job.attempt > 0 ? 'Next attempt' : 'Run at']: job.state === 'scheduled' && at(job.runAt),
-    Attempts: `${job.attempt} of ${job.maxAttempts}`,
+    Attempts: !job.external && `${job.attempt} of ${job.maxAttempts}`,
     'Previous runs': job.runs > 0 && job.runs,
     Priority: job.priority > 0 && job.priority,
     Enqueued: at(job.createdAt),
@@ -142,7 +153,7 @@ function Facts({ job, flow }) {
     Group: job.group && jobs('group', job.group),
     Limits: job.limits?.join(', '),
     Parent: links(parent),
-    'Waiting for': links(open),
+    'Waiting for': !openWaitOf(job) && links(open),
     'Depends on': links(done),
     Dependents: links(dependents),
     'Follow-ups': links(followUps),
@@ -170,7 +181,7 @@ const QueueOfJob = ({ id, queue }) => (isAccessible(queue) ? html`<a href=${to('
 
 const HiddenPayload = () => html`
   <section class="card"><h2>Payload</h2>
-    <p class="quiet">The payload, result and headers are hidden because this token may not read payloads.</p></section>`;
+    <p class="quiet">The payload, result, resume state and headers are hidden because this token may not read payloads.</p></section>`;
 
 /** Shows indented JSON, or plain text if the value is a JSON string. */
 function Content({ title, json, children }) {
@@ -206,7 +217,7 @@ function Attempts({ job }) {
         .map(
           (attempt, index) => html`
         <${Attempt} key=${attempt.startedAt} attempt=${attempt}
-          isOpen=${index === job.attempts.length - 1 && job.state !== 'dead'} />
+          isOpen=${index === job.attempts.length - 1 && job.state !== 'dead' && !awaitsRetry(job)} />
         ${isManualRetry(attempt, job.attempts[index - 1]) && html`<li class="quiet">Retried manually</li>`}`,
         )
         .reverse()}</ol>

@@ -47,7 +47,7 @@ async function importFile(job) {
   );
   const total = chunks.reduce((sum, { result }) => sum + Number(result), 0);
 
-  // The external job exists before anyone is asked, so even an immediate answer is kept.
+  // The external job exists before anyone is asked, so even an immediate response is not lost.
   const approvalId = await job.createExternal("approval", {
     queue: `${job.queue}-approvals`,
     uniqueKey: job.id,
@@ -55,7 +55,7 @@ async function importFile(job) {
   });
   await job.step("notify", () => {
     console.log("step notify");
-    console.log(`Please approve ${approvalId}`); // stands for an email
+    console.log(`Please approve ${approvalId}`); // simulates an email
   });
 
   /** @type {import("raftqueue").JobOutcome<{ by?: string } | undefined>} */

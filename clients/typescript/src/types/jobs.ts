@@ -50,7 +50,7 @@ export interface JobOptions {
   onDependencyFailure?: "die" | "run";
   /** The name by which later jobs of the same `enqueueMany` call, or later follow-ups of the same run, refer to this job. */
   ref?: string;
-  /** Makes the job stand for an event: no worker runs it, and it is blocked until `completeJob`. Excludes `dependsOn`. */
+  /** Makes the job represent an event: no worker runs it, and it is blocked until `completeJob`. Excludes `dependsOn`. */
   external?: boolean;
   /** Stores a job that died elsewhere as a dead job with the given `error`. Needs the `admin` role. */
   state?: "dead";

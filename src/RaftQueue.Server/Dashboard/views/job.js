@@ -101,7 +101,9 @@ function Buttons({ job, path, refresh }) {
   };
   const again = {
     title: 'Run this job again?',
-    text: `The job has already succeeded. ${job.external ? 'It will wait for another event.' : 'Its side effects will be repeated.'}`,
+    text: job.external
+      ? 'The job has already succeeded. It will wait for another event.'
+      : 'The job has already succeeded. Its side effects will be repeated.',
     yes: 'Run again',
   };
   return html`
@@ -181,7 +183,8 @@ const QueueOfJob = ({ id, queue }) => (isAccessible(queue) ? html`<a href=${to('
 
 const HiddenPayload = () => html`
   <section class="card"><h2>Payload</h2>
-    <p class="quiet">The payload, result, resume state and headers are hidden because this token may not read payloads.</p></section>`;
+    <p class="quiet">The payload, result, resume state and headers are hidden because this token may not read payloads.</p>
+  </section>`;
 
 /** Shows indented JSON, or plain text if the value is a JSON string. */
 function Content({ title, json, children }) {

@@ -175,6 +175,7 @@ internal sealed class ClusterWatch
     {
         if (node.Node is not { } running || ProcessOf(node, running) is not { } process)
             return;
+        bool hasCrashed = node.Disk.Operations == node.Disk.CrashAtOperation;
         node.Disk.IsBeingInspected = true;
         try
         {
@@ -185,6 +186,11 @@ internal sealed class ClusterWatch
                 && node.CorruptedParts != CorruptedParts.None
             )
         {
+            _cluster.AddToTimeline($"could not inspect node {node.Id}: {exception.Message}");
+        }
+        catch (TestKit.SimulatedCrashException exception) when (hasCrashed)
+        {
+            // The check needed a page that is not in memory, and the disk of a dead process accepts no operation.
             _cluster.AddToTimeline($"could not inspect node {node.Id}: {exception.Message}");
         }
         catch (PropertyViolatedException violated)

@@ -28,6 +28,9 @@ public static class Verdicts
         ("P14", LimitChecker.Check),
         ("P15", DependencyChecker.Check),
         ("P16", BulkChecker.Check),
+        ("P20", ResumeChecker.Check),
+        ("P21", ExternalChecker.Check),
+        ("P22", WaitChecker.Check),
     ];
 
     public static void Require(RunRecord record)

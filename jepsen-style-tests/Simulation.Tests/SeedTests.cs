@@ -34,6 +34,15 @@ public sealed class SeedTests(ITestOutputHelper output)
             Assert.InRange(totals.Tally.NetworkEffects.RunsWith(kind), 1, totals.Passed - 1)
         );
         Assert.True(totals.Tally.CallsDuringMajority > totals.Passed, "clients continue while only a majority is healed");
+        string[] longJobs =
+        [
+            "leases with a resume state",
+            "Complete",
+            "waits Ok",
+            "waits Refused",
+            "lease requests with prefetch",
+        ];
+        Assert.All(longJobs, what => Assert.True(totals.Tally.Accepted.GetValueOrDefault(what) > 0, what));
         string[] events = ["mixed runs", "rollbacks", "version stops", "requests completed", "requests rejected as unsupported"];
         Assert.All(events, what => Assert.Equal(Releases.HasPrevious, totals.Tally.Upgrades.GetValueOrDefault(what) > 0));
     }

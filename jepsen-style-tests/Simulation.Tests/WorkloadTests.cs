@@ -21,6 +21,7 @@ public sealed class WorkloadTests
             Burst = Burst.Draw(new RandomStreams(7).Open("burst")),
             Operates = true,
             HasSchedules = true,
+            HasLongJobs = true,
         };
         IEnumerable<StepKind> generated = workload.Steps(600_000, new RandomStreams(7)).Select(step => step.Kind).Distinct();
         Assert.Equal(Enum.GetValues<StepKind>().Order(), generated.Order());

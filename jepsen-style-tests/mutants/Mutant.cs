@@ -332,4 +332,13 @@ public enum Mutant
 
     /// <summary>A lease request with a revoked access token gets an empty response if its queues have no job.</summary>
     RevokedTokenGetsEmptyLease,
+
+    /// <summary>A resume state replaces one with a higher sequence from the same lease.</summary>
+    OvertakenResumeStateWins,
+
+    /// <summary>A retry makes an external job ready instead of making it wait again.</summary>
+    RetriedExternalJobIsLeased,
+
+    /// <summary>A release that waits for other jobs uses up an attempt.</summary>
+    WaitUsesAnAttempt,
 }

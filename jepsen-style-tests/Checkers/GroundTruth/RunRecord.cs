@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Checkers;
 
 /// <summary>The input of the checkers: all calls, the log if it is known, and each node's jobs at the end of the run.</summary>
-public sealed class RunRecord
+public sealed partial class RunRecord
 {
     private readonly Lazy<ILookup<JobId, Operation>> _callsByJob;
     private readonly Lazy<ILookup<JobId, (Operation Call, Grant Grant)>> _grantsByJob;
@@ -12,8 +12,6 @@ public sealed class RunRecord
     private readonly Lazy<Dictionary<(ShardId Shard, ulong Fence), long>> _attempts;
     private readonly Lazy<ILookup<(OperationKind Kind, string Queue), Operation>> _byQueue;
     private readonly Lazy<List<Operation>> _replacing;
-    private readonly Dictionary<JobId, bool> _followsDependency = [];
-
     private readonly Lazy<ILookup<(BulkAction Action, ShardId Shard), Operation>> _bulks;
 
     public RunRecord(History history)
@@ -22,7 +20,7 @@ public sealed class RunRecord
         _callsByJob = new(() =>
             history
                 .Operations.Where(operation => operation.Job is not null)
-                .OrderBy(operation => operation.Index.Value)
+                .OrderBy(operation => operation.Place)
                 .ToLookup(operation => operation.Job!.Value.Key())
         );
         _grantsByJob = new(() =>
@@ -207,25 +205,6 @@ public sealed class RunRecord
             bulkRetries = bulkRetries.Concat(QueueOperationsAffecting(OperationKind.Redrive, job));
         return bulkRetries.Any(call => call.IsOpen || call.Index <= through)
             && MayHaveBeenProcessed(BulkAction.Retry, job, after, through);
-    }
-
-    /// <summary>Returns the dependencies that accepted requests set on the job.</summary>
-    public IEnumerable<JobId> DependenciesOf(JobId job) =>
-        EnqueuesByJob[job.Key()]
-            .Where(pair => pair.Requested is { Created: true } or { Replaced: true })
-            .SelectMany(pair => pair.Requested.DependsOn.Select(one => DependencyChecker.IdOf(pair.Call, one)));
-
-    /// <summary>
-    /// Returns whether the job may have been revived because one of its dependencies was retried. Any retry counts, whenever it
-    /// happened, because a dependency may be in another shard whose log indexes are not comparable with the job's.
-    /// </summary>
-    private bool MayFollowRetriedDependency(JobId job)
-    {
-        if (_followsDependency.TryGetValue(job, out bool follows))
-            return follows;
-        _followsDependency[job] = false;
-        return _followsDependency[job] = DependenciesOf(job)
-            .Any(dependency => MayHaveBeenRevived(dependency, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue)));
     }
 
     /// <summary>

@@ -28,6 +28,7 @@ public sealed class ShardGroundTruth
     private readonly IReadOnlySet<long>? _audits;
     private readonly Dictionary<long, ulong> _rootHashes = [];
     private readonly List<FiredJob> _fired = [];
+    private readonly List<CreatedJob> _created = [];
     private readonly List<(LogIndex Index, ShardExchange Exchange)> _exchanges = [];
 
     internal ShardGroundTruth(
@@ -83,6 +84,9 @@ public sealed class ShardGroundTruth
 
     /// <summary>The jobs created by recurring schedules, in order.</summary>
     public IReadOnlyList<FiredJob> Fired => _fired;
+
+    /// <summary>The follow-up jobs, moved jobs and dead letters that the real store created, in order.</summary>
+    public IReadOnlyList<CreatedJob> Created => _created;
 
     /// <inheritdoc cref="JobModel.RefusedFires"/>
     public IReadOnlyList<FiredJob> RefusedFires => _model.RefusedFires;
@@ -149,6 +153,7 @@ public sealed class ShardGroundTruth
                 _rootHashes.Add(header.Index.Value, pages.ComputeRootHash());
             RecordFired(store, output);
             Apply(header, entry.Span, output.Codes, output.OperationSteps);
+            output.Created!.ForEach(id => RecordCreated(store, id));
             CompareQuotas(store);
             CompareReads();
             // If the entry left due work for a later entry, readers can see the partly processed state, so compare the queues
@@ -206,7 +211,7 @@ public sealed class ShardGroundTruth
             )
                 _exchanges.Add((header.Index, exchange));
             _model.StateIsFull = codes[position++] == ResultCode.StateFull;
-            Run(frame);
+            Run(frame, position);
             _model.EndCommand((CommandType)frame.Type, frame.Body);
         }
 
@@ -244,6 +249,27 @@ public sealed class ShardGroundTruth
         }
     }
 
+    private void RecordCreated(JobStore store, JobId id)
+    {
+        using var buffer = new PooledBuffer();
+        ModelJob? known = _model.FindIncludingRemoved(id.Sequence);
+        bool isReplaced = known is { Origin: null, ReplacedAt.Count: > 0 };
+        if (isReplaced || !store.TryWriteJob(id, withPayload: true, new MessagePackWriter(buffer)))
+        {
+            // The entry has already replaced or removed the job, so only the model still knows how it was created.
+            if (known is { Origin: null, Spec.Parent: { } from })
+                _created.Add(new CreatedJob(id.Key(), from.Key(), new ModelFollowUp(known.Queue.Name, known.Spec).PayloadText));
+            return;
+        }
+
+        var reader = new MessagePackReader(buffer.WrittenSpan);
+        Require.Readable(JobView.TryRead(ref reader, out JobView job));
+        if (!job.Origin.IsNone)
+            _created.Add(new CreatedJob(id.Key(), Origin: job.Origin.Id.Key()));
+        else if (job.Parent is { } parent)
+            _created.Add(new CreatedJob(id.Key(), parent.Key(), ViewText.PayloadText(job.PayloadKind, job.Payload)));
+    }
+
     internal static bool IsInternalCommand(CommandType type) =>
         type
             is CommandType.Settings
@@ -253,7 +279,7 @@ public sealed class ShardGroundTruth
                 or CommandType.SyncQuotas
                 or CommandType.Delivered;
 
-    private void Run(in CommandFrame frame)
+    private void Run(in CommandFrame frame, int position)
     {
         var type = (CommandType)frame.Type;
         bool numbered = !IsInternalCommand(type) && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
@@ -270,7 +296,7 @@ public sealed class ShardGroundTruth
         if (type == CommandType.Lease)
             RecordGrants(frame, call);
         if (call is not null)
-            Reconcile(call, response);
+            Reconcile(call, response, position);
     }
 
     /// <summary>
@@ -278,7 +304,7 @@ public sealed class ShardGroundTruth
     /// the outcome was unknown, it is filled in from the model. A call that was rejected as not applied must not be in the log at
     /// all.
     /// </summary>
-    private void Reconcile(Operation call, string response)
+    private void Reconcile(Operation call, string response, int position)
     {
         var index = new LogIndex(_model.Index);
         if (
@@ -297,6 +323,7 @@ public sealed class ShardGroundTruth
                 if ((isLease && empty) || (!_truth.MarkFoundInLog(call) && isLease))
                     break;
                 call.Term = TermOf(call.Index);
+                SetPosition(call, position);
                 if (call.Response is { } actual && actual != response)
                     ReportDifference($"{call} received", actual, response);
                 break;
@@ -311,6 +338,7 @@ public sealed class ShardGroundTruth
                 call.FoundInLog = true;
                 call.Index = index;
                 call.Term = TermOf(index);
+                SetPosition(call, position);
                 call.Code = Enum.Parse<ResultCode>(response.AsSpan(0, response.IndexOf(' ', StringComparison.Ordinal)));
                 TakeEffect(call);
                 break;
@@ -328,6 +356,12 @@ public sealed class ShardGroundTruth
     /// </summary>
     private static bool ProducedResponse(Operation call, LogIndex index) =>
         call.Index == index || (call is { Replayed: true, Request: null } && call.Index < index);
+
+    private static void SetPosition(Operation call, int position)
+    {
+        foreach (Operation each in call.Rows.Append(call))
+            each.Position = position;
+    }
 
     private void TakeEffect(Operation call)
     {

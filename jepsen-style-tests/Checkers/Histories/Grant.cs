@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers;
@@ -15,4 +16,11 @@ public sealed record Grant(
     long Version,
     long ExpiresAtMs,
     long LeaseMs
-);
+)
+{
+    /// <inheritdoc cref="JobSnapshot.ResumeState"/>
+    public string? ResumeState { get; init; }
+
+    [JsonIgnore]
+    public IReadOnlyList<SeenDependency> Dependencies { get; init; } = [];
+}

@@ -27,6 +27,13 @@ public sealed record JobSnapshot(
 
     public bool HasUniqueKey { get; init; }
 
+    public string? Result { get; init; }
+
+    public string? Error { get; init; }
+
+    /// <summary>The resume state, formatted like <see cref="RequestedResume.State"/>.</summary>
+    public string? ResumeState { get; init; }
+
     public bool IsFinished => State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 
     /// <summary>Decodes a job, and also returns all its fields in the reference model's text format.</summary>
@@ -56,6 +63,9 @@ public sealed record JobSnapshot(
         )
         {
             HasUniqueKey = !view.UniqueKey.IsEmpty,
+            Result = ViewText.Text(view.Result),
+            Error = ViewText.Text(view.Error),
+            ResumeState = RequestedResume.Text(view.ResumeState),
             Origin = view.Origin.IsNone ? null : view.Origin.Id,
             MovedTo = view.MovedTo.IsNone ? null : view.MovedTo.Id,
         };

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
@@ -106,6 +107,9 @@ public sealed class Operation
     /// <summary>For queue settings: the number of jobs per group that may run concurrently, if the call sets it.</summary>
     public long? GroupConcurrency { get; set; }
 
+    /// <summary>For queue settings: whether the call makes the queue derive unique keys from payloads.</summary>
+    public bool DerivesKeys { get; set; }
+
     public bool Dead { get; init; }
 
     /// <summary>For a cancel: whether it also ends the job's lease.</summary>
@@ -117,9 +121,32 @@ public sealed class Operation
     /// <summary>For reschedules and changes: the new payload, if any.</summary>
     public string? NewPayload { get; init; }
 
-    /// <summary>For acks, nacks and reschedules: the jobs to enqueue atomically with the call.</summary>
+    /// <summary>For calls that end a lease: the jobs to enqueue atomically with the call.</summary>
     [JsonIgnore]
     public IReadOnlyList<ModelFollowUp> FollowUps { get; init; } = [];
+
+    /// <summary>The ids of <see cref="FollowUps"/> in the response, with null for a job in another shard.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<JobId?> FollowUpIds { get; set; } = [];
+
+    /// <summary>For releases: the follow-up jobs and external jobs that the released job waits for.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<Dependency> DependsOn { get; init; } = [];
+
+    /// <summary>For releases: whether the job also continues if one of <see cref="DependsOn"/> fails.</summary>
+    public bool RunsAfterFailure { get; init; }
+
+    /// <summary>For extends, nacks, releases and changes: the resume state to store, if any.</summary>
+    public RequestedResume? Resume { get; init; }
+
+    /// <summary>For acks and completions: the result, if any.</summary>
+    public string? Result { get; init; }
+
+    /// <summary>For completions: the error with which the job dies, or null if it succeeds.</summary>
+    public string? Error { get; init; }
+
+    /// <summary>For leases: how many further jobs may be granted if they can wait in the worker.</summary>
+    public int Prefetch { get; set; }
 
     public long PullAheadMs { get; init; }
 
@@ -217,6 +244,14 @@ public sealed class Operation
     /// <summary>The term of the entry at <see cref="Index"/>, if the log is known.</summary>
     public long Term { get; set; }
 
+    /// <summary>The position of the call's command in the entry at <see cref="Index"/>, or 0 if the log is not known.</summary>
+    [JsonIgnore]
+    public int Position { get; set; }
+
+    /// <summary>Orders the calls of one shard as they took effect.</summary>
+    [JsonIgnore]
+    public (long Index, int Position) Place => (Index.Value, Position);
+
     public bool Replayed { get; set; }
 
     /// <summary>For calls that present a lease token: whether the server accepted the token, or why it did not.</summary>
@@ -269,9 +304,9 @@ public sealed class Operation
                 or OperationKind.Release
                 or OperationKind.Reschedule;
 
-    /// <summary>Whether the call finishes, extends or returns leased work, or cancels a job.</summary>
+    /// <summary>Whether the call finishes, extends or returns leased work, or cancels or completes a job.</summary>
     [JsonIgnore]
-    public bool IsFinishing => IsOnLease || Kind == OperationKind.Cancel;
+    public bool IsFinishing => IsOnLease || Kind is OperationKind.Cancel or OperationKind.Complete;
 
     /// <summary>
     /// For a rejected call: whether acks and other calls that finish work had used up their share of the node's capacity at that
@@ -285,6 +320,12 @@ public sealed class Operation
     /// </summary>
     [JsonIgnore]
     public bool TokenAccepted => IsOnLease && IsOk && Status == LeaseVerbStatus.Ok;
+
+    /// <summary>
+    /// Returns whether this call definitely took effect after <paramref name="other"/>. Calls to different shards are compared by
+    /// real time, because their logs have no common order.
+    /// </summary>
+    internal bool IsAfter(Operation other) => Shard == other.Shard ? Index > other.Index : InvokedNs > other.ReturnedNs;
 
     /// <summary>
     /// Returns a copy of the request without its response, so that any client can send it again through any node.
@@ -311,11 +352,18 @@ public sealed class Operation
             IsList = IsList,
             ExpireAfterMs = ExpireAfterMs,
             GroupConcurrency = GroupConcurrency,
+            DerivesKeys = DerivesKeys,
             Dead = Dead,
             IsForced = IsForced,
             IsTimed = IsTimed,
             NewPayload = NewPayload,
             FollowUps = FollowUps,
+            DependsOn = DependsOn,
+            RunsAfterFailure = RunsAfterFailure,
+            Resume = Resume,
+            Result = Result,
+            Error = Error,
+            Prefetch = Prefetch,
             PullAheadMs = PullAheadMs,
             WaitMs = WaitMs,
             IfVersion = IfVersion,

@@ -40,4 +40,7 @@ public enum OperationKind
     PauseSchedule,
     ResumeSchedule,
     RunSchedule,
+
+    /// <summary>Reports the outcome of an external job.</summary>
+    Complete,
 }

@@ -45,6 +45,9 @@ public sealed class RequestedJob
     /// <summary>Gets whether the job is created directly in the dead state instead of being queued to run.</summary>
     public bool IsDead { get; init; }
 
+    /// <summary>Gets whether the job waits for a completion instead of a worker.</summary>
+    public bool IsExternal { get; init; }
+
     /// <summary>
     /// Returns a copy of this job that has only the fields that the client sent, without those filled in from the response.
     /// </summary>
@@ -64,6 +67,7 @@ public sealed class RequestedJob
             DependsOn = DependsOn,
             RunsAfterFailure = RunsAfterFailure,
             IsDead = IsDead,
+            IsExternal = IsExternal,
         };
 
     /// <summary>

@@ -1,14 +1,13 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
 /// <summary>
-/// Checks property P15: work that was enqueued with <c>dependsOn</c> is never leased before all its dependencies have succeeded
-/// (or ended, with <c>onDependencyFailure: run</c>), whatever path it took: retry, redrive, replacement, move or dead-lettering.
-/// Once the cluster is idle, every job that is blocked or has ended because of a dependency has a reason to be. The checker uses
-/// requests and responses, not the model's rules for dependencies. O(n log n).
+/// Checks property P15: work that was enqueued or released with <c>dependsOn</c> is never leased before all its dependencies have
+/// succeeded (or ended, with <c>onDependencyFailure: run</c>), whatever path it took: retry, redrive, replacement, move or
+/// dead-lettering. Once the cluster is idle, every job that is blocked or has ended because of a dependency has a reason to be.
+/// The checker uses requests and responses, not the model's rules for dependencies. O(n log n).
 /// </summary>
 public static class DependencyChecker
 {
@@ -17,56 +16,52 @@ public static class DependencyChecker
     public static void Check(RunRecord record)
     {
         ArgumentNullException.ThrowIfNull(record);
-        ILookup<JobId, Edge> edges = (
-            from call in record.History.Ok(OperationKind.Enqueue)
-            from asked in call.Jobs
-            where asked is { Created: true } or { Replaced: true }
-            from one in asked.DependsOn
-            select new Edge(call, asked, IdOf(call, one))
-        ).ToLookup(edge => edge.Requested.Job!.Value.Key());
-        foreach (IGrouping<JobId, Edge> job in edges)
+        foreach (IGrouping<JobId, DependencyEdge> job in record.Edges)
         {
             foreach ((Operation lease, Grant grant) in record.GrantsByJob[job.Key])
             {
-                foreach (Edge edge in job.Where(edge => edge.Requested.Created || edge.Call.Index < lease.Index))
+                foreach (DependencyEdge edge in job.Where(edge => edge.Precedes(lease, grant)))
                     CheckLease(record, edge, lease, grant);
             }
         }
 
-        CheckCopies(record, edges);
+        CheckCopies(record);
         foreach (IReadOnlyDictionary<JobId, JobSnapshot> jobs in record.IdleJobs is { } idle ? [idle] : record.FinalJobs.Values)
         {
-            foreach (IGrouping<JobId, Edge> job in edges)
-                CheckIdle(record, edges, jobs, job.Key);
+            foreach (IGrouping<JobId, DependencyEdge> job in record.Edges)
+                CheckIdle(record, jobs, job.Key);
         }
     }
 
-    private static void CheckLease(RunRecord record, Edge edge, Operation lease, Grant grant)
+    private static void CheckLease(RunRecord record, DependencyEdge edge, Operation lease, Grant grant)
     {
-        if (!edge.Requested.RunsAfterFailure)
+        if (edge.Dependency is not { } dependency)
+            return;
+        if (!edge.RunsAfterFailure)
         {
-            bool mayHaveSucceeded = record
-                .CallsByJob[edge.Dependency]
-                .Any(call =>
-                    call.Kind == OperationKind.Ack && (IsUnknown(record, call) || (call.TokenAccepted && !IsAfter(call, lease)))
-                );
+            bool mayHaveSucceeded =
+                record.SuccessesOf(dependency).Any(call => !call.IsAfter(lease))
+                || record
+                    .CallsByJob[dependency]
+                    .Any(call => call.Kind is OperationKind.Ack or OperationKind.Complete && IsUnknown(record, call));
             Require.That(
                 mayHaveSucceeded,
-                $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not succeeded"
+                $"P15: {grant} was granted in {lease}, but its dependency {dependency} had not succeeded"
             );
             return;
         }
 
-        // Look for a lease of the dependency that was granted after the dependent job's lease. If there is one, the dependency
-        // had not ended when the dependent job started, unless it was retried in between.
+        // Look for a lease of the dependency, or for its first completion, after the dependent job's lease. If there is one, the
+        // dependency had not ended when the dependent job started, unless it was retried in between.
         Operation? later = record
-            .GrantsByJob[edge.Dependency]
+            .GrantsByJob[dependency]
             .Select(pair => pair.Call)
-            .FirstOrDefault(call => IsAfter(call, lease));
-        bool mayHaveEnded = later is null || MayHaveBeenRetried(record, edge.Dependency, later.Index);
+            .Concat(record.CallsByJob[dependency].Where(call => call is { Kind: OperationKind.Complete, IsOk: true }).Take(1))
+            .FirstOrDefault(call => call.IsAfter(lease));
+        bool mayHaveEnded = later is null || MayHaveBeenRetried(record, dependency, later.Index);
         Require.That(
             mayHaveEnded,
-            $"P15: {grant} was granted in {lease}, but its dependency {edge.Dependency} had not ended: {later}"
+            $"P15: {grant} was granted in {lease}, but its dependency {dependency} had not ended: {later}"
         );
     }
 
@@ -74,11 +69,11 @@ public static class DependencyChecker
     /// Checks that no job escapes its dependencies by being moved or dead-lettered. The resulting copy has a new id and no
     /// dependencies, so it is recognized by its payload, which is unique to one request.
     /// </summary>
-    private static void CheckCopies(RunRecord record, ILookup<JobId, Edge> edges)
+    private static void CheckCopies(RunRecord record)
     {
         HashSet<string> payloads =
         [
-            .. edges.SelectMany(job => job).Select(edge => edge.Requested.Payload).Where(payload => payload.Length > 0),
+            .. record.Edges.SelectMany(job => job).Select(edge => edge.Payload).Where(payload => payload.Length > 0),
         ];
 
         // Ignore the payloads of enqueues with an unknown outcome. Such a request may have created a second job whose id no
@@ -86,17 +81,12 @@ public static class DependencyChecker
         payloads.ExceptWith(UnknownEnqueues(record).Select(asked => asked.Payload));
         foreach ((Operation lease, Grant grant) in record.History.Grants)
         {
-            bool isCopy = payloads.Contains(grant.Payload) && !edges.Contains(grant.Job.Key());
+            bool isCopy = payloads.Contains(grant.Payload) && record.Edges[grant.Job.Key()].All(edge => edge.IsWait);
             Require.That(!isCopy, $"P15: {grant} in {lease} is a copy of a job, without that job's dependencies");
         }
     }
 
-    private static void CheckIdle(
-        RunRecord record,
-        ILookup<JobId, Edge> edges,
-        IReadOnlyDictionary<JobId, JobSnapshot> jobs,
-        JobId id
-    )
+    private static void CheckIdle(RunRecord record, IReadOnlyDictionary<JobId, JobSnapshot> jobs, JobId id)
     {
         if (jobs.GetValueOrDefault(id) is not { Reason: JobReason.Dependency } job)
             return;
@@ -105,9 +95,12 @@ public static class DependencyChecker
         // checker does not know, so skip the check.
         if (UnknownEnqueues(record).Any(asked => asked.OnConflict == ConflictChoice.Replace))
             return;
-        List<(Edge Edge, JobSnapshot? State)> dependencies =
+        List<DependencyEdge> edges = CurrentEdges(record, id);
+        if (edges.Exists(edge => edge.Dependency is null))
+            return;
+        List<(DependencyEdge Edge, JobSnapshot? State)> dependencies =
         [
-            .. edges[id].Select(edge => (edge, jobs.GetValueOrDefault(edge.Dependency))),
+            .. edges.Select(edge => (edge, jobs.GetValueOrDefault(edge.Dependency!.Value))),
         ];
         string names = string.Join(
             ' ',
@@ -121,7 +114,7 @@ public static class DependencyChecker
                 one.State is { IsFinished: false }
                 || (
                     one.State is { State: not JobState.Succeeded, MovedTo: null }
-                    && !one.Edge.Requested.RunsAfterFailure
+                    && !one.Edge.RunsAfterFailure
                     && MayHaveBeenRetried(record, id, End)
                 )
             );
@@ -134,12 +127,28 @@ public static class DependencyChecker
         bool isLeftBehind =
             !job.HasUniqueKey
             && dependencies.TrueForAll(one =>
-                one.State is { State: JobState.Succeeded } && !MayHaveBeenAckedLate(record, one.Edge.Dependency)
+                one.State is { State: JobState.Succeeded } && !record.MayHaveBeenAckedLate(one.Edge.Dependency!.Value)
             );
         Require.That(
             !isLeftBehind,
             $"P15: job {id} is {job.State} because of a dependency, but all its dependencies have succeeded: {names}"
         );
+    }
+
+    /// <summary>
+    /// Returns the dependencies that can block the job at the end. A wait supersedes all earlier ones, until a reschedule drops
+    /// it.
+    /// </summary>
+    private static List<DependencyEdge> CurrentEdges(RunRecord record, JobId job)
+    {
+        Operation? last = record
+            .EndingsByJob[job]
+            .LastOrDefault(call => call.DependsOn.Count > 0 || call.Kind == OperationKind.Reschedule);
+        bool IsCurrent(DependencyEdge edge) =>
+            last is { Kind: OperationKind.Release }
+                ? !edge.IsOriginal && edge.Call.Place.CompareTo(last.Place) >= 0
+                : !edge.IsWait;
+        return [.. record.Edges[job].Where(IsCurrent)];
     }
 
     /// <summary>
@@ -153,22 +162,4 @@ public static class DependencyChecker
 
     private static bool MayHaveBeenRetried(RunRecord record, JobId job, LogIndex through) =>
         record.MayHaveBeenRevived(job, JobState.Dead, LogIndex.Zero, through);
-
-    private static bool MayHaveBeenAckedLate(RunRecord record, JobId job) =>
-        record.Truth is not { } truth || truth.GrantsByJob[job].Any(grant => grant is { HadExpired: true, EndedBy: "ack" });
-
-    internal static JobId IdOf(Operation enqueue, Dependency one) =>
-        one.Slot == 0
-            ? enqueue.Jobs[one.EarlierJob].Job!.Value.Key()
-            : new JobId(one.Sequence, new ShardId((ushort)one.Shard), 0);
-
-    /// <summary>
-    /// Returns whether <paramref name="call"/> definitely took effect after <paramref name="other"/>. Calls to different shards
-    /// are compared by real time, because their logs have no common order.
-    /// </summary>
-    private static bool IsAfter(Operation call, Operation other) =>
-        call.Shard == other.Shard ? call.Index > other.Index : call.InvokedNs > other.ReturnedNs;
-
-    /// <summary>One entry of <c>dependsOn</c> in a request that created or replaced a job.</summary>
-    private sealed record Edge(Operation Call, RequestedJob Requested, JobId Dependency);
 }

@@ -8,8 +8,9 @@ namespace RaftQueue.Checkers;
 /// in the order in which they became due, unless they were leased before their due time with <c>pullAheadMs</c>. O(n log n).
 /// </summary>
 /// <remarks>
-/// A job is in progress from its first lease until it finishes, including backoff. This checker uses only requests and responses,
-/// which cover only some jobs. If the log is known, <see cref="Model.GroupWatch"/> checks every lease.
+/// A job is in progress from its first lease until it finishes, including backoff and waits for other jobs. This checker uses
+/// only requests and responses, which cover only some jobs. If the log is known, <see cref="Model.GroupWatch"/> checks every
+/// lease.
 /// </remarks>
 public static class GroupChecker
 {
@@ -91,11 +92,16 @@ public static class GroupChecker
                     end = Math.Max(end, endings[0].Index.Value);
             }
 
-            if (
+            bool keepsSlot =
                 i + 1 < grants.Count
-                && endings.All(use => use.Kind == OperationKind.Nack)
-                && IsNextAttempt(record, job, grants[i], grants[i + 1])
-            )
+                && (
+                    (endings.All(use => use.Kind == OperationKind.Nack) && IsNextAttempt(record, job, grants[i], grants[i + 1]))
+                    || (
+                        endings is [{ TokenAccepted: true, DependsOn.Count: > 0 } wait, ..]
+                        && EndsWait(record, job, wait, grants[i + 1].Call)
+                    )
+                );
+            if (keepsSlot)
                 end = grants[i + 1].Call.Index.Value;
             yield return (call, grant, end);
         }
@@ -113,6 +119,14 @@ public static class GroupChecker
     ) =>
         next.Grant.Attempt == one.Grant.Attempt + 1
         && !record.MayHaveBeenRevived(job, JobState.Dead, one.Call.Index, next.Call.Index);
+
+    /// <summary>
+    /// Returns whether the lease continues the job after a release that waited, without the job having lost its slot by ending or
+    /// by getting a new due time.
+    /// </summary>
+    private static bool EndsWait(RunRecord record, JobId job, Operation release, Operation lease) =>
+        !record.MayHaveBeenRevived(job, JobState.Dead, release.Index, lease.Index)
+        && !record.MayHaveNewDueTime(job, release.Index, lease.Index);
 
     private static void CheckOrder(RunRecord record, IGrouping<(string Queue, string Group), JobId> group)
     {

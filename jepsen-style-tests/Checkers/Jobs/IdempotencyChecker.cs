@@ -114,7 +114,9 @@ public static class IdempotencyChecker
         // have contained.
         bool comparesExpiry = call.Kind == OperationKind.Extend && !first.FoundInLog && !call.FoundInLog;
         bool Same(Operation one, Operation other) =>
-            one.Status == other.Status && (!comparesExpiry || one.ExpiresAtMs == other.ExpiresAtMs);
+            one.Status == other.Status
+            && (!comparesExpiry || one.ExpiresAtMs == other.ExpiresAtMs)
+            && one.FollowUpIds.Zip(other.FollowUpIds).All(pair => pair.First == pair.Second);
         return Same(call, first)
             && call.Rows.Count == first.Rows.Count
             && call.Rows.Zip(first.Rows).All(pair => Same(pair.First, pair.Second));

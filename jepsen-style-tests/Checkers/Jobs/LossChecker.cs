@@ -82,7 +82,7 @@ public static class LossChecker
             };
             bool wanted =
                 needs is null
-                || record.CallsByJob[id.Key()].Any(call => call.Kind == needs && (call.IsOk || call.IsOpen))
+                || record.CallsByJob[id.Key()].Any(call => (call.IsOk || call.IsOpen) && EffectOf(call) == needs)
                 || (
                     needs == OperationKind.Cancel
                     && (
@@ -93,6 +93,10 @@ public static class LossChecker
             Require.That(wanted, $"P1: job {id} is {job.State} on node {node} although no client requested it");
         }
     }
+
+    /// <summary>Returns the call's kind, counting a completion without an error as an ack.</summary>
+    private static OperationKind EffectOf(Operation call) =>
+        call is { Kind: OperationKind.Complete, Error: null } ? OperationKind.Ack : call.Kind;
 
     /// <summary>Checks that a client submitted this payload in a call that was not rejected.</summary>
     private static void CheckRequested(ILookup<string, Operation> byPayload, string payload, string seen)
@@ -132,7 +136,8 @@ public static class LossChecker
             .Any(call =>
                 (call.IsOk || call.IsOpen)
                 && (
-                    call.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel
+                    call.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel or OperationKind.Complete
+                    || call.DependsOn.Count > 0
                     || call.Found is { IsFinished: true }
                 )
             );

@@ -86,7 +86,7 @@ public static class UniqueChecker
                 : EndOfHold(record, call, asked, openLease, defaultAgeMs);
         // A job that is imported as dead, or that a failing dependency can kill at any time, cannot be assumed to hold its unique
         // key after the enqueue, unless the key is held for a fixed window.
-        if ((asked.IsDead || record.DependenciesOf(asked.Job!.Value).Any()) && asked.Until != UniqueUntil.Window)
+        if ((asked.IsDead || record.Edges[asked.Job!.Value.Key()].Any(edge => !edge.IsWait)) && asked.Until != UniqueUntil.Window)
             to = call.InvokedNs;
         foreach (Operation deletion in record.QueueOperationsAffecting(OperationKind.DeleteQueue, asked.Job!.Value.Key()))
             to = Math.Min(to, deletion.InvokedNs);
@@ -106,7 +106,8 @@ public static class UniqueChecker
         foreach (Operation other in record.CallsByJob[job])
         {
             bool mayFinish =
-                other.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel
+                other.Kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Cancel or OperationKind.Complete
+                || other is { DependsOn.Count: > 0, RunsAfterFailure: false }
                 || (other.IsOnLease && asked.Until == UniqueUntil.Leased);
             if (mayFinish && (other.IsOk || other.IsOpen))
                 to = Math.Min(to, other.InvokedNs);
@@ -184,11 +185,7 @@ public static class UniqueChecker
             Require.That(holder.Call.Index <= call.Index, $"P4: {call} names the job of {holder.Call}, which came later");
             if (holder.Requested.Until == UniqueUntil.Window)
                 continue;
-            Operation? ack = record
-                .CallsByJob[named]
-                .FirstOrDefault(other =>
-                    other.Kind == OperationKind.Ack && other.TokenAccepted && !other.Replayed && other.Index < call.Index
-                );
+            Operation? ack = record.SuccessesOf(named).FirstOrDefault(other => other.Index < call.Index);
             bool holds = ack is null || record.MayHaveBeenRevived(named, JobState.Succeeded, ack.Index, call.Index);
             Require.That(holds, $"P4: {call} names a job that was finished by {ack}");
         }

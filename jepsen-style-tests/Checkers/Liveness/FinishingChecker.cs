@@ -4,9 +4,9 @@ namespace RaftQueue.Checkers;
 
 /// <summary>Checks liveness (property P11): calls that finish work are admitted even while new work is rejected. O(n).</summary>
 /// <remarks>
-/// An ack, nack, extend, release, reschedule or cancel is never rejected because the state, the queues, the idempotency key table
-/// or the log's disk is full. It is rejected as overloaded only if such calls alone use as much capacity as the node has for new
-/// work, or if slow disks delayed the call for seconds.
+/// An ack, nack, extend, release, reschedule, cancel or completion is never rejected because the state, the queues, the
+/// idempotency key table or the log's disk is full. It is rejected as overloaded only if such calls alone use as much capacity as
+/// the node has for new work, or if slow disks delayed the call for seconds.
 /// </remarks>
 public static class FinishingChecker
 {

@@ -15,6 +15,9 @@ internal sealed class HistoryBuilder
 
     public IReadOnlyList<Operation> Calls => _calls;
 
+    /// <summary>The follow-up jobs and copies that the log created.</summary>
+    public List<CreatedJob> Created { get; } = [];
+
     public static JobId Job(int number) => new((ulong)number, default, 0);
 
     public Operation Enqueue(
@@ -34,7 +37,8 @@ internal sealed class HistoryBuilder
         bool replayed = false,
         string? group = null,
         int? after = null,
-        bool runsAfterFailure = false
+        bool runsAfterFailure = false,
+        bool external = false
     ) =>
         Add(
             new Operation
@@ -61,6 +65,7 @@ internal sealed class HistoryBuilder
                         Group = group,
                         DependsOn = after is { } other ? [new Dependency { Sequence = (ulong)other, Slot = 1 }] : [],
                         RunsAfterFailure = runsAfterFailure,
+                        IsExternal = external,
                         Job = index is null ? null : Job(job),
                         Created = index is not null && created,
                     },
@@ -204,6 +209,7 @@ internal sealed class HistoryBuilder
         {
             Stamps = stamps is null ? null : (_, index) => stamps(index.Value),
             FinalJobs = _final,
+            Created = Created.ToDictionary(job => job.Id),
             HealedNs = healedMs is { } healed ? Ns((int)healed) : null,
             RecoveryNs = recoveryMs * 1_000_000,
         };

@@ -88,8 +88,8 @@ internal sealed class RestoredCluster : IDisposable
     }
 
     /// <summary>
-    /// Delivers the cross-shard messages that were pending in the backup, lifts all limits and acks every job that can run.
-    /// Returns the resulting state for the restore checker.
+    /// Delivers the cross-shard messages that were pending in the backup, lifts all limits, acks every job that can run and
+    /// completes every external job. Returns the resulting state for the restore checker.
     /// </summary>
     public RestoreRecord Drain(string name)
     {
@@ -109,19 +109,26 @@ internal sealed class RestoredCluster : IDisposable
             )
         );
 
-        long endMs = _cluster.Clock.WallUnixMs + DrainMs;
-        for (long waitMs = 100; WorkOnce(out bool hasFinishedJobs); AwaitQuiet())
+        // A job that waits keeps its group's slot, so the rest of its group can run only after it is cancelled.
+        var blocked = new List<(string, bool)>();
+        for (Work(name); Blocked(JobReason.Dependency) is { Count: > 0 } waiting; Work(name))
         {
-            Require.That(_cluster.Clock.WallUnixMs < endMs, $"P17: {name}: jobs are still unfinished after {DrainMs} ms");
-            if (!hasFinishedJobs)
-                _cluster.RunFor(waitMs = Math.Min(2 * waitMs, 5_000));
+            blocked.AddRange(waiting.Select(id => ($"{id}", HasUnmetDependency(id))));
+            foreach (JobId id in waiting)
+                Submit(
+                    id.Shard,
+                    CommandType.Cancel,
+                    Encode((in writer) => CancelOrRetryCommand.Write(writer, default, id, null, false))
+                );
+            AwaitQuiet();
+            Require.That(!Blocked(JobReason.Dependency).Intersect(waiting).Any(), $"P17: {name}: a job cannot be cancelled");
         }
 
         return new RestoreRecord
         {
             Name = name,
             Pending = delivered,
-            Blocked = [.. Node.Shards.SelectMany(BlockedJobs)],
+            Blocked = [.. blocked, .. Blocked(reason: null).Select(id => ($"{id}", false))],
             Permits = [.. Node.Shards.SelectMany(Permits)],
         };
     }
@@ -214,6 +221,30 @@ internal sealed class RestoredCluster : IDisposable
         }
     }
 
+    private void Work(string name)
+    {
+        long endMs = _cluster.Clock.WallUnixMs + DrainMs;
+        for (long waitMs = 100; WorkOnce(out bool hasFinishedJobs) || (hasFinishedJobs = CompleteExternalJobs()); AwaitQuiet())
+        {
+            Require.That(_cluster.Clock.WallUnixMs < endMs, $"P17: {name}: jobs are still unfinished after {DrainMs} ms");
+            if (!hasFinishedJobs)
+                _cluster.RunFor(waitMs = Math.Min(2 * waitMs, 5_000));
+        }
+    }
+
+    /// <summary>Completes the external jobs that wait, and returns whether there were any.</summary>
+    private bool CompleteExternalJobs()
+    {
+        List<JobId> waiting = Blocked(JobReason.External);
+        foreach (JobId id in waiting)
+        {
+            byte[] body = Encode((in writer) => new CompleteCommand { Slot = id.Slot, Sequence = id.Sequence }.Write(writer));
+            Submit(id.Shard, CommandType.Complete, body);
+        }
+
+        return waiting.Count > 0;
+    }
+
     /// <summary>Leases and acks one batch of each queue. Returns false if no job was ready, scheduled or leased.</summary>
     private bool WorkOnce(out bool hasFinishedJobs)
     {
@@ -263,32 +294,44 @@ internal sealed class RestoredCluster : IDisposable
         return queues;
     }
 
-    private List<(string Job, bool HasUnmetDependency)> BlockedJobs(ShardId shard)
+    /// <summary>Returns the jobs that are blocked for this reason, or for any reason if it is null.</summary>
+    private List<JobId> Blocked(JobReason? reason)
     {
-        using var found = new PooledBuffer();
         JobFilter blocked = new ModelFilter { States = [JobState.Blocked] }.Encoded();
-        long next = 0;
-        do next = StoreOf(shard).FindJobs(blocked, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), next, found);
-        while (next != 0);
-
-        var jobs = new List<(string, bool)>();
+        var jobs = new List<JobId>();
         using var buffer = new PooledBuffer();
-        foreach (ListedJob listed in MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan))
+        foreach (ShardId shard in Node.Shards)
         {
-            var id = new JobId(listed.Sequence, shard, listed.Slot);
-            Require.Readable(TryReadJob(id, buffer, out JobView job));
-            bool hasUnmetDependency = false;
-            for (int i = 0; i < job.DependencyCount; i++)
-            {
-                Require.Readable(DependencyRow.TryRead(ref job.Dependencies, out DependencyRow dependency));
-                using var other = new PooledBuffer();
-                hasUnmetDependency |= TryReadJob(dependency.Id, other, out JobView view) && view.State != JobState.Succeeded;
-            }
+            using var found = new PooledBuffer();
+            long next = 0;
+            do next = StoreOf(shard).FindJobs(blocked, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), next, found);
+            while (next != 0);
 
-            jobs.Add(($"{id}", hasUnmetDependency));
+            foreach (ListedJob listed in MemoryMarshal.Cast<byte, ListedJob>(found.WrittenSpan))
+            {
+                var id = new JobId(listed.Sequence, shard, listed.Slot);
+                Require.Readable(TryReadJob(id, buffer, out JobView job));
+                if (reason is null || job.Reason == reason)
+                    jobs.Add(id);
+            }
         }
 
         return jobs;
+    }
+
+    private bool HasUnmetDependency(JobId id)
+    {
+        using var buffer = new PooledBuffer();
+        using var other = new PooledBuffer();
+        Require.Readable(TryReadJob(id, buffer, out JobView job));
+        for (int i = 0; i < job.DependencyCount; i++)
+        {
+            Require.Readable(DependencyRow.TryRead(ref job.Dependencies, out DependencyRow dependency));
+            if (dependency.IsOpen && TryReadJob(dependency.Id, other, out JobView view) && view.State != JobState.Succeeded)
+                return true;
+        }
+
+        return false;
     }
 
     private bool TryReadJob(JobId id, PooledBuffer buffer, out JobView job)

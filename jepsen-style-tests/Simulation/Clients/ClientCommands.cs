@@ -34,7 +34,7 @@ internal static class ClientCommands
         Encode(
             (in MessagePackWriter writer) =>
             {
-                LeaseCommand.WriteStart(writer, Envelope(operation), queues.Count);
+                LeaseCommand.WriteStart(writer, Envelope(operation), queues.Count, operation.Prefetch);
                 foreach (string queue in queues)
                     writer.WriteString(Encoding.UTF8.GetBytes(queue));
                 LeaseCommand.WriteEnd(
@@ -43,7 +43,8 @@ internal static class ClientCommands
                     operation.DelayMs,
                     Encoding.UTF8.GetBytes(operation.Worker),
                     operation.PullAheadMs,
-                    maxBytes
+                    maxBytes,
+                    operation.Prefetch
                 );
             }
         );
@@ -62,6 +63,7 @@ internal static class ClientCommands
     private static void WriteItem(in MessagePackWriter writer, OperationKind kind, ModelItem item)
     {
         var lease = LeaseReference.Of(item.Token);
+        ResumeWrite resume = ModelResume.Encode(item.Resume);
         switch (kind)
         {
             case OperationKind.Ack:
@@ -79,6 +81,7 @@ internal static class ClientCommands
                     Error = Utf8(item.Text),
                     DelayMs = item.DelayMs,
                     Dead = item.Dead,
+                    Resume = resume,
                     FollowUps = ModelFollowUp.Encode(item.FollowUps),
                 }.Write(writer);
                 break;
@@ -88,10 +91,18 @@ internal static class ClientCommands
                     Lease = lease,
                     LeaseMs = item.LeaseMs,
                     Progress = Utf8(item.Text),
+                    Resume = resume,
                 }.Write(writer);
                 break;
             case OperationKind.Release:
-                new ReleaseItem { Lease = lease, DelayMs = item.DelayMs }.Write(writer);
+                new ReleaseItem
+                {
+                    Lease = lease,
+                    DelayMs = item.DelayMs,
+                    Resume = resume,
+                    FollowUps = ModelFollowUp.Encode(item.FollowUps),
+                    DependsOn = PlainJob.EncodeDependencies(item.DependsOn, item.RunsAfterFailure),
+                }.Write(writer);
                 break;
             default:
                 new RescheduleItem
@@ -119,6 +130,19 @@ internal static class ClientCommands
                     operation.IfVersion,
                     operation.IsForced
                 )
+        );
+
+    public static byte[] Complete(Operation operation) =>
+        Encode(
+            (in MessagePackWriter writer) =>
+                new CompleteCommand
+                {
+                    Envelope = Envelope(operation),
+                    Slot = operation.Job!.Value.Slot,
+                    Sequence = operation.Job.Value.Sequence,
+                    Result = Utf8(operation.Result),
+                    Error = Utf8(operation.Error),
+                }.Write(writer)
         );
 
     public static byte[] Change(Operation operation, ChangedFields fields, PlainJob job) =>

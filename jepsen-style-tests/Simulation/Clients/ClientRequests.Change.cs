@@ -9,7 +9,8 @@ internal sealed partial class ClientRequests
 {
     private ClientCall Change(JobId job, long? version)
     {
-        var fields = (ChangedFields)(1 + _random.NextBelow((int)ChangedFields.All));
+        ChangedFields all = UsesLongJobs ? ChangedFields.All : ChangedFields.All & ~ChangedFields.ResumeState;
+        var fields = (ChangedFields)(1 + _random.NextBelow((int)all));
         PlainJob given = Job(0) with { Payload = $"\"p{_step.Number}\"", Bytes = false, ContentType = null };
         bool isTimed = fields.HasFlag(ChangedFields.Schedule);
         var change = new Operation
@@ -28,6 +29,7 @@ internal sealed partial class ClientRequests
             DelayMs = isTimed ? given.DelayMs : null,
             RunAtMs = isTimed ? given.RunAtMs : null,
             NewPayload = fields.HasFlag(ChangedFields.Payload) ? given.Payload : null,
+            Resume = fields.HasFlag(ChangedFields.ResumeState) ? new RequestedResume(State: null) : null,
         };
         return Submit(change, ClientCommands.Change(change, fields, given));
     }

@@ -35,6 +35,8 @@ internal sealed partial class ClientRequests
 
         if (jobs.Count > 1 && OneIn(4))
             MakeFragileChain(jobs);
+        if (UsesLongJobs)
+            MakeSomeExternal(jobs);
     }
 
     /// <summary>

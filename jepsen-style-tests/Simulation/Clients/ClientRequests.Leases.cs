@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
@@ -23,7 +24,7 @@ internal sealed partial class ClientRequests
             StepKind.Ack => OperationKind.Ack,
             StepKind.Nack => OperationKind.Nack,
             StepKind.Extend => OperationKind.Extend,
-            StepKind.Release => OperationKind.Release,
+            StepKind.Release or StepKind.Wait => OperationKind.Release,
             _ => OperationKind.Reschedule,
         };
         return OnLeases(kind, OneIn(3) ? WithOthers(grant) : [grant], OneIn(4) ? OwnKey : null);
@@ -76,6 +77,10 @@ internal sealed partial class ClientRequests
                     Dead = items[i].Dead,
                     NewPayload = items[i].Payload,
                     FollowUps = items[i].FollowUps,
+                    DependsOn = items[i].DependsOn,
+                    RunsAfterFailure = items[i].RunsAfterFailure,
+                    Resume = ResumeOf(items[i]),
+                    Result = kind == OperationKind.Ack ? items[i].Text : null,
                 }
             );
         }
@@ -91,7 +96,7 @@ internal sealed partial class ClientRequests
         long? delayMs = OneIn(2) ? _random.NextBelow(3_000) : null;
         if (kind is OperationKind.Ack or OperationKind.Nack or OperationKind.Reschedule && OneIn(4))
             item = item with { FollowUps = FollowUps(position) };
-        return kind switch
+        item = kind switch
         {
             OperationKind.Ack => item with { Text = text },
             OperationKind.Nack => item with { Text = text, DelayMs = delayMs, Dead = OneIn(10) },
@@ -102,7 +107,13 @@ internal sealed partial class ClientRequests
                 position
             ),
         };
+        return UsesLongJobs ? WithLongJob(kind, item, grant, position) : item;
     }
+
+    private static RequestedResume? ResumeOf(ModelItem? item) =>
+        item?.Resume is (string state, var sequence)
+            ? new RequestedResume(state == "null" ? null : RequestedResume.Text(Encoding.UTF8.GetBytes(state)), sequence)
+            : null;
 
     private List<ModelFollowUp> FollowUps(int position)
     {

@@ -21,6 +21,7 @@ internal sealed partial class ClientRequests
         };
         if (!patch.DefaultsNil)
             patch = patch with { Defaults = NumberDefaults(), OtherDefaults = OtherDefaults() };
+        operation.DerivesKeys = patch.UniqueBy is (true, true);
         operation.ExpireAfterMs = patch.Defaults.Find(each => each.Name == "expireAfterMs").Value;
         return Submit(operation, ClientCommands.PutQueue(operation, patch));
     }

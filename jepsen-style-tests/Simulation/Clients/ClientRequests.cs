@@ -76,6 +76,9 @@ internal sealed partial class ClientRequests(
             StepKind.Schedule => Schedule(),
             StepKind.PutQueue => PutQueue(AnyQueue(), OneIn(4) ? OwnKey : null),
             StepKind.Limit => Limit(),
+            StepKind.ContinueWork when shared.AnyGrant(random) is { } grant => ContinueWork(grant),
+            StepKind.Wait when shared.AnyGrant(random) is { } grant => UseLease(grant),
+            StepKind.Complete when UsesLongJobs && shared.AnyJobToComplete(random) is { } job => Complete(job),
             _ => Enqueue(1),
         };
     }
@@ -210,6 +213,7 @@ internal sealed partial class ClientRequests(
             DependsOn = job.DependsOn,
             RunsAfterFailure = job.RunsAfterFailure,
             IsDead = job.IsDead,
+            IsExternal = job.IsExternal,
         };
 
     /// <summary>
@@ -251,6 +255,7 @@ internal sealed partial class ClientRequests(
             case OperationKind.Cancel
             or OperationKind.Retry
             or OperationKind.Change
+            or OperationKind.Complete
             or OperationKind.Lease
             or OperationKind.Purge
             or OperationKind.Redrive
@@ -307,6 +312,8 @@ internal sealed partial class ClientRequests(
             SpansShards = runs.Count > 1,
         };
         int jobs = OneIn(6) ? MaxJobsPerLease : 1 + (int)_random.NextBelow(4);
+        if (jobs < MaxJobsPerLease && UsesLongJobs && OneIn(3))
+            operation.Prefetch = 1 + (int)_random.NextBelow(8);
         return Lease(
             operation,
             runs.ConvertAll(run => new LeaseSegment(ShardOf(run[0]), ClientCommands.Lease(operation, run, jobs)))
@@ -464,6 +471,10 @@ internal sealed partial class ClientRequests(
             Dead = item?.Dead == true,
             NewPayload = item?.Payload,
             FollowUps = item?.FollowUps ?? [],
+            DependsOn = item?.DependsOn ?? [],
+            RunsAfterFailure = item?.RunsAfterFailure == true,
+            Resume = ResumeOf(item),
+            Result = kind == OperationKind.Ack ? item?.Text : null,
             IfVersion = ifVersion,
             Stale = stale,
             WaitMs = waitMs,

@@ -71,6 +71,7 @@ internal static class ClientResponses
             case OperationKind.Cancel
             or OperationKind.Retry
             or OperationKind.Change
+            or OperationKind.Complete
             or OperationKind.PutQueue
             or OperationKind.Pause
             or OperationKind.Resume
@@ -86,8 +87,7 @@ internal static class ClientResponses
                 break;
             default:
                 Require.Readable(body.TryOpenRows(out _));
-                Require.Readable(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow row));
-                operation.Status = row.Status;
+                RecordEnding(operation, ref body);
                 break;
         }
     }
@@ -146,6 +146,7 @@ internal static class ClientResponses
             OperationKind.Redrive => CommandType.Redrive,
             OperationKind.Retry => CommandType.Retry,
             OperationKind.Change => CommandType.Change,
+            OperationKind.Complete => CommandType.Complete,
             OperationKind.Bulk => CommandType.Bulk,
             OperationKind.Pause => CommandType.Pause,
             OperationKind.Resume => CommandType.Resume,
@@ -171,9 +172,23 @@ internal static class ClientResponses
                 continue;
             }
 
-            Require.Readable(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow token));
-            row.Status = token.Status;
+            RecordEnding(row, ref body);
         }
+    }
+
+    private static void RecordEnding(Operation call, ref MessagePackReader body)
+    {
+        Require.Readable(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow row));
+        call.Status = row.Status;
+        call.FollowUpIds = [.. (row.FollowUps ?? []).Select(ParseId)];
+    }
+
+    private static JobId? ParseId(string? text)
+    {
+        if (text is null)
+            return null;
+        Require.Readable(JobId.TryParse(Encoding.UTF8.GetBytes(text), out JobId id));
+        return id;
     }
 
     private static void RecordJobs(Operation operation, ref MessagePackReader body)
@@ -219,9 +234,25 @@ internal static class ClientResponses
                     grant.ExpiresAtMs,
                     grant.RemainingMs
                 )
+                {
+                    ResumeState = RequestedResume.Text(grant.Job.ResumeState),
+                    Dependencies = Dependencies(grant.Job),
+                }
             );
         }
 
         return grants;
+    }
+
+    private static SeenDependency[] Dependencies(JobView job)
+    {
+        var seen = new SeenDependency[job.DependencyCount];
+        for (int i = 0; i < seen.Length; i++)
+        {
+            Require.Readable(DependencyRow.TryRead(ref job.Dependencies, out DependencyRow row));
+            seen[i] = new SeenDependency(row.Id, row.State, ViewText.Text(row.Result));
+        }
+
+        return seen;
     }
 }

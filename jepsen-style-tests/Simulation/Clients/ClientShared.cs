@@ -25,6 +25,8 @@ internal sealed class ClientShared(TokenClient? tokens = null)
     private readonly List<JobId> _burstJobs = [];
     private long? _burstSince;
 
+    public KnownLongJobs LongJobs { get; } = new();
+
     /// <inheritdoc cref="TokenClient.PickCaller"/>
     public PlainCaller? PickCaller(Operation call) => tokens?.PickCaller(call);
 
@@ -65,8 +67,10 @@ internal sealed class ClientShared(TokenClient? tokens = null)
             _jobs.Add((seen, found.Version));
         if (MayHaveFinished(operation))
             _finished.Add((operation.Job!.Value, operation.Found?.Version));
+        LearnLongJobs(operation);
         foreach (Operation row in operation.Rows)
         {
+            LearnLongJobs(row);
             if (MayHaveFinished(row))
                 _finished.Add((row.Job!.Value, null));
         }
@@ -87,6 +91,19 @@ internal sealed class ClientShared(TokenClient? tokens = null)
         }
     }
 
+    /// <summary>Makes jobs that resume, wait or are waited for likely targets of reads, changes and retries.</summary>
+    private void LearnLongJobs(Operation call)
+    {
+        LongJobs.Learn(call);
+        if (call is { TokenAccepted: true, Resume: not null, Job: { } resumed })
+            _jobs.Add((resumed, null));
+        if (call is not { TokenAccepted: true, DependsOn.Count: > 0, Job: { } waiting })
+            return;
+        (JobId, long?)[] flow = [.. call.FollowUpIds.OfType<JobId>().Append(waiting).Select(job => (job, (long?)null))];
+        _jobs.AddRange(flow);
+        _flows.AddRange(flow);
+    }
+
     private static JobId DependencyOf(Operation enqueue, Jobs.Commands.Dependency one) =>
         one.Slot == 0
             ? enqueue.Jobs[one.EarlierJob].Job!.Value
@@ -96,7 +113,7 @@ internal sealed class ClientShared(TokenClient? tokens = null)
         call.Kind switch
         {
             OperationKind.Ack or OperationKind.Nack => call.TokenAccepted && call.Job is not null,
-            OperationKind.Cancel => call.IsOk,
+            OperationKind.Cancel or OperationKind.Complete => call.IsOk,
             _ => call.Found?.IsFinished == true,
         };
 
@@ -192,6 +209,10 @@ internal sealed class ClientShared(TokenClient? tokens = null)
         _unique.Count > 0 && random.NextBelow(2) == 0
             ? _unique[_unique.Count - 1 - (int)random.NextBelow(Math.Min(_unique.Count, 5))]
             : AnyJob(random);
+
+    /// <summary>Picks an external job, or occasionally any job.</summary>
+    public JobId? AnyJobToComplete(SplitMix64 random) =>
+        random.NextBelow(10) == 0 ? AnyJob(random)?.Job : LongJobs.AnyExternalJob(random);
 
     /// <summary>
     /// Picks a job for a manual retry: usually a recently finished job, and sometimes a recent job with dependencies or

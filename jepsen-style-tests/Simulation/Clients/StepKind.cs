@@ -32,6 +32,14 @@ internal enum StepKind
     /// <summary>Sets or removes a limit on a queue.</summary>
     Limit,
 
+    /// <summary>Extends or ends a recent lease, usually with a resume state.</summary>
+    ContinueWork,
+
+    /// <summary>Releases a recent lease and makes its job wait for new children or for external jobs.</summary>
+    Wait,
+    EnqueueExternal,
+    Complete,
+
     /// <summary>
     /// Enqueues one batch of a <c>Burst</c>: many jobs that share the same run time, expiry, unique key window and retention.
     /// </summary>

@@ -39,6 +39,9 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>One run in this many has access tokens.</summary>
     private const long TokensOneIn = 3;
 
+    /// <summary>One run in this many has long jobs.</summary>
+    private const long LongJobsOneIn = 2;
+
     /// <summary>The average interval between a client's schedule changes, long enough for schedules to fire in between.</summary>
     private const long SchedulingMs = 8_000;
 
@@ -100,6 +103,11 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     /// <summary>Whether small quotas are set and deleted during the run.</summary>
     public bool UsesQuotas { get; init; }
 
+    /// <summary>
+    /// Whether clients store resume states, use external jobs, fan out, wait and prefetch, once the cluster version allows it.
+    /// </summary>
+    public bool HasLongJobs { get; init; }
+
     public static IReadOnlyList<string> Schedules { get; } = ["steady", "s1", "s2"];
 
     /// <summary>The queue that receives the jobs of recurring schedules.</summary>
@@ -151,6 +159,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             // Tokens and audit entries are never removed at the end of a run, so they could keep a small state full.
             UsesTokens = generated.Settings.StateHighWaterPages == 0 && streams.Open("tokens").NextBelow(TokensOneIn) == 0,
             UsesQuotas = generated.Settings.StateHighWaterPages == 0 && streams.Open("quotas").NextBelow(QuotasOneIn) == 0,
+            HasLongJobs = streams.Open("long jobs").NextBelow(LongJobsOneIn) == 0,
         };
         SplitMix64 random = streams.Open("burst");
         return random.NextBelow(BurstOneIn) == 0 && Burst.HasCapacity(generated.Settings)
@@ -207,6 +216,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
             SplitMix64 operating = streams.Open("operating steps", client);
             SplitMix64 limiting = streams.Open("limiting steps", client);
             SplitMix64 scheduling = streams.Open("scheduling steps", client);
+            SplitMix64 continuing = streams.Open("long job steps", client);
             int index = 0;
             int hurried = 0;
             for (long ms = 0; ms < durationMs; index++)
@@ -215,7 +225,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
                 if (hurried-- > 0)
                     think %= HurriedThinkMs;
                 ms += think + 1;
-                StepKind kind = Operating(DrawKind(own), operating);
+                StepKind kind = Operating(Continuing(DrawKind(own), continuing), operating);
                 if (Limits && limiting.NextBelow(25) == 0)
                     kind = StepKind.Limit;
                 if (HasSchedules && scheduling.NextBelow(SchedulingMs) < ThinkMs)
@@ -260,7 +270,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
         $"{Clients} clients, {Queues} queues, think {ThinkMs} ms, big {BigPercent} %, {LeftOut.Count} steps skipped, "
         + $"{(Operates ? "purges, " : "")}{(Limits ? "limits, " : "")}{(HasSchedules ? "schedules, " : "")}"
         + $"{(TakesBackups ? "backups, " : "")}{(UsesTokens ? "tokens, " : "")}{(UsesQuotas ? "quotas, " : "")}"
-        + $"{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
+        + $"{(HasLongJobs ? "long jobs, " : "")}{(Burst is null ? "" : $"{Burst}, ")}{Settings}";
 
     /// <summary>
     /// Picks the average pause between a client's calls, in ms. One seed in four gets short pauses. In the others, clients make
@@ -287,6 +297,23 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
                 <= 12 => StepKind.Retry,
                 <= 16 => StepKind.Bulk,
                 <= 22 => StepKind.Change,
+                _ => generated,
+            };
+
+    /// <summary>
+    /// Replaces a third of the client steps with those of long jobs. They include more lease requests, because such jobs need
+    /// several leases and create further jobs.
+    /// </summary>
+    private StepKind Continuing(StepKind generated, SplitMix64 random) =>
+        !HasLongJobs
+            ? generated
+            : random.NextBelow(60) switch
+            {
+                < 8 => StepKind.ContinueWork,
+                < 12 => StepKind.Wait,
+                < 13 => StepKind.EnqueueExternal,
+                < 16 => StepKind.Complete,
+                < 20 => StepKind.Lease,
                 _ => generated,
             };
 

@@ -115,6 +115,9 @@ internal static class MutantCatalog
         new(Mutant.QuotaIgnoresOtherShards, "P6", 20, WithQuotas(Shards(Often(3, 2_000, Die)))),
         new(Mutant.UnboundedRequests, "P11", 25, Rejecting(4, Clients(40, 20, Often(Isolate, Die)))),
         new(Mutant.RevokedTokenGetsEmptyLease, "P19", 20, WithTokens(Often(3, 2_000, Die))),
+        new(Mutant.OvertakenResumeStateWins, "P20", 20, WithLongJobs(Often(3, 2_000, Die))),
+        new(Mutant.RetriedExternalJobIsLeased, "P21", 20, WithLongJobs(Operating(Often(3, 2_000, Die)))),
+        new(Mutant.WaitUsesAnAttempt, "P22", 20, WithLongJobs(Often(3, 2_000, Die))),
         .. MutantPages.Caught,
         .. Releases.HasPrevious ? OfUpgrades : [],
     ];

@@ -178,6 +178,14 @@ internal static class Shapes
             };
         };
 
+    /// <summary>Adds resume states, external jobs, fan-out and waits.</summary>
+    public static Func<ulong, RunCase> WithLongJobs(Func<ulong, RunCase> shape) =>
+        seed =>
+        {
+            RunCase run = shape(seed);
+            return run with { Workload = run.Workload with { HasLongJobs = true } };
+        };
+
     /// <summary>Starts every node on the previous release.</summary>
     public static Func<ulong, RunCase> OnPreviousRelease(Func<ulong, RunCase> shape) =>
         seed =>

@@ -2,6 +2,7 @@ using System.Globalization;
 using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Simulation;
 
@@ -51,7 +52,14 @@ internal static class CallText
         Add(call.RunAtMs is not null, $"to run at {call.RunAtMs}");
         Add(call.PullAheadMs > 0, $"up to {call.PullAheadMs} ms ahead");
         Add(call.WaitMs > 0, $"waiting {call.WaitMs} ms");
+        Add(call.Prefetch > 0, $"prefetching {call.Prefetch}");
         Add(call.Dead, $"as dead");
+        Add(call.Result is not null, $"result {call.Result}");
+        Add(call.Error is not null, $"error {call.Error}");
+        Add(call.Resume is not null, $"resume state {Truncate(call.Resume?.State ?? "null", MaxPayloadLength)}");
+        Add(call.Resume?.Sequence is not null, $"in sequence {call.Resume?.Sequence}");
+        Add(call.FollowUps.Count > 0, $"then {string.Join(", ", call.FollowUps.Select(FollowUp))}");
+        Add(call.DependsOn.Count > 0, $"{Awaited(call.DependsOn, call.RunsAfterFailure)}");
         Add(call.NewPayload is not null, $"payload {Truncate(call.NewPayload ?? "", MaxPayloadLength)}");
         Add(call.IfVersion is not null, $"if version {call.IfVersion}");
         Add(call.Operated is not null && call.Kind == OperationKind.ReadOperation, $"{call.Operated?.Number}");
@@ -79,9 +87,19 @@ internal static class CallText
 
     private static string Status(Operation call) => call.IsOnLease && call.Rows.Count == 0 ? $": {call.Status}" : "";
 
+    private static string FollowUp(ModelFollowUp followUp) =>
+        $"{Truncate(followUp.PayloadText, MaxPayloadLength)} in {followUp.Queue}{(followUp.Job.IsExternal ? " as external" : "")}"
+        + (followUp.Job.DependsOn.Count == 0 ? "" : $" {Awaited(followUp.Job.DependsOn, followUp.Job.RunsAfterFailure)}");
+
+    private static string Awaited(IReadOnlyList<Dependency> dependsOn, bool runsAfterFailure) =>
+        $"awaiting the {(runsAfterFailure ? "end" : "success")} of "
+        + string.Join(" and ", dependsOn.Select(one => one.Slot == 0 ? $"follow-up {one.EarlierJob}" : $"job {one.Sequence}"));
+
     private static string Job(RequestedJob job)
     {
         string text = job.Payload.Length == 0 ? "no payload" : Truncate(job.Payload, MaxPayloadLength);
+        if (job.IsExternal)
+            text += " as external";
         if (job.UniqueKey is not null)
             text += $" with unique key {job.UniqueKey} until {job.Until}";
         if (job.Until == UniqueUntil.Window)

@@ -106,6 +106,7 @@ internal static class RunGenerator
         from operates in Gen.Elements(true, false, false)
         from limits in Gen.Elements(true, false, false)
         from schedules in Gen.Elements(true, false, false)
+        from longJobs in Gen.Elements(true, false)
         from jobsPerEntry in Gen.Elements(1, 3, settings.OperationJobsPerEntry)
         select new Workload(plan.Shards, clients, queues, thinkMs, big)
         {
@@ -113,6 +114,7 @@ internal static class RunGenerator
             Burst = burst,
             Operates = operates,
             Limits = limits,
+            HasLongJobs = longJobs,
             TakesBackups = Workload.CanBackUp(plan.Shards, settings) && thinkMs % 2 == 0,
             HasSchedules = schedules && settings.MaxQueues == new ReplicatedSettings().MaxQueues,
         };

@@ -8,7 +8,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Simulation;
 
 /// <summary>
-/// The part of the final phase that handles jobs that still wait for a dependency when all other jobs have finished.
+/// The part of the final phase that handles jobs that still wait for a dependency or an event when all others have finished.
 /// </summary>
 internal sealed partial class SeedEnd
 {
@@ -19,8 +19,29 @@ internal sealed partial class SeedEnd
     private Dictionary<JobId, JobSnapshot>? _idleJobs;
 
     /// <summary>
+    /// Completes most of the external jobs that still wait and cancels the others. Returns whether there were any.
+    /// </summary>
+    private bool EndExternalJobs()
+    {
+        List<(JobId Id, JobSnapshot State)> waiting = FindJobs(new ModelFilter { States = [JobState.Blocked] });
+        waiting.RemoveAll(job => job.State.Reason != JobReason.External);
+        foreach ((JobId id, _) in waiting)
+        {
+            SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
+            bool cancels = id.Sequence % 4 == 0;
+            Operation end = New(node, cancels ? OperationKind.Cancel : OperationKind.Complete, "", id);
+            end.Shard = id.Shard;
+            Complete(node, end, cancels ? ClientCommands.CancelOrRetry(end) : ClientCommands.Complete(end));
+        }
+
+        RunTally.Count(tally.Healed, "external jobs that still waited", waiting.Count);
+        return waiting.Count > 0;
+    }
+
+    /// <summary>
     /// Cancels the jobs that still wait for a dependency, and returns whether there were any. Such jobs are legitimate: one that
-    /// was retried while its dependency is dead stays blocked until an operator acts.
+    /// was retried while its dependency is dead stays blocked until an operator acts, and so do two jobs that each wait for a
+    /// child in the other's group.
     /// </summary>
     private bool CancelBlockedJobs()
     {

@@ -108,8 +108,9 @@ internal sealed partial class SeedEnd(
     }
 
     /// <summary>
-    /// Leases and acks until every job is finished. Jobs that still wait for a dependency are then recorded for the dependency
-    /// checker and cancelled. Fails if a lease request returns empty while jobs are ready (property P11).
+    /// Leases and acks until every job is finished, and ends external jobs. Jobs that still wait for a dependency are then
+    /// recorded for the dependency checker and cancelled. Fails if a lease request returns empty while jobs are ready (property
+    /// P11).
     /// </summary>
     public void Drain()
     {
@@ -127,7 +128,12 @@ internal sealed partial class SeedEnd(
 
             foreach (string name in workload.QueueNames)
                 Drain(name, end);
-        } while (workload.QueueNames.Any(name => Counts(name).Unfinished > 0) || HasPendingWork() || CancelBlockedJobs());
+        } while (
+            workload.QueueNames.Any(name => Counts(name).Unfinished > 0)
+            || HasPendingWork()
+            || EndExternalJobs()
+            || CancelBlockedJobs()
+        );
 
         foreach (string name in _rejected)
             RequireSpaceRecovered(name);
@@ -213,6 +219,8 @@ internal sealed partial class SeedEnd(
         {
             if (call.IsOk)
                 RunTally.Count(tally.Accepted, call.Kind.ToString());
+            foreach (string reached in LongJobTally.CasesOf(call))
+                RunTally.Count(tally.Accepted, reached);
         }
 
         List<(LogIndex Index, long StampMs, long LateMs)> due = [.. (truth?.Shards ?? []).SelectMany(shard => shard.Due)];
@@ -495,8 +503,8 @@ internal sealed partial class SeedEnd(
                     ids.Add(named);
             }
 
-            foreach (Grant grant in operation.Grants)
-                ids.Add(grant.Job);
+            ids.UnionWith(operation.FollowUpIds.OfType<JobId>());
+            ids.UnionWith(operation.Grants.Select(grant => grant.Job));
         }
 
         ids.RemoveWhere(id => id.Shard.Value != shard);

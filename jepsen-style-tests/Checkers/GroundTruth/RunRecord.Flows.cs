@@ -1,0 +1,120 @@
+using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Checkers;
+
+/// <summary>How the calls connect jobs: follow-ups, copies, dependencies and waits.</summary>
+public sealed partial class RunRecord
+{
+    private readonly Dictionary<JobId, bool> _followsDependency = [];
+
+    /// <summary>The follow-up jobs and copies in the log, by id. Empty if the log is not known.</summary>
+    public IReadOnlyDictionary<JobId, CreatedJob> Created
+    {
+        get => field ??= (Truth?.Shards ?? []).SelectMany(shard => shard.Created).ToDictionary(job => job.Id);
+        init;
+    }
+
+    /// <summary>The ids of the follow-up jobs in the log, by their parent and payload.</summary>
+    internal ILookup<(JobId Parent, string Payload), JobId> FollowUpsByPayload =>
+        field ??= Created
+            .Values.Where(job => job.Parent is not null)
+            .ToLookup(job => (job.Parent!.Value, job.Payload), job => job.Id);
+
+    /// <summary>
+    /// The calls that ended a lease, by job, in log order. Later calls on the same lease are omitted, because they report success
+    /// without any effect.
+    /// </summary>
+    internal ILookup<JobId, Operation> EndingsByJob =>
+        field ??= CallsByJob
+            .SelectMany(calls =>
+                calls
+                    .Where(call => call is { TokenAccepted: true, Replayed: false, Kind: not OperationKind.Extend })
+                    .DistinctBy(call => call.Fence)
+            )
+            .ToLookup(call => call.Job!.Value.Key());
+
+    /// <summary>The dependencies that accepted requests set, by the job that waits.</summary>
+    internal ILookup<JobId, DependencyEdge> Edges =>
+        field ??= History
+            .Ok(OperationKind.Enqueue)
+            .SelectMany(EdgesOfEnqueue)
+            .Concat(EndingsByJob.SelectMany(calls => calls).SelectMany(EdgesOfEnding))
+            .ToLookup(edge => edge.Job);
+
+    /// <summary>
+    /// Returns the id of one of a call's follow-up jobs, from the response or else from the log. Returns null if neither has it.
+    /// </summary>
+    private JobId? FollowUpOf(Operation call, int position) =>
+        call.FollowUpIds.ElementAtOrDefault(position)?.Key() ?? CreatedBy(call, position);
+
+    /// <summary>Returns the job that the log created for one of a call's follow-ups, or null for a duplicate.</summary>
+    private JobId? CreatedBy(Operation call, int position) =>
+        FollowUpsByPayload[(call.Job!.Value.Key(), call.FollowUps[position].PayloadText)].Cast<JobId?>().FirstOrDefault();
+
+    /// <summary>
+    /// Returns the acks, or for an external job the completions without an error, that took effect on the job, in log order.
+    /// </summary>
+    internal IEnumerable<Operation> SuccessesOf(JobId job) =>
+        EndingsByJob[job]
+            .Where(call => call.Kind == OperationKind.Ack)
+            .Concat(CallsByJob[job].Where(call => call is { Kind: OperationKind.Complete, IsOk: true, Error: null }));
+
+    /// <summary>Returns whether an ack may have turned the job into a succeeded one after its lease had expired.</summary>
+    internal bool MayHaveBeenAckedLate(JobId job) =>
+        Truth is not { } truth || truth.GrantsByJob[job].Any(grant => grant is { HadExpired: true, EndedBy: "ack" });
+
+    /// <summary>Returns whether a call on the job has an unknown outcome that the log cannot resolve.</summary>
+    internal bool HasUnknownCalls(JobId job) => Truth is null && CallsByJob[job].Any(call => call.IsOpen);
+
+    private static IEnumerable<DependencyEdge> EdgesOfEnqueue(Operation call) =>
+        from asked in call.Jobs
+        where asked is { Created: true } or { Replaced: true }
+        from one in asked.DependsOn
+        let dependency = one.Slot == 0 ? call.Jobs[one.EarlierJob].Job!.Value.Key() : IdOf(one)
+        select new DependencyEdge(asked.Job!.Value.Key(), dependency, asked.RunsAfterFailure, call)
+        {
+            IsOriginal = asked.Created,
+            Payload = asked.Payload,
+        };
+
+    private IEnumerable<DependencyEdge> EdgesOfEnding(Operation call)
+    {
+        JobId? Resolve(Dependency one) => one.Slot == 0 ? FollowUpOf(call, one.EarlierJob) : IdOf(one);
+        foreach (Dependency one in call.DependsOn)
+            yield return new DependencyEdge(call.Job!.Value.Key(), Resolve(one), call.RunsAfterFailure, call);
+        for (int i = 0; i < call.FollowUps.Count; i++)
+        {
+            Model.PlainJob asked = call.FollowUps[i].Job;
+            if (asked.DependsOn.Count == 0 || CreatedBy(call, i) is not { } job)
+                continue;
+            foreach (Dependency one in asked.DependsOn)
+            {
+                yield return new DependencyEdge(job, Resolve(one), asked.RunsAfterFailure, call)
+                {
+                    IsOriginal = true,
+                    Payload = call.FollowUps[i].PayloadText,
+                };
+            }
+        }
+    }
+
+    private static JobId IdOf(Dependency one) => new(one.Sequence, new ShardId((ushort)one.Shard), 0);
+
+    /// <summary>
+    /// Returns whether the job may have been revived because one of its dependencies was retried. Any retry counts, whenever it
+    /// happened, because a dependency may be in another shard whose log indexes are not comparable with the job's.
+    /// </summary>
+    private bool MayFollowRetriedDependency(JobId job)
+    {
+        if (_followsDependency.TryGetValue(job, out bool follows))
+            return follows;
+        _followsDependency[job] = false;
+        return _followsDependency[job] = Edges[job]
+            .Any(edge =>
+                edge.Dependency is not { } dependency
+                || MayHaveBeenRevived(dependency, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue))
+            );
+    }
+}

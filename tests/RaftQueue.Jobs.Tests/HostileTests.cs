@@ -21,6 +21,7 @@ public sealed class HostileTests
         (CommandType Type, byte[] Body)[] good =
         [
             .. ValidJobCommands(id, tokens),
+            .. ValidLongJobCommands(id, tokens[0]),
             .. ValidQueueAndScheduleCommands(),
             .. ValidAccessCommands(caller, tokens),
         ];
@@ -173,6 +174,23 @@ public sealed class HostileTests
             (CommandType.Delivered, Bodies.Delivered(id, new JobId(1, new ShardId(1), 1))),
             (CommandType.PauseDelivery, DeliveryPauseTests.Pause(holder: 1, durationMs: 0)),
         ];
+
+    private static (CommandType Type, byte[] Body)[] ValidLongJobCommands(JobId id, LeaseToken token)
+    {
+        Commands.Dependency[] first = [new() { EarlierJob = 0 }];
+        var item = new ModelItem(token)
+        {
+            Resume = new("[1]", Sequence: 2),
+            FollowUps = [new("q", new PlainJob { IsExternal = true }), new("r", new PlainJob { DependsOn = first })],
+            DependsOn = first,
+        };
+        return
+        [
+            (CommandType.Release, ItemBodies.Of(CommandType.Release, [item])),
+            (CommandType.FollowUps, ItemBodies.FollowUps(item.FollowUps)),
+            (CommandType.Complete, ItemBodies.Complete(id, "1")),
+        ];
+    }
 
     private static (CommandType Type, byte[] Body)[] ValidQueueAndScheduleCommands() =>
         [

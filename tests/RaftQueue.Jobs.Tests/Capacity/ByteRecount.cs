@@ -43,7 +43,8 @@ internal static class ByteRecount
             JobRecord job = state.Jobs.Load(slot);
             if (job.Sequence < state.Root.FirstCountedSequence)
                 continue;
-            long bytes = 128 + job.Payload.Length + job.Rare.Length + job.Run.Length + state.Jobs.Run.LogOf(job.Run).Length;
+            (BlobRef log, BlobRef resumeState) = state.Jobs.Run.BlobsOf(job.Run);
+            long bytes = 128 + job.Payload.Length + job.Rare.Length + job.Run.Length + log.Length + resumeState.Length;
             var dependencies = new StoredDependencies(state.Jobs.Rare(job).DependsOn);
             for (int i = 0; i < dependencies.Count && !job.Has(JobFlags.Ghost); i++)
             {

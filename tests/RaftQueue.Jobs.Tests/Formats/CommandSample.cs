@@ -28,7 +28,13 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
 
     /// <summary>Returns the samples of a command type, or none if the type is missing from this table.</summary>
     public static CommandSample[] Of(CommandType type, FormatScenario state) =>
-        [.. OnJobs(type, state), .. OnResources(type, state), .. OnAccess(type, state), .. BetweenShards(type, state)];
+        [
+            .. OnJobs(type, state),
+            .. OnLongJobs(type, state),
+            .. OnResources(type, state),
+            .. OnAccess(type, state),
+            .. BetweenShards(type, state),
+        ];
 
     private static CommandSample[] OnJobs(CommandType type, FormatScenario state)
     {
@@ -60,6 +66,29 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             CommandType.Cancel => [new(Bodies.CancelOrRetry(state.Child, idempotency: s_key))],
             CommandType.Retry => [new(Bodies.CancelOrRetry(state.Dead))],
             CommandType.Change => [new(Bodies.Change(state.Parent, ChangedFields.All, new PlainJob { Tags = ["x"] }))],
+            _ => [],
+        };
+    }
+
+    private static CommandSample[] OnLongJobs(CommandType type, FormatScenario state)
+    {
+        var resuming = new ModelItem(state.Tokens[0]) { LeaseMs = 5_000, Resume = new("[1]", Sequence: 2) };
+        Dependency[] dependsOn = [new Dependency { EarlierJob = 0 }, On(state.External)];
+        ModelItem waiting = resuming with
+        {
+            FollowUps = [new(Other, Rich), new(Other, new PlainJob { DependsOn = dependsOn })],
+            DependsOn = dependsOn,
+            RunsAfterFailure = true,
+        };
+        return type switch
+        {
+            CommandType.Extend or CommandType.Nack => [Rows(ItemBodies.Of(type, [resuming]), "/1")],
+            CommandType.Release => [Rows(ItemBodies.Of(type, [waiting]), "/1", "/1/*/7", "/1/*/8/1")],
+            CommandType.Complete =>
+            [
+                new(ItemBodies.Complete(state.External, "1", idempotency: s_key)),
+                new(ItemBodies.Complete(state.External, error: "e")),
+            ],
             _ => [],
         };
     }

@@ -37,6 +37,7 @@ internal sealed class FormatScenario : IDisposable
         Enqueue(Work, new(), new(), Rich with { Key = "taken" }, new());
         Tokens = Shard.Lease(Work, maxJobs: 2, leaseMs: 60_000);
         Dead = Enqueue(Work, new PlainJob { IsDead = true, Error = "failed" })[0];
+        External = Enqueue(Work, new PlainJob { IsExternal = true, ExpireAfterMs = 60_000 })[0];
         Parent = Enqueue(Held, new PlainJob { Limits = ["closed"] })[0];
         Child = Enqueue(Held, Rich with { DependsOn = [On(Parent), On(new JobId(5, new ShardId(1), 5))] })[0];
         Enqueue(Held, new PlainJob { DependsOn = [On(Child)] }, new PlainJob { DependsOn = [On(Child)] });
@@ -57,6 +58,8 @@ internal sealed class FormatScenario : IDisposable
     public List<LeaseToken> Tokens { get; }
 
     public JobId Dead { get; }
+
+    public JobId External { get; }
 
     public JobId Parent { get; }
 

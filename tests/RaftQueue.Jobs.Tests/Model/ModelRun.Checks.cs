@@ -26,8 +26,10 @@ public sealed partial class ModelRun
     {
         foreach (ModelJob job in _model.Jobs)
         {
-            string? expected = _model.Find(job.Sequence)?.Snapshot(withPayload: true).ToString();
-            Assert.Equal(expected, _local.Job(_ids[job.Sequence]));
+            JobDetails? expected = _model.Find(job.Sequence)?.Snapshot(withPayload: true);
+            // Formatting every job after every entry would be slow, so the text is only used to show a difference.
+            if (expected != _local.Snapshot(_ids[job.Sequence]))
+                Assert.Equal(expected?.ToString(), _local.Job(_ids[job.Sequence]));
             Assert.Equal(
                 expected is not null && job.State.IsFinished(),
                 _local.Store.IsFinished(_ids[job.Sequence], out bool exists)

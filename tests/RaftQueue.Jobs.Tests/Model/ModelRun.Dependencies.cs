@@ -28,7 +28,7 @@ public sealed partial class ModelRun
     /// </param>
     private PlainJob WithDependencies(PlainJob job, Choices choices, int? earlierJobs)
     {
-        if (!choices.OneIn(3))
+        if (job.IsExternal || !choices.OneIn(3))
             return job;
         var dependsOn = new List<Dependency>();
         for (int i = 1 + choices.Below(3); i > 0; i--)
@@ -70,8 +70,8 @@ public sealed partial class ModelRun
     }
 
     /// <summary>
-    /// Simulates a message from the other shard: either its jobs depend on local jobs, or one of its jobs that a local job waits
-    /// for has changed.
+    /// Simulates a message from the other shard: it sends follow-up jobs, its jobs depend on local jobs, or one of its jobs that
+    /// a local job waits for has changed.
     /// </summary>
     private void ReceiveFromOtherShard(Choices choices)
     {
@@ -83,6 +83,12 @@ public sealed partial class ModelRun
             Add(CommandType.HoldDependencies, ends ? Bodies.EndHolds(held) : Bodies.HoldDependencies(held), () =>
                 _model.HoldDependencies([.. held.Select(id => id.Sequence)], ends)
             );
+            return;
+        }
+
+        if (choices.OneIn(6))
+        {
+            ReceiveFollowUps(choices);
             return;
         }
 
@@ -144,10 +150,12 @@ public sealed partial class ModelRun
 
     /// <summary>
     /// Simulates a second shard that receives a message from the shard under test. It records which of its jobs that shard waits
-    /// for, and ignores all other messages.
+    /// for, checks follow-up jobs, and ignores all other messages.
     /// </summary>
     private void DeliverToOtherShard(ShardMessage message)
     {
+        if (message.Type == CommandType.FollowUps)
+            CompareFollowUps(message);
         if (message.Type != CommandType.Await)
             return;
         Assert.True(AwaitCommand.TryRead(message.Body, out AwaitCommand command));

@@ -35,14 +35,14 @@ public sealed partial class ModelRun
     private List<ModelFollowUp> FollowUps(Choices choices)
     {
         var followUps = new List<ModelFollowUp>();
-        for (int i = choices.OneIn(3) ? 1 + choices.Below(2) : 0; i > 0; i--)
+        for (int i = choices.OneIn(3) ? 1 + choices.Below(3) : 0; i > 0; i--)
             followUps.Add(
                 new ModelFollowUp(
                     choices.OneIn(6) ? choices.Of(QueueNames) : choices.Of("a", "b"),
                     WithDependencies(Job(choices), choices, earlierJobs: null)
                 )
             );
-        return followUps;
+        return WithReferences(followUps, choices);
     }
 
     /// <summary>Picks log lines from so few that calls often repeat or continue each other. Some overflow the log.</summary>
@@ -76,62 +76,60 @@ public sealed partial class ModelRun
                     }), key));
     }
 
-    private void Nack(Choices choices)
-    {
-        List<LeaseToken> tokens = Pick(choices);
-        string? error = choices.OneIn(2) ? "boom" : null;
-        long? delay = choices.OneIn(3) ? choices.Of(0, 250) : null;
-        bool dead = choices.OneIn(6);
-        (int, int)? key = Key(choices, 7);
-        List<ModelFollowUp> followUps = FollowUps(choices);
-        List<ModelLog.Line> logs = Logs(choices);
-        bool allowsAck = choices.OneIn(3);
-        Add(CommandType.Nack, Bodies.Nack(tokens, error, delay, dead, key, followUps, logs, allowsAck), () =>
-            _model.Nack(Items(tokens, token => new(token)
-                    {
-                        Text = error,
-                        DelayMs = delay,
-                        Dead = dead,
-                        AllowsAck = allowsAck,
-                        Logs = logs,
-                        FollowUps = followUps,
-                    }), key)
+    private void Nack(Choices choices) =>
+        CallOnSome(
+            CommandType.Nack,
+            choices,
+            Key(choices, 7),
+            new ModelItem(default)
+            {
+                Text = choices.OneIn(2) ? "boom" : null,
+                DelayMs = choices.OneIn(3) ? choices.Of(0, 250) : null,
+                Dead = choices.OneIn(6),
+                AllowsAck = choices.OneIn(3),
+                Logs = Logs(choices),
+                FollowUps = FollowUps(choices),
+                Resume = AnyResume(choices),
+            }
         );
-    }
 
-    private void Extend(Choices choices)
-    {
-        List<LeaseToken> tokens = Pick(choices);
-        long leaseMs = choices.Of(1, 100, 3000);
-        string? progress = choices.OneIn(2) ? "50" : null;
-        (int, int)? key = Key(choices, 9);
-        List<ModelLog.Line> logs = Logs(choices);
-        Add(CommandType.Extend, Bodies.Extend(tokens, leaseMs, progress, key, logs), () =>
-            _model.Extend(Items(tokens, token => new(token)
-                    {
-                        LeaseMs = leaseMs,
-                        Text = progress,
-                        Logs = logs,
-                    }), key)
+    private void Extend(Choices choices) =>
+        CallOnSome(
+            CommandType.Extend,
+            choices,
+            Key(choices, 9),
+            new ModelItem(default)
+            {
+                LeaseMs = choices.Of(1, 100, 3000),
+                Text = choices.OneIn(2) ? "50" : null,
+                Logs = Logs(choices),
+                Resume = AnyResume(choices),
+            }
         );
-    }
 
-    private void Release(Choices choices)
-    {
-        List<LeaseToken> tokens = Pick(choices);
-        long? delay = choices.OneIn(3) ? choices.Of(0, 400) : null;
-        (int, int)? key = Key(choices, 11);
-        string? reason = choices.OneIn(2) ? "no handler" : null;
-        bool started = choices.OneIn(3);
-        Add(CommandType.Release, Bodies.Release(tokens, delay, key, reason, started), () =>
-            _model.Release(Items(tokens, token => new(token)
-                    {
-                        DelayMs = delay,
-                        Text = reason,
-                        Started = started,
-                    }), key)
+    private void Release(Choices choices) =>
+        CallOnSome(
+            CommandType.Release,
+            choices,
+            Key(choices, 11),
+            new ModelItem(default)
+            {
+                DelayMs = choices.OneIn(3) ? choices.Of(0, 400) : null,
+                Text = choices.OneIn(2) ? "no handler" : null,
+                Started = choices.OneIn(3),
+                FollowUps = HasLongJobs ? FollowUps(choices) : [],
+                Resume = AnyResume(choices),
+            }
         );
-    }
+
+    private void CallOnSome(CommandType type, Choices choices, (int, int)? key, ModelItem arguments) =>
+        Call(type, Items(Pick(choices), token => arguments with { Token = token }), key);
+
+    /// <summary>Adds an extend, nack or release.</summary>
+    private void Call(CommandType type, List<ModelItem> items, (int, int)? key = null) =>
+        Add(type, ItemBodies.Of(type, items, key), () => type == CommandType.Extend ? _model.Extend(items, key)
+            : type == CommandType.Nack ? _model.Nack(items, key)
+            : _model.Release(items, key));
 
     private void Reschedule(Choices choices)
     {

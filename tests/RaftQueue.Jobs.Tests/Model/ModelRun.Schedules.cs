@@ -21,6 +21,7 @@ public sealed partial class ModelRun
         {
             case 0 or 1 or 2:
                 PlainSchedule schedule = ScheduleOf(choices);
+                schedule = schedule with { Job = schedule.Job with { IsExternal = HasLongJobs && choices.OneIn(6) } };
                 Add(CommandType.PutSchedule, Bodies.PutSchedule(name, schedule), () => _model.PutSchedule(name, schedule));
                 break;
             case 3:

@@ -1,10 +1,8 @@
-using System.Runtime.InteropServices;
 using System.Text;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
-using RaftQueue.MessagePack;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 using RaftQueue.TestKit;
@@ -18,9 +16,14 @@ namespace RaftQueue.Jobs.Tests.Model;
 public sealed partial class ModelRun : IDisposable
 {
     /// <summary>The highest <see cref="RawStep.Verb"/> that selects an action of its own.</summary>
-    public const int MaxVerb = 30;
+    public const int MaxVerb = 34;
 
     private static readonly string[] QueueNames = ["a", "b", "c", "d"];
+
+    // A queue of the shard under test. Only there do follow-up jobs get their ids at once.
+    private static readonly string OwnQueue = QueueNames.First(name =>
+        QueueName.ShardOf(Encoding.UTF8.GetBytes(name), 2).Value == 0
+    );
     private static readonly ReplicatedSettings Settings = new()
     {
         IdempotencyWindowMs = 4000,
@@ -60,11 +63,12 @@ public sealed partial class ModelRun : IDisposable
     /// <param name="localPages">The maximum number of resident pages of the local replica, or 0 for no limit.</param>
     /// <param name="followerPages">The maximum number of resident pages of the follower, or 0 for no limit.</param>
     /// <param name="encodeEntry">Replaces <see cref="Entries.Build"/>, for example to record the log.</param>
-    public ModelRun(int localPages, int followerPages, EntryEncoder? encodeEntry = null)
+    /// <param name="checkReads">Whether to verify that pages pinned for reading are not modified, which is slow.</param>
+    public ModelRun(int localPages, int followerPages, EntryEncoder? encodeEntry = null, bool checkReads = true)
     {
         _encodeEntry = encodeEntry ?? ((index, timestampMs, commands) => Entries.Build(index, timestampMs, commands));
-        _local = new Replica(residentPages: localPages, file: _localFile);
-        _follower = new Replica(residentPages: followerPages, file: _followerFile);
+        _local = new Replica(checkReads, localPages, _localFile);
+        _follower = new Replica(checkReads, followerPages, _followerFile);
         _follower.Output.Local = new Incarnation(0xB0B);
         _model.GroupNumber = group => _local.Store.GroupNumber(Encoding.UTF8.GetBytes(group));
         _model.WaitListNumber = limits => _local.Store.GroupNumber(PlainJob.Encode(limits));
@@ -77,9 +81,16 @@ public sealed partial class ModelRun : IDisposable
 
     public delegate byte[] EntryEncoder(long index, long timestampMs, IReadOnlyList<Command> commands);
 
-    public static void Check(IReadOnlyList<RawStep> steps, int localPages, int followerPages, EntryEncoder? encodeEntry = null)
+    /// <returns>The rare cases that the steps have reached.</returns>
+    public static ModelCoverage Check(
+        IReadOnlyList<RawStep> steps,
+        int localPages,
+        int followerPages,
+        EntryEncoder? encodeEntry = null,
+        bool checkReads = true
+    )
     {
-        using var run = new ModelRun(localPages, followerPages, encodeEntry);
+        using var run = new ModelRun(localPages, followerPages, encodeEntry, checkReads);
         try
         {
             run._hasLimits = steps.Count > 0 && steps[0].Seed % 2 == 0;
@@ -93,6 +104,7 @@ public sealed partial class ModelRun : IDisposable
                 run.RunStep(step);
             run.Flush();
             run.DrainAndCheckForLeaks();
+            return run._model.Coverage;
         }
         catch (Exception failure)
         {
@@ -144,6 +156,10 @@ public sealed partial class ModelRun : IDisposable
             28 when _hasLimits => PutLimit,
             29 when HasCallers => ManageAccess,
             30 when HasQuotas => ManageQuotas,
+            31 when HasLongJobs => Work,
+            32 when HasLongJobs => Wait,
+            33 when HasLongJobs => Complete,
+            34 when HasLongJobs => Steer,
             _ => choices =>
                 Add(CommandType.Tick, Bodies.Tick(1 + choices.Below(400)), () => ResultText.Head(ResultCode.Ok, false, _index)),
         };
@@ -157,7 +173,7 @@ public sealed partial class ModelRun : IDisposable
     private void EnqueueBacklog()
     {
         PlainJob[] jobs = [.. Enumerable.Repeat(new PlainJob { Payload = "1", DelayMs = 100_000_000 }, 130)];
-        Add(CommandType.Enqueue, Bodies.Enqueue("a", false, jobs), () => _model.Enqueue("a", false, jobs, null), single: false);
+        EnqueueBatch("a", jobs);
         Flush();
     }
 
@@ -228,6 +244,7 @@ public sealed partial class ModelRun : IDisposable
             Group = choices.OneIn(2) ? choices.Of("g", "h") : null,
             UnorderedGroup = choices.OneIn(2) ? choices.Of("g", "u") : null,
             Limits = _hasLimits && choices.OneIn(2) ? SomeLimits(choices) : [],
+            IsExternal = HasLongJobs && choices.OneIn(10),
         };
         return NormalizeUniqueOptions(job);
     }
@@ -275,7 +292,9 @@ public sealed partial class ModelRun : IDisposable
     private void Change(Choices choices)
     {
         JobId id = AnyJob(choices);
-        var fields = (ChangedFields)(1 + choices.Below((int)ChangedFields.All));
+        var fields = (ChangedFields)(
+            1 + choices.Below((int)(HasLongJobs ? ChangedFields.All : ChangedFields.All & ~ChangedFields.ResumeState))
+        );
         if (choices.OneIn(2))
             fields = choices.Of(
                 ChangedFields.Payload,
@@ -283,6 +302,11 @@ public sealed partial class ModelRun : IDisposable
                 ChangedFields.Tags,
                 ChangedFields.Payload | ChangedFields.Priority
             );
+        Change(id, fields, choices);
+    }
+
+    private void Change(JobId id, ChangedFields fields, Choices choices)
+    {
         PlainJob job = Job(choices);
         long? version = choices.OneIn(6) ? 1 + choices.Below(4) : null;
         (int, int)? key = Key(choices, 21);
@@ -404,98 +428,6 @@ public sealed partial class ModelRun : IDisposable
             ulong operation = (ulong)_model.AllOperations.Count + choices.Of(0UL, 1UL);
             Add(CommandType.StopMove, Bodies.StopMove(operation), () => _model.StopMove(operation));
         }
-    }
-
-    private ModelFilter Filter(Choices choices)
-    {
-        ModelFilter filter = BasicFilter(choices);
-        if (_local.Store.ClusterVersion < ClusterVersions.SearchFilters)
-            return filter;
-        return filter with
-        {
-            PayloadContains = choices.OneIn(5) ? choices.Of("1", "2", "\"K\": ", "z\":") : null,
-            ErrorContains = choices.OneIn(8) ? choices.Of("BOOM", "such host", "dependency") : null,
-            Ids = choices.OneIn(8) ? [AnyJob(choices), AnyJob(choices), AnyJob(choices) with { Shard = new ShardId(1) }] : [],
-        };
-    }
-
-    private ModelFilter BasicFilter(Choices choices) =>
-        new()
-        {
-            Queue = choices.OneIn(2) ? choices.Of("a", "b", "c") : null,
-            States = choices.OneIn(3)
-                ?
-                [
-                    choices.Of(JobState.Scheduled, JobState.Ready, JobState.Leased, JobState.Blocked),
-                    choices.Of(JobState.Dead, JobState.Cancelled),
-                ]
-                : [],
-            Type = choices.OneIn(8) ? "mail" : null,
-            Key = choices.OneIn(8) ? "x" : null,
-            Tags = choices.OneIn(8) ? choices.Of<string[]>(["red"], ["big", "red"], ["red", "t"]) : [],
-            Worker = choices.OneIn(8) ? choices.Of("w1", "w2") : null,
-            CreatedAfter = choices.OneIn(6) ? _now - choices.Of(0, 300, 2000) : null,
-            CreatedBefore = choices.OneIn(6) ? _now - choices.Of(0, 300, 2000) : null,
-            Retrying = choices.OneIn(6) ? choices.OneIn(2) : null,
-            Group = choices.OneIn(8) ? choices.Of("g", "h") : null,
-        };
-
-    /// <summary>
-    /// Lists the jobs that match the filter and verifies that each is found exactly once, however many calls the listing takes.
-    /// It lists them both through the indexes and by scanning all job records.
-    /// </summary>
-    private void List(ModelFilter filter)
-    {
-        List(filter, from: 0);
-        List(filter, from: long.MinValue);
-    }
-
-    private void List(ModelFilter filter, long from)
-    {
-        using var encoded = new PooledBuffer();
-        filter.Encoded().Write(new MessagePackWriter(encoded));
-        using var found = new PooledBuffer();
-        ListedJob last = new(long.MaxValue, ulong.MaxValue, 0);
-        long slot = from;
-        do
-        {
-            Assert.True(JobFilter.TryRead(encoded.WrittenSpan, out JobFilter read));
-            slot = _local.Store.FindJobs(read, default, last, slot, found);
-        } while (slot != 0);
-
-        ulong[] expected =
-        [
-            .. _model
-                .Jobs.Where(job =>
-                    _model.Find(job.Sequence) is not null && filter.MatchesSummary(job) && filter.MatchesDetails(job)
-                )
-                .Select(job => job.Sequence)
-                .Order(),
-        ];
-        ulong[] actual =
-        [
-            .. MemoryMarshal
-                .Cast<byte, ListedJob>(found.WrittenSpan)
-                .ToArray()
-                .Where(IsListed)
-                .Select(job => job.Sequence)
-                .Order(),
-        ];
-
-        // A search through the indexes leaves the text conditions to the read of each job.
-        bool IsListed(ListedJob job)
-        {
-            if (from != 0 || !filter.Encoded().HasText)
-                return true;
-            using var view = new PooledBuffer();
-            var id = new JobId(job.Sequence, _local.Store.Shard, job.Slot);
-            return _local.Store.TryWriteListed(filter.Encoded(), id, default, new MessagePackWriter(view));
-        }
-
-        Assert.True(
-            expected.SequenceEqual(actual),
-            $"{filter} should match {string.Join(' ', expected)}, but found {string.Join(' ', actual)}"
-        );
     }
 
     /// <summary>Resends the last request, as a node does if it does not know that the request was applied.</summary>

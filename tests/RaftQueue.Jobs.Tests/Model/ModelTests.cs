@@ -10,7 +10,10 @@ public sealed class ModelTests
     /// A failing run prints the steps with the model's results, and FsCheck prints the seed. Pass the seed to <c>WithReplay</c>
     /// to reproduce the failure.
     /// </summary>
-    /// <remarks>With only 16 resident pages, most pages are evicted repeatedly, which must affect nothing but speed.</remarks>
+    /// <remarks>
+    /// With only 16 resident pages, most pages are evicted repeatedly, which must affect nothing but speed. Checking reads is
+    /// slow, and one case suffices for it, because each case has a replica of both kinds.
+    /// </remarks>
     [Theory]
     [InlineData(0, 16)]
     [InlineData(16, 0)]
@@ -23,8 +26,8 @@ public sealed class ModelTests
             from seed in Gen.Choose(0, int.MaxValue)
             select new RawStep(verb, later, same, seed);
         Gen<RawStep[]> steps = Gen.Choose(1, 60).SelectMany(count => Gen.ArrayOf(step, count));
-        Prop.ForAll(Arb.From(steps, Shrink), list => ModelRun.Check(list, localPages, followerPages))
-            .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(200)));
+        Prop.ForAll(Arb.From(steps, Shrink), list => ModelRun.Check(list, localPages, followerPages, checkReads: localPages == 0))
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(140)));
     }
 
     /// <summary>

@@ -334,7 +334,7 @@ public static class Bodies
             }
         );
 
-    private static CommandEnvelope Envelope((int Key, int Body)? idempotency)
+    internal static CommandEnvelope Envelope((int Key, int Body)? idempotency)
     {
         if (idempotency is not { } given)
             return default;

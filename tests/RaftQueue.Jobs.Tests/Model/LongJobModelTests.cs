@@ -1,0 +1,70 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Jobs.Tests.Model;
+
+/// <summary>Model-based runs that concentrate on resume states, external jobs and waiting releases.</summary>
+public sealed class LongJobModelTests
+{
+    private const int StepsPerRun = 50;
+
+    private static readonly string[] Combinations =
+    [
+        .. Each("{0} with a resume state", "lease", "prefetch", "retry", "dead letter", "move", "replacement", "revival"),
+        .. Each("resume states cleared by {0}", "an ack", "a reschedule", "a replacement", "a new payload", "a change"),
+        .. Each("resume states {0}", "of a late call", "that a later one had overtaken", "that ended an expiry"),
+        .. Each("{0} of an external job", "expiry", "retry", "dead letter", "move", "replacement", "change"),
+        .. Each(
+            "{0} after a waiting release",
+            "lease",
+            "prefetch",
+            "retry",
+            "replacement",
+            "change",
+            "failed dependency",
+            "revival"
+        ),
+        .. Each("waits {0}", "in a group", "that freed permits", "of a late release", "after an earlier wait"),
+        .. Each("waits {0}", "dropped by a reschedule", "of jobs whose cancellation was requested"),
+        .. Each("waits for {0}", "an external job", "another shard", "a job that had failed", "jobs that had finished"),
+        .. Each("waits rejected with {0}", "ByteQuotaExceeded", "JobNotFound", "ReferencesOtherShard"),
+        .. Each("waits rejected with WaitsFor{0}", "Duplicate", "OrdinaryJob", "OtherShard", "OwnGroup"),
+        .. Each(
+            "references {0}",
+            "between follow-ups",
+            "between follow-ups from another shard",
+            "from a follow-up for another shard"
+        ),
+        .. Each("events with {0}", "a success", "an error"),
+        "repeated events",
+        "changes of a settled dependency",
+    ];
+
+    /// <summary>The seeds are fixed, so that the test can require that every combination was reached.</summary>
+    [Fact]
+    public void LongJobsMatchTheReferenceModelInCombinationWithTheOtherFeatures()
+    {
+        var coverage = new ModelCoverage();
+        for (int run = 0; run < TestRuns.Times(40); run++)
+            coverage.Add(ModelRun.Check(StepsOf(run), localPages: 0, followerPages: 0, checkReads: false));
+        Assert.DoesNotContain(Combinations, combination => coverage[combination] == 0);
+    }
+
+    private static IEnumerable<string> Each(string pattern, params string[] values) =>
+        values.Select(value => pattern.Replace("{0}", value, StringComparison.Ordinal));
+
+    private static List<RawStep> StepsOf(int run)
+    {
+        var choices = new Choices(run);
+        // The first step's seed selects the features of the run. A multiple of 8 would add a backlog, which is slow to compare.
+        List<RawStep> steps = [new(Verb: 0, LaterMs: 0, SameEntry: false, Seed: run % 8 == 0 ? run + 2 : run)];
+        while (steps.Count < StepsPerRun)
+        {
+            int lowest = choices.OneIn(4) ? 0 : ModelRun.FirstLongJobVerb;
+            int verb = lowest + choices.Below(ModelRun.MaxVerb + 1 - lowest);
+            steps.Add(new RawStep(verb, choices.Of(0, choices.Below(200)), choices.OneIn(4), choices.Below(int.MaxValue)));
+        }
+
+        return steps;
+    }
+}

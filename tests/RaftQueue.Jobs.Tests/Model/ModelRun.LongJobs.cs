@@ -1,0 +1,245 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.Jobs.Views;
+using RaftQueue.Primitives;
+using RaftQueue.TestKit;
+
+namespace RaftQueue.Jobs.Tests.Model;
+
+/// <summary>
+/// Generates resume states, events for external jobs, and waiting releases. Independent random commands would rarely take one job
+/// through several of these, so the steps choose their jobs by the model's state.
+/// </summary>
+public sealed partial class ModelRun
+{
+    /// <summary>The verbs from this one to <see cref="MaxVerb"/> select the steps of this file.</summary>
+    public const int FirstLongJobVerb = 31;
+
+    private static readonly string LargeState = $"\"{new string('s', JobLimits.MaxInlineBytes)}\"";
+
+    private bool HasLongJobs => _local.Store.ClusterVersion >= ClusterVersions.LongJobs;
+
+    private ModelResume? AnyResume(Choices choices) => HasLongJobs && choices.OneIn(2) ? Resume(choices) : null;
+
+    private static ModelResume Resume(Choices choices) =>
+        new(choices.OneIn(30) ? LargeState : choices.Of("null", "0", "[1]", "{\"step\":2}"), choices.Of<long?>(null, 0, 1, 300));
+
+    /// <summary>Applies the pending commands, and picks a job that satisfies a condition, if there is one.</summary>
+    private ModelJob? JobWhere(Choices choices, Func<ModelJob, bool> condition)
+    {
+        Flush();
+        ModelJob[] jobs = [.. _model.Jobs.Where(job => _model.Find(job.Sequence) is not null && condition(job))];
+        return jobs.Length == 0 ? null : choices.Of(jobs);
+    }
+
+    /// <summary>Returns the token of a leased job, leasing one if necessary. Sometimes the lease has just expired.</summary>
+    private LeaseToken WorkerToken(Choices choices)
+    {
+        ModelJob? job = choices.OneIn(2) ? null : JobWhere(choices, IsLeased);
+        if (job is null)
+        {
+            string? queue = JobWhere(choices, ready => ready.State == JobState.Ready)?.Queue.Name;
+            if (queue is null)
+                EnqueueBatch(queue = choices.Of("a", "b"), JobWithOwnKey(choices));
+            (long pullAhead, int prefetch) = (choices.Of(0, 5_000), choices.Of(0, 3));
+            byte[] body = Bodies.Lease([queue], 1, 2_000, "w1", pullAhead, prefetch: prefetch);
+            Add(CommandType.Lease, body, () => _model.Lease([queue], 1, 2_000, "w1", pullAhead, null, prefetch));
+            job = JobWhere(choices, IsLeased);
+        }
+
+        if (job is null)
+            return Pick(choices)[0];
+        if (choices.OneIn(12))
+            _now = Math.Max(_now, job.LeaseEnd);
+        return new LeaseToken(_ids[job.Sequence], job.Fence);
+
+        static bool IsLeased(ModelJob job) => job.State == JobState.Leased;
+    }
+
+    private void EnqueueBatch(string queue, params PlainJob[] jobs) =>
+        Add(CommandType.Enqueue, Bodies.Enqueue(queue, false, jobs), () => _model.Enqueue(queue, false, jobs, null));
+
+    /// <summary>Stores resume states as a handler does, and then usually ends the lease.</summary>
+    private void Work(Choices choices)
+    {
+        if (choices.OneIn(8))
+            PutDeadLetterQueue(choices.Of("a", "b"), choices);
+        var item = new ModelItem(WorkerToken(choices));
+        for (int i = choices.Below(3); i > 0; i--)
+            Call(CommandType.Extend, [item with { LeaseMs = 2_000, Resume = Resume(choices) }]);
+        switch (choices.Below(8))
+        {
+            case 0 or 1:
+                Add(CommandType.Ack, Bodies.Ack([item.Token], "2"), () => _model.Ack([item with { Text = "2" }]));
+                break;
+            case 2 or 3 or 4:
+                Call(CommandType.Nack, [item with { Resume = AnyResume(choices), Dead = choices.OneIn(2), DelayMs = 0 }]);
+                break;
+            case 5:
+                Call(CommandType.Release, [item with { Resume = AnyResume(choices), FollowUps = FollowUps(choices) }]);
+                break;
+            case 6:
+                Add(CommandType.Reschedule, Bodies.Reschedule([item.Token]), () => _model.Reschedule([item]));
+                break;
+        }
+
+        SteerAfter(item.Token, choices);
+    }
+
+    /// <summary>Releases a job that waits for its follow-ups and for existing jobs, which are usually external.</summary>
+    private void Wait(Choices choices)
+    {
+        LeaseToken token = WorkerToken(choices);
+        var followUps = new List<ModelFollowUp>();
+        for (int i = choices.Below(4); i > 0; i--)
+        {
+            PlainJob job = choices.OneIn(3) ? Job(choices) : new PlainJob { IsExternal = choices.OneIn(3) };
+            if (!job.IsExternal && choices.OneIn(6))
+                job = job with { DependsOn = [AnyEvent(choices)] };
+            followUps.Add(new ModelFollowUp(choices.OneIn(3) ? choices.Of("a", "b", "b", "c") : OwnQueue, job));
+        }
+
+        // A job cannot wait for a follow-up in another shard, so it rarely tries to.
+        List<Dependency> dependsOn =
+        [
+            .. Enumerable
+                .Range(0, followUps.Count)
+                .Where(i => (followUps[i].Queue == OwnQueue) != choices.OneIn(6))
+                .Select(i => new Dependency { EarlierJob = i }),
+        ];
+        while (dependsOn.Count == 0 || choices.OneIn(6))
+            dependsOn.Add(AnyEvent(choices));
+        if (choices.OneIn(20))
+            Add(CommandType.Cancel, Bodies.CancelOrRetry(token.Job), () => _model.Cancel(token.Job.Sequence, null));
+        var item = new ModelItem(token)
+        {
+            DelayMs = choices.OneIn(6) ? 300 : null,
+            Resume = AnyResume(choices),
+            FollowUps = WithReferences(followUps, choices),
+            DependsOn = dependsOn,
+            RunsAfterFailure = choices.OneIn(2),
+        };
+        Call(CommandType.Release, choices.OneIn(8) ? [item, item] : [item], Key(choices, 11));
+        SteerAfter(token, choices);
+    }
+
+    private Dependency AnyEvent(Choices choices) =>
+        choices.OneIn(8) ? AnyDependency(choices, earlierJobs: null)
+        : !choices.OneIn(8) && JobWhere(choices, job => job.IsExternal) is { } external
+            ? Bodies.DependencyOn(_ids[external.Sequence])
+        : Bodies.DependencyOn(new JobId(1, OtherShard, 1));
+
+    /// <summary>Makes some follow-ups depend on earlier ones.</summary>
+    private List<ModelFollowUp> WithReferences(List<ModelFollowUp> followUps, Choices choices)
+    {
+        for (int i = 1; i < followUps.Count && HasLongJobs; i++)
+        {
+            if (followUps[i].Job is not { IsExternal: false } job || choices.OneIn(2))
+                continue;
+            job = job with { DependsOn = [.. job.DependsOn, new Dependency { EarlierJob = choices.Below(i) }] };
+            followUps[i] = followUps[i] with { Job = job };
+        }
+
+        return followUps;
+    }
+
+    private void Complete(Choices choices)
+    {
+        if (choices.OneIn(3))
+            EnqueueBatch(choices.Of("a", "b"), JobWithOwnKey(choices) with { IsExternal = true });
+        bool isWaiting = !choices.OneIn(4);
+        ModelJob? job = JobWhere(choices, job => job.IsExternal && job.AwaitsEvent == isWaiting);
+        JobId id = job is null ? AnyJob(choices) : _ids[job.Sequence];
+        (string? result, string? error) = choices.Of<(string?, string?)>((null, null), ("3", null), (null, "no"), (null, "boom"));
+        (int, int)? key = Key(choices, 43);
+        Add(CommandType.Complete, ItemBodies.Complete(id, result, error, key), () =>
+            _model.Complete(id.Sequence, result, error, key)
+        );
+    }
+
+    private void Steer(Choices choices)
+    {
+        ModelJob? job = choices.Below(4) switch
+        {
+            0 => JobWhere(choices, job => job.ResumeState is not null && job.State is not JobState.Leased),
+            1 => JobWhere(choices, job => job.IsExternal && job.State is not JobState.Succeeded),
+            2 => JobWhere(choices, job => job.Waits.Count > 0),
+            _ => JobWhere(choices, job => job.State is JobState.Dead && job.AsDependency?.Dependents.Any(HasWaited) == true),
+        };
+        if (job is null)
+            ReceiveFollowUps(choices);
+        else
+            Steer(job, choices);
+
+        static bool HasWaited(ModelJob job) => job.Waits.Count > 0;
+    }
+
+    /// <summary>Retries, replaces, changes, moves or cancels a job, and prefers an action that its state allows.</summary>
+    private void Steer(ModelJob job, Choices choices)
+    {
+        (JobId id, string queue) = (_ids[job.Sequence], job.Queue.Name);
+        if (job.State.IsFinished() && !choices.OneIn(3))
+        {
+            Add(CommandType.Retry, Bodies.CancelOrRetry(id), () => _model.Retry(id.Sequence, null));
+        }
+        else if (job.HoldsKey && choices.OneIn(2))
+        {
+            PlainJob newer = Job(choices) with { Key = job.Key, OnConflict = ConflictChoice.Replace };
+            EnqueueBatch(queue, WithDependencies(newer, choices, earlierJobs: 0));
+        }
+        else if (job.Dependencies.Count == 0 && choices.OneIn(2))
+        {
+            (ModelFilter filter, string to) = (new() { Queue = queue, Ids = [id] }, choices.Of(QueueNames));
+            Add(CommandType.Bulk, Bodies.Bulk(BulkAction.Move, filter, to: to), () =>
+                _model.Bulk(BulkAction.Move, filter, to: to)
+            );
+        }
+        else if (!choices.OneIn(4))
+        {
+            Change(id, choices.Of(ChangedFields.ResumeState, ChangedFields.Payload, ChangedFields.Schedule), choices);
+        }
+        else
+        {
+            Add(CommandType.Cancel, Bodies.CancelOrRetry(id), () => _model.Cancel(id.Sequence, null));
+        }
+    }
+
+    /// <summary>Sometimes steers a job right after its lease has ended, before a later step can lease it again.</summary>
+    private void SteerAfter(LeaseToken token, Choices choices)
+    {
+        if (choices.OneIn(4) && JobWhere(choices, job => job.Sequence == token.Job.Sequence) is { } job)
+            Steer(job, choices);
+    }
+
+    private PlainJob JobWithOwnKey(Choices choices) =>
+        Job(choices) with
+        {
+            Key = $"k{_number}",
+            Until = UniqueUntil.Finished,
+            IsExternal = false,
+        };
+
+    private void PutDeadLetterQueue(string queue, Choices choices) =>
+        Put(queue, new SettingsPatch { Limits = [("deadLetterQueue", choices.Of("a", "b", "c"))] });
+
+    private void ReceiveFollowUps(Choices choices)
+    {
+        List<ModelFollowUp> followUps = WithReferences([new(OwnQueue, Job(choices)), new(OwnQueue, Job(choices))], choices);
+        Add(CommandType.FollowUps, ItemBodies.FollowUps(followUps), () => _model.FollowUps(followUps, owner: 0, key: null));
+    }
+
+    /// <summary>Checks how a message with follow-up jobs has translated their references.</summary>
+    private void CompareFollowUps(ShardMessage message)
+    {
+        Assert.True(FollowUpsCommand.TryRead(message.Body, out FollowUpsCommand command));
+        var actual = new List<IEnumerable<Dependency>>();
+        for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
+            actual.Add(PlainJob.DecodeDependencies(each.Current.Job.DependsOn));
+        ModelMessage expected = _model.Sent.Single(sent => sent.Number == message.From.Sequence);
+        Assert.Equal(expected.DependenciesOfFollowUps!.Select(list => list.Select(WithSlot)), actual);
+
+        Dependency WithSlot(Dependency one) =>
+            one is { Slot: not 0, Shard: 0 } && _ids.TryGetValue(one.Sequence, out JobId id) ? one with { Slot = id.Slot } : one;
+    }
+}

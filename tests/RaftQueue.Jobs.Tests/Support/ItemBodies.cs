@@ -1,0 +1,94 @@
+using System.Text;
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs.Tests.Support;
+
+/// <summary>Encodes the commands of long jobs from the reference model's inputs.</summary>
+public static class ItemBodies
+{
+    /// <summary>Encodes an extend, nack or release.</summary>
+    public static byte[] Of(CommandType type, IReadOnlyList<ModelItem> items, (int Key, int Body)? idempotency = null) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                LeaseVerbCommand.WriteStart(writer, Bodies.Envelope(idempotency), items.Count);
+                foreach (ModelItem item in items)
+                {
+                    if (type == CommandType.Extend)
+                        Extend(item).Write(writer);
+                    else if (type == CommandType.Nack)
+                        Nack(item).Write(writer);
+                    else
+                        Release(item).Write(writer);
+                }
+            }
+        );
+
+    public static byte[] Complete(
+        JobId id,
+        string? result = null,
+        string? error = null,
+        (int Key, int Body)? idempotency = null
+    ) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+                new CompleteCommand
+                {
+                    Envelope = Bodies.Envelope(idempotency),
+                    Slot = id.Slot,
+                    Sequence = id.Sequence,
+                    Result = Utf8(result),
+                    Error = Utf8(error),
+                }.Write(writer)
+        );
+
+    /// <summary>Encodes the follow-up jobs that another shard sends.</summary>
+    public static byte[] FollowUps(IReadOnlyList<ModelFollowUp> followUps) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+            {
+                default(CommandEnvelope).WriteStart(writer, 2);
+                writer.WriteRecordHeader(1);
+                writer.WriteRaw(ModelFollowUp.Encode(followUps));
+            }
+        );
+
+    private static ExtendItem Extend(ModelItem item) =>
+        new()
+        {
+            Lease = LeaseReference.Of(item.Token),
+            LeaseMs = item.LeaseMs,
+            Progress = Utf8(item.Text),
+            Logs = ModelLog.Encode(item.Logs),
+            Resume = ModelResume.Encode(item.Resume),
+        };
+
+    private static NackItem Nack(ModelItem item) =>
+        new()
+        {
+            Lease = LeaseReference.Of(item.Token),
+            Error = Utf8(item.Text),
+            DelayMs = item.DelayMs,
+            Dead = item.Dead,
+            FollowUps = ModelFollowUp.Encode(item.FollowUps),
+            Logs = ModelLog.Encode(item.Logs),
+            AllowsAck = item.AllowsAck,
+            Resume = ModelResume.Encode(item.Resume),
+        };
+
+    private static ReleaseItem Release(ModelItem item) =>
+        new()
+        {
+            Lease = LeaseReference.Of(item.Token),
+            DelayMs = item.DelayMs,
+            Reason = Utf8(item.Text),
+            Started = item.Started,
+            Resume = ModelResume.Encode(item.Resume),
+            FollowUps = ModelFollowUp.Encode(item.FollowUps),
+            DependsOn = PlainJob.EncodeDependencies(item.DependsOn, item.RunsAfterFailure),
+        };
+
+    private static byte[] Utf8(string? text) => Encoding.UTF8.GetBytes(text ?? "");
+}

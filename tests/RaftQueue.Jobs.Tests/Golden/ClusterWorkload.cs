@@ -52,6 +52,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.ExhaustCapacity();
         workload.ExhaustQuotas();
         workload.UseAccessTokens();
+        workload.UseLongJobs();
         workload.RunAround(trafficSteps: 700, () =>
         {
             atMiddle();
@@ -68,6 +69,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         var workload = new ClusterWorkload(cluster);
         workload.RunAround(trafficSteps: 200, () => cluster.StartTerm(version));
         workload.UseAccessTokens();
+        workload.UseLongJobs();
     }
 
     private static IEnumerable<PlainJob> Jobs(int count, Func<int, PlainJob> job) => Enumerable.Range(0, count).Select(job);

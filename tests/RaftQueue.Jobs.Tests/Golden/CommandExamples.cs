@@ -72,6 +72,7 @@ internal static class CommandExamples
                 .Concat(version >= ClusterVersions.LastingSubscriptions ? OfSubscriptions() : [])
                 .Concat(version >= ClusterVersions.FairGroups ? OfUnorderedGroups() : [])
                 .Concat(version >= ClusterVersions.Quotas ? OfQuotas() : [])
+                .Concat(version >= ClusterVersions.LongJobs ? OfLongJobs() : [])
                 .Where(example => example.Type.ExistsIn(version))
                 .SelectMany(example => example.Bodies.Select(body => $"{(ushort)example.Type} {Convert.ToHexStringLower(body)}")),
         ];
@@ -161,6 +162,28 @@ internal static class CommandExamples
                 ]
             ),
         ];
+
+    private static (CommandType Type, byte[][] Bodies)[] OfLongJobs()
+    {
+        var resuming = new ModelItem(Tokens[0]) { LeaseMs = 1, Resume = new("{}") };
+        ModelItem waiting = resuming with
+        {
+            Resume = new("null", Sequence: 2),
+            FollowUps = [.. FollowUps, new("next", new PlainJob { DependsOn = [new Dependency { EarlierJob = 0 }] })],
+            DependsOn = FullJob.DependsOn,
+            RunsAfterFailure = true,
+        };
+        return
+        [
+            (CommandType.Enqueue, [Bodies.Enqueue("q", true, [new PlainJob { IsExternal = true }])]),
+            (CommandType.Extend, [ItemBodies.Of(CommandType.Extend, [resuming])]),
+            (CommandType.Nack, [ItemBodies.Of(CommandType.Nack, [resuming])]),
+            (CommandType.Release, [ItemBodies.Of(CommandType.Release, [resuming, waiting])]),
+            (CommandType.Change, [Bodies.Change(Id, ChangedFields.ResumeState, new PlainJob())]),
+            (CommandType.Complete, [ItemBodies.Complete(Id), ItemBodies.Complete(Id, "1", idempotency: Key)]),
+            (CommandType.Complete, [ItemBodies.Complete(Id, error: "error")]),
+        ];
+    }
 
     private static (CommandType Type, byte[][] Bodies)[] OfOtherResources() =>
         [

@@ -127,7 +127,7 @@ internal sealed class MixedTraffic(RecordedCluster cluster, int seed)
             return;
         JobId job = RecentJob();
         CommandType type = _choices.Of(CommandType.Cancel, CommandType.Retry, CommandType.Change);
-        ChangedFields fields = _choices.Of(ChangedFields.Priority, ChangedFields.All);
+        ChangedFields fields = _choices.Of(ChangedFields.Priority, ChangedFields.All & ~ChangedFields.ResumeState);
         byte[] body = type == CommandType.Change ? Bodies.Change(job, fields, Job()) : Bodies.CancelOrRetry(job);
         cluster.Run(job.Shard.Value, type, body);
     }

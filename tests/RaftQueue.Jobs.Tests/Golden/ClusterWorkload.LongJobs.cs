@@ -1,0 +1,65 @@
+using RaftQueue.Checkers.Model;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.Primitives;
+using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
+
+namespace RaftQueue.Jobs.Tests.Golden;
+
+/// <summary>
+/// Directed steps for the parts of long jobs that span shards, which do nothing before cluster version 2. The model-based test
+/// covers the rest.
+/// </summary>
+internal sealed partial class ClusterWorkload
+{
+    /// <summary>Leaves a job with a resume state and two waits, so that the checkpoints contain one.</summary>
+    private void UseLongJobs()
+    {
+        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.LongJobs)
+            return;
+        CopyLongJobs();
+        (string queue, string other) = (QueueOf(0, "importing"), QueueOf(1, "importing"));
+        List<JobId> events = cluster.Enqueue(other, Jobs(2, _ => new() { IsExternal = true }));
+        cluster.Enqueue(queue, new PlainJob { Group = "g" });
+        Dependency[] references = [new() { EarlierJob = 0 }, new() { EarlierJob = 1 }];
+        Release(
+            new ModelItem(cluster.Lease(queue, 1)[0])
+            {
+                Resume = new("{\"step\":1}", Sequence: 1),
+                FollowUps = [new(queue, new()), new(other, new()), new(other, new() { DependsOn = references })],
+                DependsOn = [references[0], RecordedCluster.DependencyOn(events[0])],
+            }
+        );
+        cluster.Run(queue, CommandType.Ack, Bodies.Ack(cluster.Lease(queue, 1), "\"chunk\""));
+        cluster.Run(other, CommandType.Complete, ItemBodies.Complete(events[0], "\"approved\""));
+        cluster.Settle();
+        cluster.Run(other, CommandType.Ack, Bodies.Ack(cluster.Lease(other, 1)));
+        Release(
+            new ModelItem(cluster.Lease(queue, 1)[0])
+            {
+                DependsOn = [RecordedCluster.DependencyOn(events[1])],
+                RunsAfterFailure = true,
+            }
+        );
+
+        void Release(ModelItem item)
+        {
+            cluster.Run(queue, CommandType.Release, ItemBodies.Of(CommandType.Release, [item]));
+            cluster.Settle();
+        }
+    }
+
+    /// <summary>Dead-letters a resume state and an external job into the other shard, and moves them back.</summary>
+    private void CopyLongJobs()
+    {
+        (string queue, string letters) = (QueueOf(0, "resuming"), QueueOf(1, "resumed"));
+        cluster.PutQueue(queue, ("deadLetterQueue", letters));
+        List<JobId> jobs = cluster.Enqueue(queue, new PlainJob { IsExternal = true }, new PlainJob());
+        var nack = new ModelItem(cluster.Lease(queue, 1)[0]) { Dead = true, Resume = new($"\"{new string('s', 9_000)}\"") };
+        cluster.Run(queue, CommandType.Nack, ItemBodies.Of(CommandType.Nack, [nack]));
+        cluster.Run(queue, CommandType.Complete, ItemBodies.Complete(jobs[0], error: "declined"));
+        cluster.Settle();
+        Bulk(BulkAction.MoveBack, new() { Queue = letters });
+        cluster.Settle();
+    }
+}

@@ -394,18 +394,18 @@ internal sealed partial class Enqueues(
             states.Wait(queue, slot, ref job, retry: false);
         _entry.Output.Created?.Add(id);
         if (end is { } state)
-            FinishNew(queue, id, ref job, spec, state);
+            FinishNew(queue, id, ref job, spec, state, district);
         return slot;
     }
 
     /// <summary>Finishes a job that is imported as dead, or whose dependency has already failed.</summary>
-    private void FinishNew(QueueState queue, in JobId id, ref JobRecord job, scoped in JobSpec spec, JobState state)
+    private void FinishNew(QueueState queue, in JobId id, ref JobRecord job, scoped in JobSpec spec, JobState state, int district)
     {
         if (!spec.Error.IsEmpty)
         {
             _jobs.Run.Load(job.Run);
             _jobs.Run.RecordWithoutLease(AttemptOutcome.Failed, spec.Error, _entry.Now);
-            _jobs.SaveRun(ref job, _state.DistrictOf(job.RunAt));
+            _jobs.SaveRun(ref job, district);
         }
 
         // If a later job in this command depends on this one, keep it out of the dead-letter queue, so that the dependency can

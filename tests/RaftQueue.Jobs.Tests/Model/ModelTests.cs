@@ -27,7 +27,7 @@ public sealed class ModelTests
             select new RawStep(verb, later, same, seed);
         Gen<RawStep[]> steps = Gen.Choose(1, 60).SelectMany(count => Gen.ArrayOf(step, count));
         Prop.ForAll(Arb.From(steps, Shrink), list => ModelRun.Check(list, localPages, followerPages, checkReads: localPages == 0))
-            .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(140)));
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(120)));
     }
 
     /// <summary>

@@ -48,10 +48,11 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
         using var text = new StringWriter();
         parsed.InvocationConfiguration.Output = text;
         parsed.InvocationConfiguration.Error = text;
+        HideArgumentsOfParents(parsed.CommandResult.Command);
         original.Invoke(parsed);
         string name = CommandName.Of(parsed.CommandResult.Command);
         bool isWork = name == "raftqueue work";
-        string page = WithoutArgumentsOfParents(text.ToString(), name);
+        string page = text.ToString();
         output.Write(
             (isWork ? page.Replace("[options]", "[options] -- COMMAND [ARG…]", StringComparison.Ordinal) : page).TrimEnd()
         );
@@ -65,16 +66,12 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
     }
 
     /// <summary>
-    /// Removes the parent commands' arguments from the usage line. Otherwise the usage of <c>raftqueue job cancel ID</c> would
-    /// start with <c>raftqueue job &lt;ID&gt; cancel</c>.
+    /// Otherwise the page of <c>raftqueue job cancel ID</c> would list two ids, and its usage would start with
+    /// <c>raftqueue job &lt;ID&gt; cancel</c>.
     /// </summary>
-    private static string WithoutArgumentsOfParents(string page, string name)
+    private static void HideArgumentsOfParents(Command command)
     {
-        string last = name[(name.LastIndexOf(' ') + 1)..];
-
-        // The description precedes the usage line, and may mention another command.
-        int start = page.IndexOf("\n  raftqueue ", StringComparison.Ordinal) + "\n  ".Length;
-        int end = page.IndexOf(last + " ", start, StringComparison.Ordinal) + last.Length;
-        return page[..start] + name + page[end..];
+        foreach (Argument argument in command.Parents.OfType<Command>().SelectMany(parent => parent.Arguments))
+            argument.Hidden = true;
     }
 }

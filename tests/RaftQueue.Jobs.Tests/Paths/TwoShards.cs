@@ -44,6 +44,9 @@ internal sealed class TwoShards : IDisposable
     public List<LeaseToken> Lease(string queue, long leaseMs = 60_000, long pullAheadMs = 0) =>
         ShardOf(queue).Lease(queue, maxJobs: 10, leaseMs, pullAheadMs);
 
+    /// <summary>Leases one job and prefetches up to ten more.</summary>
+    public List<LeaseToken> Prefetch(string queue) => ShardOf(queue).Lease(queue, maxJobs: 1, leaseMs: 60_000, prefetch: 10);
+
     public JobDetails Read(JobId id) => _shards[id.Shard.Value].Replica.Snapshot(id)!;
 
     public bool Exists(string queue) => ShardOf(queue).Replica.Queue(queue) is not null;
@@ -96,6 +99,14 @@ internal sealed class TwoShards : IDisposable
             shard.Replica.Reopen();
             shard.BeginRestored();
         }
+    }
+
+    /// <summary>Restores both shards as if they came from the directory of a stopped node.</summary>
+    public void Recover()
+    {
+        ShardReconciliation.Run([.. _shards.Select(shard => shard.Store)], Now);
+        Restore();
+        Settle();
     }
 
     public void Dispose() => Array.ForEach(_shards, shard => shard.Dispose());

@@ -83,10 +83,14 @@ public sealed class Shard(Replica replica) : IDisposable
     }
 
     /// <summary>Applies the first entry of a cluster that was restored from this state.</summary>
-    public void BeginRestored() =>
+    public void BeginRestored()
+    {
+        // A recovery from one directory applies entries of its own.
+        _index = Store.AppliedIndex.Value;
         Replica.Apply(
             Entries.Build(++_index, Now, [new Command((CommandType)CommandFrame.RestoredMembershipType, Incarnation.None, 0, [])])
         );
+    }
 
     public string Text(JobId id) => Replica.Job(id) ?? "none";
 

@@ -97,9 +97,9 @@ public sealed class DependencyService(Node node)
         });
 
     /// <summary>
-    /// Checks what the shard of a waiting job cannot: that the jobs it names in other shards exist and are external. Neither an id
-    /// nor whether its job is external ever changes, so the check remains valid. The jobs' outcomes are then retained for
-    /// <see cref="JobLimits.DependencyHoldMs"/>, which covers the arrival of the subscriptions. Returns false if a step fails.
+    /// Checks what the shard of a waiting job cannot: that the jobs it names in other shards exist and are external. Neither an
+    /// id nor whether its job is external ever changes, so the check remains valid. The jobs' outcomes are then retained for <see
+    /// cref="JobLimits.DependencyHoldMs"/>, which covers the arrival of the subscriptions. Returns false if a step fails.
     /// </summary>
     internal async Task<bool> TryPrepareWaitsAsync(Caller caller, FollowUpTargets targets)
     {

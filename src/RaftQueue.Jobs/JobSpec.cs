@@ -62,8 +62,8 @@ public ref struct JobSpec
     public ReadOnlySpan<byte> UnorderedGroup;
 
     /// <summary>
-    /// Whether the job waits for a <see cref="CompleteCommand"/> instead of a worker. It cannot have dependencies. Cluster version
-    /// 1 ignores it.
+    /// Whether the job waits for a <see cref="CompleteCommand"/> instead of a worker. It cannot have dependencies. Cluster
+    /// version 1 ignores it.
     /// </summary>
     public bool IsExternal;
 

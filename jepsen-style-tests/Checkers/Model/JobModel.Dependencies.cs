@@ -151,8 +151,11 @@ public sealed partial class JobModel
         return null;
     }
 
-    /// <summary>Returns whether a job can become a dependency: it exists, and has not moved to another queue.</summary>
-    private bool IsAvailable(ulong sequence) => Touch(sequence) is { MovedTo: null, HasMoved: false, IsInTransit: false };
+    /// <summary>
+    /// Returns whether a job can become a dependency: it exists, and has not moved unless it is a failed event.
+    /// </summary>
+    private bool IsAvailable(ulong sequence) =>
+        Touch(sequence) is { MovedTo: null, HasMoved: false, IsInTransit: false } or { IsFailedEvent: true };
 
     private bool IsOwn(Dependency one) => one.Shard < 0 || one.Shard == Shard.Value;
 
@@ -262,7 +265,7 @@ public sealed partial class JobModel
             : !job.State.IsFinished() ? DependencyStatus.Pending
             : job.State == JobState.Succeeded ? DependencyStatus.Succeeded
             : DependencyStatus.Failed;
-        dependency.WasCancelled = job?.State == JobState.Cancelled;
+        dependency.WasCancelled = job is { State: JobState.Cancelled, IsFailedEvent: false };
         if (dependency.HasSucceeded)
             dependency.Result = job!.Result;
         if (job is not null)

@@ -206,12 +206,12 @@ public sealed partial class JobModel
         else if (failure is { } state)
         {
             job.Version--;
-            job.RunAt = runAt;
+            job.RunAt = Math.Max(runAt, Now);
             Finish(job, state, JobReason.Dependency);
         }
-        else if (item.DependsOn.Count > 0 && (job.AwaitsDependencies || runAt > Now))
+        else if (item.DependsOn.Count > 0)
         {
-            WaitUntil(job, runAt, retry: false);
+            WaitUntil(job, Math.Max(runAt, Now), retry: false);
             job.IsReleasedHead = true;
         }
         else if (runAt > Now)

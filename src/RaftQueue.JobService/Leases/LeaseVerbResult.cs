@@ -8,7 +8,9 @@ namespace RaftQueue.JobService;
 /// <param name="ExpiresAtMs">For an extend, when the lease expires.</param>
 /// <param name="RemainingMs">For an extend, the time until the lease expires.</param>
 /// <param name="FollowUps">The ids of the follow-up jobs. See <see cref="Jobs.Views.LeaseVerbRow.FollowUps"/>.</param>
-/// <param name="Refused">The index of the follow-up job that was rejected, -1 for the dependencies of a release, or null if nothing was.</param>
+/// <param name="Refused">
+/// The index of the follow-up job that was rejected, -1 for the dependencies of a release, or null if nothing was.
+/// </param>
 public readonly record struct LeaseVerbResult(
     LeaseVerbState State,
     ResultCode Refusal = default,

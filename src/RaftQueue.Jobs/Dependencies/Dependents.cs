@@ -289,9 +289,17 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
 
     /// <summary>
     /// Returns whether a job of this shard can become a dependency. A moved job cannot, because its work runs under another id.
+    /// The exception is an external job that had died, whose outcome must reach a job that begins to wait for it late.
     /// </summary>
     private bool IsAvailable(in JobId id) =>
-        current.TryTouch(id.Slot, id.Sequence, out JobRecord job, out _) && _jobs.Rare(job).MovedTo.IsNone;
+        current.TryTouch(id.Slot, id.Sequence, out JobRecord job, out _)
+        && (_jobs.Rare(job).MovedTo.IsNone || IsFailedEvent(job));
+
+    /// <summary>
+    /// Returns whether the job is external and has died. A move changes its state to cancelled, but not its reason.
+    /// </summary>
+    private bool IsFailedEvent(in JobRecord job) =>
+        job.State.IsFinished() && job.Reason != JobReason.None && _jobs.Rare(job).IsExternal;
 
     /// <summary>Returns whether the job succeeded and its record remains only to hold its unique key.</summary>
     private bool IsSucceededGhost(in JobId id) =>
@@ -321,7 +329,8 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
             : job.State == JobState.Cancelled && !_jobs.Rare(job).MovedTo.IsNone ? DependencyStatus.Lost
             : DependencyStatus.Failed;
         _jobs.Run.Load(status == DependencyStatus.Succeeded ? job.Run : default);
-        return Add(id, DependencyIndexing.Current, status, job.State == JobState.Cancelled, _jobs.Run.Result);
+        bool wasCancelled = job.State == JobState.Cancelled && !IsFailedEvent(job);
+        return Add(id, DependencyIndexing.Current, status, wasCancelled, _jobs.Run.Result);
     }
 
     private long Add(

@@ -198,6 +198,9 @@ internal sealed class LeaseVerbs(
         bool isDelayed = item.DelayMs > 0 || job.RunAt > _entry.Now;
         if (item.DelayMs > 0)
             job.RunAt = Math.Max(_postponedUntilMs, _entry.Now + item.DelayMs.Value);
+        // A wait gives up the job's position even if it is already over, which is not known if it involves another shard.
+        if (isWait)
+            job.RunAt = Math.Max(job.RunAt, _entry.Now);
         bool hasBegun = item.Started || isWait;
         if (hasBegun && _jobs.Run.ExpiresAt != 0)
             job.Set(JobFlags.HasBegun);
@@ -221,7 +224,7 @@ internal sealed class LeaseVerbs(
             states.Groups.LeaveGroup(queue, slot, ref job);
         if (isWait && _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None)
             states.Await(queue, slot, ref job);
-        else if (isDelayed)
+        else if (isDelayed || isWait)
             states.Wait(queue, slot, ref job, retry: false);
         else
             states.Return(queue, slot, ref job);

@@ -2,7 +2,9 @@ using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;
 
-/// <summary>Reports the event for which an external job waits: <c>[ envelope, slot, sequence, result|nil, error|nil ]</c>.</summary>
+/// <summary>
+/// Reports the event for which an external job waits: <c>[ envelope, slot, sequence, result|nil, error|nil ]</c>.
+/// </summary>
 public ref struct CompleteCommand
 {
     private const int RequiredFields = 5;

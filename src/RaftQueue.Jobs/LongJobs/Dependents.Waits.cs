@@ -37,7 +37,8 @@ internal sealed partial class Dependents
     }
 
     /// <summary>
-    /// Removes the waits of a job that is rescheduled, so that they do not accumulate over its runs. The caller must save the job.
+    /// Removes the waits of a job that is rescheduled, so that they do not accumulate over its runs. The caller must save the
+    /// job.
     /// </summary>
     public void DropWaits(long slot, ref JobRecord job)
     {

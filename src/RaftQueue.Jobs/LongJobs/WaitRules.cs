@@ -18,7 +18,9 @@ internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs
     /// <param name="job">The job that is released.</param>
     /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
     /// <param name="dependsOn">The jobs to wait for, see <see cref="DependencyList"/>.</param>
-    /// <param name="rejectedIndex">The index of the rejected follow-up, or -1 if <paramref name="dependsOn"/> is rejected.</param>
+    /// <param name="rejectedIndex">
+    /// The index of the rejected follow-up, or -1 if <paramref name="dependsOn"/> is rejected.
+    /// </param>
     public ResultCode Check(
         QueueState queue,
         in JobRecord job,

@@ -74,7 +74,9 @@ public enum ResultCode : byte
     /// <summary>The maximum number of secrets has been reached.</summary>
     TokensFull = 43,
 
-    /// <summary>A follow-up job refers to an earlier one whose id is assigned by a third shard, or is not known in time.</summary>
+    /// <summary>
+    /// A follow-up job refers to an earlier one whose id is assigned by a third shard, or is not known in time.
+    /// </summary>
     ReferencesOtherShard = 50,
 
     /// <summary>A released job is to wait for a follow-up job of another shard.</summary>

@@ -96,6 +96,19 @@ public sealed class FanOutTests
             Assert.Equal("succeeded:1", LongJobNode.Outcomes(node.Lease("$a")!));
         });
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public Task AnErrorThatArrivedBeforeTheWaitSurvivesDeadLettering(int shards) => LongJobNode.RunAsync(shards, node =>
+        {
+            node.Ok("PUT /v1/queues/$b", "{'deadLetterQueue':'$c'}");
+            string approval = node.Enqueue("$b", "'external':true");
+            node.Ok($"POST /v1/jobs/{approval}/complete", "{'error':'denied'}");
+            node.Enqueue("$a");
+            node.Accepted("release", node.Lease("$a"), $"'dependsOn':['{approval}'],'onDependencyFailure':'run'");
+            Assert.Equal("dead:", LongJobNode.Outcomes(node.Lease("$a")!));
+        });
+
     [Fact]
     public Task ARescheduleDropsTheWaitsOfItsRun() => LongJobNode.RunAsync(1, node =>
         {

@@ -48,6 +48,10 @@ internal sealed partial class ObservedNode(int shards, ulong seed) : IDisposable
         if (request.EndsWith("/flow", StringComparison.Ordinal))
             return string.Join('\n', body["jobs"]!.AsArray().Select(job => Describe(job!)).Order(StringComparer.Ordinal));
 
+        // A job that dies responds before its dead letter has arrived in another shard.
+        if (request.EndsWith("/complete", StringComparison.Ordinal))
+            return Pick(body, "reason", "result", "error");
+
         // A write responds before its shard has asked for a permit, so only a later read shows that a limit holds jobs back.
         body.AsObject().Remove("heldBy");
         if (body.AsObject().Remove("limit"))

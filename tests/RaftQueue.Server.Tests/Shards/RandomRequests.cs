@@ -30,7 +30,7 @@ internal sealed class RandomRequests(ObservedNode node, int seed, int step)
     private int _jobs;
 
     public (string Request, JsonNode? Body) Next() =>
-        _choices.Below(108) switch
+        _choices.Below(114) switch
         {
             < 27 => Enqueue(),
             < 42 => Lease(),
@@ -45,6 +45,7 @@ internal sealed class RandomRequests(ObservedNode node, int seed, int step)
             < 99 when AnyJob() is { } job => ($"GET /v1/jobs/{job}/flow", null),
             < 101 when AnyJob() is { } job => ($"PATCH /v1/jobs/{job}", new JsonObject { ["delayMs"] = Duration(1, 4) }),
             < 102 => ($"POST /v1/queues/{AnyQueue()}/{_choices.Of("pause", "resume")}", new JsonObject()),
+            < 108 when AnyExternal() is { } job => Complete(job),
             _ => ConfigureSchedule(_choices.Of(Schedules)),
         };
 
@@ -125,6 +126,8 @@ internal sealed class RandomRequests(ObservedNode node, int seed, int step)
             return job;
         }
 
+        if (_choices.OneIn(5))
+            job["external"] = true;
         if (_choices.OneIn(4))
             job["group"] = $"from-{queue}";
         if (_choices.OneIn(4))
@@ -172,7 +175,7 @@ internal sealed class RandomRequests(ObservedNode node, int seed, int step)
         string[] everLeased = [.. node.Leased];
         if ((_choices.OneIn(10) && everLeased.Length > 0 ? _choices.Of(everLeased) : AnyJob("leased")) is not { } job)
             return Lease();
-        string verb = _choices.Of("ack", "ack", "ack", "nack", "nack", "nack", "release", "reschedule");
+        string verb = _choices.Of("ack", "ack", "ack", "nack", "nack", "nack", "release", "release", "release", "reschedule");
         var item = new JsonObject { ["token"] = $"{job}.token" };
         if (verb == "ack")
             item["result"] = $"result {step}".PadRight(_choices.Of(0, LargeResultBytes), 'x');
@@ -180,10 +183,43 @@ internal sealed class RandomRequests(ObservedNode node, int seed, int step)
             item["dead"] = _choices.OneIn(2);
         if (verb == "reschedule")
             item["delayMs"] = Duration(1);
-        if (verb != "release" && _choices.OneIn(3))
+        if (verb is "nack" or "release" && _choices.OneIn(2))
+            item["resumeState"] = step;
+        if (verb == "release" && node.Jobs.TryGetValue(job, out JsonNode? released) && !Competes(released))
+            AddWait(item, (string)released["queue"]!);
+        else if (_choices.OneIn(3))
             item["then"] = new JsonArray([.. Enumerable.Range(0, _choices.Of(1, 2, 3)).Select(i => FollowUp(job, i == 0))]);
         return ($"POST /v1/leases/{verb}", new JsonObject { [$"{verb}s"] = new JsonArray(item) });
     }
+
+    private static bool Competes(JsonNode job) => (job["group"] ?? job["limits"] ?? job["uniqueKey"]) is not null;
+
+    /// <summary>
+    /// Waits for a child, which is joined by a job in any queue, or for any job, which is valid only if it is external.
+    /// </summary>
+    private void AddWait(JsonObject release, string queue)
+    {
+        release["onDependencyFailure"] = _choices.Of("die", "run");
+        if (_choices.OneIn(2) && (_choices.OneIn(5) ? AnyJob() : AnyExternal()) is { } awaited)
+        {
+            release["dependsOn"] = new JsonArray(awaited);
+            return;
+        }
+
+        JsonObject child = NewJob(queue, [], isFollowUp: true, mayHaveKey: false);
+        (child["queue"], child["ref"]) = (queue, "child");
+        JsonObject join = NewJob(queue, ["#child"], isFollowUp: true, mayHaveKey: false);
+        join["queue"] = AnyQueue();
+        (release["then"], release["dependsOn"]) = (new JsonArray(child, join), new JsonArray("#child"));
+    }
+
+    private (string, JsonNode?) Complete(string job) =>
+        ($"POST /v1/jobs/{job}/complete", new JsonObject { [_choices.Of("result", "error")] = "event" });
+
+    private string? AnyExternal() =>
+        node.Jobs.Where(job => job.Value["external"] is not null).ToArray() is { Length: > 0 } jobs
+            ? _choices.Of(jobs).Key
+            : null;
 
     /// <summary>The dependencies of a follow-up exist, because only those in the same shard are checked in advance.</summary>
     private JsonObject FollowUp(string parent, bool mayHaveKey)

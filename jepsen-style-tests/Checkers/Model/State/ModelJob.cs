@@ -138,6 +138,9 @@ public sealed class ModelJob
 
     public bool AwaitsEvent => IsExternal && State == JobState.Blocked;
 
+    /// <summary>Whether the job is external and died, even if it has been moved since.</summary>
+    public bool IsFailedEvent => IsExternal && State.IsFinished() && Reason != JobReason.None;
+
     public string? ResumeState { get; set; }
 
     /// <summary>The highest sequence number with which the last lease has stored a resume state.</summary>

@@ -28,9 +28,9 @@ public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
     public ReadOnlySpan<byte> FollowUps;
 
     /// <summary>
-    /// The <see cref="DependencyList"/> of the jobs for which the job waits, or empty if there are none. An earlier job is an index
-    /// into <see cref="FollowUps"/>. The sender must have verified that the jobs of other shards in this list, and in those of the
-    /// follow-ups, are external.
+    /// The <see cref="DependencyList"/> of the jobs for which the job waits, or empty if there are none. An earlier job is an
+    /// index into <see cref="FollowUps"/>. The sender must have verified that the jobs of other shards in this list, and in those
+    /// of the follow-ups, are external.
     /// </summary>
     public ReadOnlySpan<byte> DependsOn;
 

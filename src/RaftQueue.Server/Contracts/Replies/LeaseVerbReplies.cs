@@ -76,8 +76,8 @@ internal static class LeaseVerbReplies
                 $"{at}/dependsOn: The job does not exist, is no longer retained, or has moved to another queue."
             ),
             ResultCode.ReferencesOtherShard => Problem.Invalid(
-                $"{at}/dependsOn: The reference names a job whose queue is in a different shard from both this job and the leased "
-                    + "job. Put the referenced job into the queue of either of them."
+                $"{at}/dependsOn: The reference names a job whose queue is in a different shard from both this job and the "
+                    + "leased job. Put the referenced job into the queue of either of them."
             ),
             ResultCode.WaitsForOtherShard => Problem.Invalid(
                 $"{at}/queue: A job cannot wait for a new job in another shard. Put the new job into the leased job's queue, or "
@@ -92,7 +92,8 @@ internal static class LeaseVerbReplies
                 $"{at}/group: The job could not start while the released job holds their group. Give it another group."
             ),
             ResultCode.WaitsForDuplicate => Problem.Invalid(
-                $"{at}/unique: In a release with dependsOn, a job may be a duplicate only of an external job. Give it another key."
+                $"{at}/unique: In a release with dependsOn, a job may be a duplicate only of an external job. "
+                    + "Give it another key."
             ),
             ResultCode.TooManyDependencies => Problem.Invalid(
                 $"/dependsOn: A job may have at most {JobLimits.MaxDependencies:N0} dependencies, including those of its earlier "

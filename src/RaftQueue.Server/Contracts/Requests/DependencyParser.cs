@@ -89,7 +89,9 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
         return Finish();
     }
 
-    /// <summary>Reads an <c>onDependencyFailure</c> member, and returns whether it is <c>run</c>, or null if it is null.</summary>
+    /// <summary>
+    /// Reads an <c>onDependencyFailure</c> member, and returns whether it is <c>run</c>, or null if it is null.
+    /// </summary>
     public bool? ReadPolicy(scoped ref ValueReader reader, string name) =>
         FieldReading.Choice(ref reader, _errors, name, Failures) is { } choice ? choice == 1 : null;
 

@@ -126,6 +126,13 @@ public sealed partial class ModelRun
 
     private Dependency AnyEvent(Choices choices) =>
         choices.OneIn(8) ? AnyDependency(choices, earlierJobs: null)
+        : choices.OneIn(20)
+            ? new Dependency
+            {
+                Sequence = ulong.MaxValue,
+                Slot = 1,
+                Shard = -1,
+            }
         : !choices.OneIn(8) && JobWhere(choices, job => job.IsExternal) is { } external
             ? Bodies.DependencyOn(_ids[external.Sequence])
         : Bodies.DependencyOn(new JobId(1, OtherShard, 1));

@@ -53,7 +53,7 @@ class BatchTests(Case):
         ids = await self.enqueue_all(range(6), retry=NEVER_AGAIN)
         self.start_batches(handle, 10, max_wait=0.01)
         jobs = [await self.job_where(job_id, lambda job: job["state"] not in ("ready", "leased")) for job_id in ids]
-        self.assertEqual(["succeeded", "scheduled", "dead", *["scheduled"] * 3], [job["state"] for job in jobs])
+        self.assertEqual(["succeeded", "scheduled", "dead", "scheduled", "scheduled", "dead"], [job["state"] for job in jobs])
         self.assertEqual(("result", 0, 1), (jobs[0]["result"], jobs[0]["progress"], jobs[1]["runs"]))
         self.assertEqual(["Broken.", "Later.", "KeyError: 'to'"], [job["error"] for job in jobs[2:5]])
         self.assertIn("not valid JSON", jobs[5]["error"])

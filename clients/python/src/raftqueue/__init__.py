@@ -16,6 +16,8 @@ from ._errors import (
     ResultTimeoutError,
     UniqueConflictError,
 )
+from ._middleware.middleware import Middleware
+from ._middleware.outgoing_job import OutgoingJob
 from ._models import Dependency, EnqueuedJob, Job, JobLog, LogLine, Schedule
 from ._options import Backoff, Duration, JobOptions, NewJob, Unique
 from ._resuming.cursor import Cursor
@@ -39,9 +41,11 @@ __all__ = [
     "JobOptions",
     "JobSuspended",
     "LogLine",
+    "Middleware",
     "NewJob",
     "NotFoundError",
     "OutcomeUnknownError",
+    "OutgoingJob",
     "PermanentError",
     "QueueFullError",
     "QuotaExceededError",

@@ -11,6 +11,15 @@ from ._running_job import RunningJob
 BatchFunction = Callable[[Sequence[RunningJob]], Any]
 
 
+def batch_entries(ending: Ending, count: int) -> list[Any]:
+    """Returns a new list with the exception or the return value of each job of a call."""
+    value, error = ending
+    if error is None and value is not None and not (isinstance(value, list) and len(value) == count):
+        actual = f"{len(value)} entries" if isinstance(value, list) else f"a value of type {type(value).__name__}"
+        error = ValueError(f"The batch handler must return None or a list of {count} entries, but returned {actual}.")
+    return [error] * count if error is not None or value is None else list(value)
+
+
 class _Batch:
     """The jobs of one call. Each is keyed by its lease token."""
 
@@ -21,13 +30,7 @@ class _Batch:
         self.call: Invocation | None = None
 
     def end(self, ending: Ending) -> None:
-        value, error = ending
-        count = len(self.jobs)
-        if error is None and value is not None and not (isinstance(value, list) and len(value) == count):
-            actual = f"{len(value)} entries" if isinstance(value, list) else f"a value of type {type(value).__name__}"
-            error = ValueError(f"The batch handler must return None or a list of {count} entries, but returned {actual}.")
-        entries = [error] * count if error is not None or value is None else value
-        for token, entry in zip(self.jobs, entries, strict=True):
+        for token, entry in zip(self.jobs, batch_entries(ending, len(self.jobs)), strict=True):
             self.entries[token] = entry, entry.__traceback__ if isinstance(entry, BaseException) else None
         self.ended.set()
 

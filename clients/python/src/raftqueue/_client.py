@@ -1,6 +1,7 @@
 """The asyncio client. The synchronous client runs the same code on a background thread."""
 
 import asyncio
+import json
 import math
 import os
 import time
@@ -10,6 +11,8 @@ from urllib.parse import quote, urlencode
 
 from ._batcher import Batcher
 from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, RaftQueueError, ResultTimeoutError
+from ._middleware.enqueuing import sending
+from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse_enqueued, parse_log, parse_schedule
 from ._options import Duration, JobOptions, NewJob, encode, encode_list, job_json, milliseconds, seconds, without_none
 from ._transport import DEFAULT_TIMEOUT_SECONDS, Cluster, Transport, new_key, path_of
@@ -25,10 +28,14 @@ class Session:
         self.transport = transport
         self.enqueues = Batcher(self._send_batch)
 
-    async def enqueue(self, path: str, body: bytes, key: str | None, wait_seconds: float | None) -> Json:
+    async def enqueue(
+        self, path: str, body: bytes, key: str | None, wait_seconds: float | None, trace_parent: str | None = None
+    ) -> Json:
         query = "" if wait_seconds is None else f"?waitMs={milliseconds(wait_seconds)}"
         key = new_key() if key is None else key
-        return await self.transport.request("POST", f"{path}/jobs{query}", body, key=key, wait_seconds=wait_seconds or 0)
+        return await self.transport.request(
+            "POST", f"{path}/jobs{query}", body, key=key, wait_seconds=wait_seconds or 0, trace_parent=trace_parent
+        )
 
     async def enqueue_batched(self, path: str, job: bytes) -> Json:
         return await self.enqueues.submit(path, job)
@@ -54,6 +61,7 @@ class AsyncClient:
             `RAFTQUEUE_CA`.
         request_timeout: How long to wait for one node's response.
         retry_for: How long to retry after a request's first failure. Every node is tried at least once.
+        middleware: Runs around each call of `enqueue` and `enqueue_many`.
     """
 
     def __init__(
@@ -64,7 +72,9 @@ class AsyncClient:
         ca_file: str | os.PathLike[str] | None = None,
         request_timeout: Duration = DEFAULT_TIMEOUT_SECONDS,
         retry_for: Duration = 5,
+        middleware: Sequence[Middleware] = (),
     ) -> None:
+        self._middleware = checked(middleware)
         self._cluster = Cluster(servers, token, ca_file)
         self._timeout_seconds = seconds(request_timeout)
         self._retry_seconds = seconds(retry_for)
@@ -103,25 +113,25 @@ class AsyncClient:
             wait_if_full: How long to wait for room in a queue with `onFull: wait`. The default is 10 seconds.
             options: See `JobOptions`.
         """
-        session, path, job = self._session(), path_of("queues", queue), job_json(payload, options)
-        # In a shared request, a reference could link the jobs of unrelated callers.
-        uses_refs = "ref" in job or any(name.startswith("#") for name in job.get("dependsOn", ()))
-        if idempotency_key is None and wait_if_full is None and not uses_refs:
-            return parse_enqueued(await session.enqueue_batched(path, encode(job)))
-        wait_seconds = None if wait_if_full is None else seconds(wait_if_full)
-        return parse_enqueued(await session.enqueue(path, encode(job), idempotency_key, wait_seconds))
+        job = job_json(payload, options)
+        if not self._middleware:
+            return await self._send_job(queue, job, idempotency_key, wait_if_full)
+        with sending(self._middleware, queue, [job], idempotency_key) as call:
+            call.results = [await self._send_job(queue, job, idempotency_key, wait_if_full, call.trace_parent)]
+        return call.results[0]
 
     async def enqueue_many(
         self, queue: str, jobs: Iterable[NewJob], *, idempotency_key: str | None = None, wait_if_full: Duration | None = None
     ) -> list[EnqueuedJob]:
         """Enqueues all of the jobs or none, and returns their results in order. The limits are 1,000 jobs and 8 MiB."""
         encoded = [job._encoded for job in jobs]
-        if not encoded:
-            return []
-        wait_seconds = None if wait_if_full is None else seconds(wait_if_full)
-        body = encode_list("jobs", encoded)
-        reply = await self._session().enqueue(path_of("queues", queue), body, idempotency_key, wait_seconds)
-        return [parse_enqueued(job) for job in reply["jobs"]]
+        if not encoded or not self._middleware:
+            return await self._send_jobs(queue, encoded, idempotency_key, wait_if_full)
+        decoded = [json.loads(job) for job in encoded]
+        with sending(self._middleware, queue, decoded, idempotency_key) as call:
+            encoded = [encode(job) for job in decoded]
+            call.results = await self._send_jobs(queue, encoded, idempotency_key, wait_if_full, call.trace_parent)
+        return call.results
 
     async def get_job(self, job_id: str) -> Job:
         """Returns a job. Raises `NotFoundError` if it does not exist or is no longer retained."""
@@ -236,6 +246,27 @@ class AsyncClient:
         except RaftQueueError as error:
             if error.code != "schedule_not_found":
                 raise
+
+    async def _send_job(
+        self, queue: str, job: Json, key: str | None, wait_if_full: Duration | None, trace_parent: str | None = None
+    ) -> EnqueuedJob:
+        session, path = self._session(), path_of("queues", queue)
+        # In a shared request, a reference could link the jobs of unrelated callers.
+        uses_refs = "ref" in job or any(name.startswith("#") for name in job.get("dependsOn", ()))
+        if key is None and wait_if_full is None and not uses_refs:
+            return parse_enqueued(await session.enqueue_batched(path, encode(job)))
+        wait_seconds = None if wait_if_full is None else seconds(wait_if_full)
+        return parse_enqueued(await session.enqueue(path, encode(job), key, wait_seconds, trace_parent))
+
+    async def _send_jobs(
+        self, queue: str, jobs: list[bytes], key: str | None, wait_if_full: Duration | None, trace_parent: str | None = None
+    ) -> list[EnqueuedJob]:
+        if not jobs:
+            return []
+        wait_seconds = None if wait_if_full is None else seconds(wait_if_full)
+        body = encode_list("jobs", jobs)
+        reply = await self._session().enqueue(path_of("queues", queue), body, key, wait_seconds, trace_parent)
+        return [parse_enqueued(job) for job in reply["jobs"]]
 
     async def _request(self, method: str, path: str, body: bytes | None = None) -> Json:
         key = new_key() if method in ("POST", "PATCH") else None

@@ -15,10 +15,9 @@ from ._invocation import Ending, Invocation, Invoker
 from ._leases import Lease, LeaseApi
 from ._logs import logger, valid_text
 from ._models import Json, parse_dependency
-from ._options import encode
 from ._outbox import is_postponed
 from ._resuming.resumption import Resumption
-from ._running_job import Reschedule, RetryError, RunningJob
+from ._running_job import Reschedule, RetryError, RunningJob, result_error
 
 Handler = Callable[[RunningJob], Any]
 
@@ -220,11 +219,8 @@ class JobRun:
             verb, fields = "reschedule", dict(value._fields)
         else:
             verb, fields = "ack", {} if value is None else {"result": value}
-        try:
-            if fields:
-                encode(fields)
-        except (TypeError, ValueError, RecursionError) as error:
-            return ValueError(f"The handler's result is not valid JSON: {error}")
+        if error := result_error(value):
+            return error
         if self.job._follow_ups:
             fields["then"] = self.job._follow_ups
         return await self._finish(verb, fields, "The handler's result or follow-up jobs were rejected")
@@ -305,7 +301,8 @@ def _describe(error: BaseException) -> str:
         return valid_text(str(error), _MAX_ERROR_BYTES)
     summary = "".join(traceback.format_exception_only(type(error), error)).strip()
     frames = error.__traceback__
-    while frames and frames.tb_frame.f_globals.get("__package__") == __package__:  # The first frames are the worker's.
+    # The first frames are the worker's.
+    while frames and str(frames.tb_frame.f_globals.get("__package__")).partition(".")[0] == __package__:
         frames = frames.tb_next
     details = "".join(traceback.format_exception(type(error), error, frames, limit=-10)).strip()
     return valid_text(summary if details == summary else f"{summary}\n{details}", _MAX_ERROR_BYTES)

@@ -1,13 +1,17 @@
 """What a handler receives, and what it can return or raise."""
 
 import asyncio
+import contextvars
 import json
 import threading
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Literal, ParamSpec, TypeVar, Unpack, overload
 
+from ._errors import PermanentError
 from ._logs import LogBuffer
+from ._middleware.enqueuing import defer, enqueuing
+from ._middleware.middleware import Middleware
 from ._models import Dependency, Job, Json, job_fields
 from ._options import Duration, JobOptions, NewJob, encode, job_json, milliseconds, payload_json, timestamp
 from ._resuming.cursor import Cursor
@@ -66,6 +70,8 @@ class RunningJob(Job):
 
     _run: Run | None = None
     _resumption: Resumption | None = None
+    _middleware: Sequence[Middleware] = ()
+    _batch_context: contextvars.Context | None = None
 
     def __init__(self, data: Json) -> None:
         super().__init__(**job_fields(data))
@@ -101,7 +107,7 @@ class RunningJob(Job):
         """
         if self._resumption:
             self._resumption.check_follow_up()
-        self._follow_ups.append(_snapshot({"queue": queue, **job_json(payload, options)}))
+        self._follow_ups.append(_snapshot(self._deferred({"queue": queue, **job_json(payload, options)})))
 
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
         """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.
@@ -149,6 +155,7 @@ class RunningJob(Job):
         def release_fields() -> Json:
             defaults = {"queue": self.queue if queue is None else queue}
             then = [{**defaults, "ref": f"wait-{index}", **json.loads(job._encoded)} for index, job in enumerate(jobs)]
+            then = [self._deferred(job) for job in then]
             return {"then": then, "dependsOn": [f"#{job['ref']}" for job in then], "onDependencyFailure": on_failure}
 
         return self._resume().wait(name, release_fields)
@@ -163,15 +170,27 @@ class RunningJob(Job):
             options: `expire_after` is the event's timeout, and `unique` lets the sender find the job with `find_job`.
                 `keep` defaults to 14 days.
         """
-        job = _external_job(payload, options)
-        return self.step(name, self._resume().enqueue, self.queue if queue is None else queue, job)
+        job, target = _external_job(payload, options), self.queue if queue is None else queue
+
+        def create() -> str:
+            with enqueuing(self._middleware, target, [job]) as [outgoing]:
+                outgoing.id = self._resume().enqueue(target, encode(job))
+                return outgoing.id
+
+        return self.step(name, create)
 
     async def create_external_async(
         self, name: str, payload: Any = None, *, queue: str | None = None, **options: Unpack[JobOptions]
     ) -> str:
         """Like `create_external`, for an `async def` handler."""
-        job = _external_job(payload, options)
-        return await self.step_async(name, self._resume().enqueue_async, self.queue if queue is None else queue, job)
+        job, target = _external_job(payload, options), self.queue if queue is None else queue
+
+        async def create() -> str:
+            with enqueuing(self._middleware, target, [job]) as [outgoing]:
+                outgoing.id = await self._resume().enqueue_async(target, encode(job))
+                return outgoing.id
+
+        return await self.step_async(name, create)
 
     def wait_for_event(self, name: str, external_id: str) -> Dependency:
         """Returns the outcome of an external job, which has not `succeeded` if it failed, timed out or was cancelled.
@@ -179,6 +198,13 @@ class RunningJob(Job):
         The first call raises `JobSuspended`, as `wait_for_jobs` does.
         """
         return self._resume().wait(name, lambda: {"dependsOn": [external_id], "onDependencyFailure": "run"})[0]
+
+    def _deferred(self, job: Json) -> Json:
+        if self._batch_context is not None:
+            self._batch_context.copy().run(defer, self._middleware, job["queue"], job)
+        elif self._middleware:
+            defer(self._middleware, job["queue"], job)
+        return job
 
     def _resume(self) -> Resumption:
         with _resumption_lock:
@@ -190,12 +216,23 @@ class RunningJob(Job):
             return self._resumption
 
 
-def _external_job(payload: object, options: JobOptions) -> bytes:
+def result_error(value: object) -> PermanentError | None:
+    """Returns an error if a handler's return value cannot be sent. A retry would repeat finished work and fail again."""
+    try:
+        if value is not None:
+            encode(value._fields if isinstance(value, Reschedule) else value)
+    except (TypeError, ValueError, RecursionError) as error:
+        return PermanentError(f"The handler's result is not valid JSON: {error}")
+    return None
+
+
+def _external_job(payload: object, options: JobOptions) -> Json:
     if "external" in options:
         raise TypeError("The job is always external, so do not pass that option.")
     if options.get("timeout") is not None:
         raise TypeError("An external job has no attempts for timeout to limit. Its timeout is expire_after.")
-    return encode({"keepMs": milliseconds(_KEEP_EXTERNAL), **job_json(payload, options), "external": True})
+    job: Json = _snapshot({"keepMs": milliseconds(_KEEP_EXTERNAL), **job_json(payload, options), "external": True})
+    return job
 
 
 def _snapshot(value: object) -> Any:

@@ -2,6 +2,7 @@
 
 import asyncio
 import functools
+import json
 import os
 import threading
 from collections.abc import Callable, Coroutine, Iterable, Sequence
@@ -9,8 +10,10 @@ from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack
 
 from ._blocking import BlockingTransport, run_blocking
 from ._client import AsyncClient, Session
+from ._middleware.enqueuing import sending
+from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Json
-from ._options import Duration, JobOptions, NewJob
+from ._options import Duration, JobOptions, NewJob, encode, job_json
 from ._threads import background_loop
 from ._transport import DEFAULT_TIMEOUT_SECONDS
 
@@ -76,7 +79,9 @@ class Client:
         ca_file: str | os.PathLike[str] | None = None,
         request_timeout: Duration = DEFAULT_TIMEOUT_SECONDS,
         retry_for: Duration = 5,
+        middleware: Sequence[Middleware] = (),
     ) -> None:
+        self._middleware = checked(middleware)
         self._client = AsyncClient(servers, token=token, ca_file=ca_file, request_timeout=request_timeout, retry_for=retry_for)
         self._direct = _DirectClient(self._client)
         self._background_enqueues: list[None] = []  # Counts the calls in flight without needing a lock.
@@ -106,24 +111,25 @@ class Client:
         **options: Unpack[JobOptions],
     ) -> EnqueuedJob:
         """Enqueues a job, and returns when a majority of the nodes has stored it. See `AsyncClient.enqueue`."""
-        _read_collections(options)
-        enqueue = functools.partial(
-            AsyncClient.enqueue,
-            queue=queue,
-            payload=payload,
-            idempotency_key=idempotency_key,
-            wait_if_full=wait_if_full,
-            **options,
-        )
+        job = job_json(payload, options)
+        if not self._middleware:
+            return self._send_job(queue, job, idempotency_key, wait_if_full)
+        with sending(self._middleware, queue, [job], idempotency_key) as call:
+            call.results = [self._send_job(queue, job, idempotency_key, wait_if_full, call.trace_parent)]
+        return call.results[0]
+
+    def _send_job(
+        self, queue: str, job: Json, key: str | None, wait_if_full: Duration | None, trace_parent: str | None = None
+    ) -> EnqueuedJob:
         # A lone call has nothing to be batched with, so it is sent on this thread.
         if not self._background_enqueues and self._direct.lock.acquire(blocking=False):
             try:
-                return run_blocking(enqueue(self._direct))
+                return run_blocking(self._direct._send_job(queue, job, key, wait_if_full, trace_parent))
             finally:
                 self._direct.lock.release()
         self._background_enqueues.append(None)
         try:
-            return _run(enqueue(self._client))
+            return _run(self._client._send_job(queue, job, key, wait_if_full, trace_parent))
         finally:
             self._background_enqueues.pop()
 
@@ -132,7 +138,14 @@ class Client:
     ) -> list[EnqueuedJob]:
         """Enqueues all of the jobs or none, and returns their results in order. The limits are 1,000 jobs and 8 MiB."""
         # A generator may block or use thread-local state, such as a database cursor, so it runs on the caller's thread.
-        return _run(self._client.enqueue_many(queue, list(jobs), idempotency_key=idempotency_key, wait_if_full=wait_if_full))
+        encoded = [job._encoded for job in jobs]
+        if not encoded or not self._middleware:
+            return _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full))
+        decoded = [json.loads(job) for job in encoded]
+        with sending(self._middleware, queue, decoded, idempotency_key) as call:
+            encoded = [encode(job) for job in decoded]
+            call.results = _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full, call.trace_parent))
+        return call.results
 
     get_job = _blocking(AsyncClient.get_job)
     find_job = _blocking(AsyncClient.find_job)

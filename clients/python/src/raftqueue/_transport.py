@@ -110,6 +110,7 @@ class Transport:
         key: str | None = None,
         wait_seconds: float = 0,
         timeout_seconds: float | None = None,
+        trace_parent: str | None = None,
     ) -> Json:
         """Tries the nodes in turn until one gives a final response, or all were tried and the retry period has elapsed.
 
@@ -122,6 +123,8 @@ class Transport:
             if len(key) > 128 or not _HEADER_VALUE.fullmatch(key):
                 raise ValueError("An idempotency key has 1 to 128 printable ASCII characters, and no surrounding spaces.")
             headers["Idempotency-Key"] = key
+        if trace_parent is not None:
+            headers["traceparent"] = trace_parent
         request = Request(method, path, headers, body)
         servers, first = self._cluster.servers, self._preferred
         deadline: float | None = None

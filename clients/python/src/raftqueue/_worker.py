@@ -16,6 +16,8 @@ from ._invocation import Invoker
 from ._job_run import CLEANUP_SECONDS, Handler
 from ._lease_loop import LeaseLoop
 from ._logs import LogCapture, logger
+from ._middleware.handling import wrap_batch_function, wrap_handler
+from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
 from ._signals import handle_signals, restore_signals
 from ._state import WorkerState
@@ -45,6 +47,7 @@ class Worker:
         grace_period: How long running jobs may continue after the worker is asked to stop.
         name: Identifies the worker in a job's attempts. The default is the host name and the process id.
         job_log_level: The lowest level at which a handler's `logging` records are copied to its job's log, or None for none.
+        middleware: Runs around each handler, and around each job that a handler creates with the methods of `RunningJob`.
     """
 
     def __init__(
@@ -61,6 +64,7 @@ class Worker:
         grace_period: Duration = 25,
         name: str | None = None,
         job_log_level: int | None = logging.INFO,
+        middleware: Sequence[Middleware] = (),
     ) -> None:
         if not queues or (concurrency is not None and concurrency < 1) or seconds(grace_period) < 0:
             raise ValueError("A worker needs a queue, a concurrency of at least 1, and a grace period that is not negative.")
@@ -77,6 +81,7 @@ class Worker:
         self._max_prefetch = 0 if weights else max_prefetch  # The cluster does not prefetch from weighted queues.
         self._grace_seconds = seconds(grace_period)
         self._capture = None if job_log_level is None else LogCapture(job_log_level)
+        self._middleware = checked(middleware)
         self._handlers: Handlers = {queue: {} for queue in self._queues}
         self._batch_handlers: list[BatchHandler] = []
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -93,7 +98,7 @@ class Worker:
         queues = self._queues_for(job_type, queue)
 
         def register(function: _H) -> _H:
-            self._register(queues, job_type, function)
+            self._register(queues, job_type, wrap_handler(function, self._middleware))
             return function
 
         return register
@@ -116,7 +121,7 @@ class Worker:
         def register(function: _B) -> _B:
             if self._loop is not None:
                 raise RuntimeError("A batch handler must be registered before the worker runs.")
-            batches = BatchHandler(function, max_size, seconds(max_wait))
+            batches = BatchHandler(wrap_batch_function(function, self._middleware), max_size, seconds(max_wait))
             self._register(queues, job_type, batches.handle)
             self._batch_handlers.append(batches)
             return function

@@ -1,0 +1,121 @@
+"""Wraps handlers in middleware."""
+
+import contextvars
+import inspect
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from typing import Any, TypeVar
+
+from .._batch_handler import BatchFunction, batch_entries
+from .._invocation import Ending
+from .._running_job import RunningJob, result_error
+from .middleware import Middleware
+
+_T = TypeVar("_T")
+
+_Begun = tuple[Callable[[], Any], Callable[[Ending], Ending]]
+"""A function that calls the handler, and one that exits the middleware."""
+
+
+def wrap_handler(handler: Callable[[RunningJob], Any], middleware: Sequence[Middleware]) -> Callable[[RunningJob], Any]:
+    def begin(job: RunningJob) -> _Begun:
+        scope = _Scope(job, middleware)
+        return lambda: _unwrap((None, scope.entry_error)) if scope.entry_error else handler(job), scope.exit
+
+    return _wrap(handler, begin) if middleware else handler
+
+
+def wrap_batch_function(function: BatchFunction, middleware: Sequence[Middleware]) -> BatchFunction:
+    def begin(jobs: Sequence[RunningJob]) -> _Begun:
+        batch = _BatchScope(jobs, middleware)
+        return lambda: function(batch.admitted) if batch.admitted else None, batch.exit
+
+    return _wrap(function, begin) if middleware else function
+
+
+class _Scope:
+    """The context managers of one job."""
+
+    def __init__(self, job: RunningJob, middleware: Sequence[Middleware]) -> None:
+        self._job = job
+        self._stack = ExitStack()
+        self.entry_error: BaseException | None = None
+        job._middleware = middleware
+        try:
+            for each in middleware:
+                self._stack.enter_context(each.handle(job))
+        except BaseException as error:
+            self.entry_error = error
+
+    def exit(self, ending: Ending) -> Ending:
+        value, error = ending
+        # The middleware must also see the failures that the worker would otherwise find only after the handler has ended.
+        if (resumption := self._job._resumption) and (resumption.failure or resumption.is_suspended):
+            error = resumption.failure or error
+        elif error is None and not self._job.cancelled:
+            error = result_error(value)
+        try:
+            with self._stack:
+                return _unwrap((value, error)), None
+        except BaseException as final:
+            return None, final
+        return None, None
+
+
+class _BatchScope:
+    """Gives each job its own context variables, so that it does not inherit the trace or the scope of another job."""
+
+    def __init__(self, jobs: Sequence[RunningJob], middleware: Sequence[Middleware]) -> None:
+        self._scopes: list[tuple[contextvars.Context, _Scope]] = []
+        for job in jobs:
+            context = contextvars.copy_context()
+            self._scopes.append((context, context.run(_Scope, job, middleware)))
+            job._batch_context = context
+        self.admitted = tuple(job for job, (_, scope) in zip(jobs, self._scopes, strict=True) if scope.entry_error is None)
+
+    def exit(self, ending: Ending) -> Ending:
+        entries = batch_entries(ending, len(self.admitted))
+        outcomes = []
+        for context, scope in reversed(self._scopes):
+            entry = scope.entry_error or entries.pop()
+            traceback = entry.__traceback__ if isinstance(entry, BaseException) else None
+            value, error = context.run(scope.exit, (None, entry) if isinstance(entry, BaseException) else (entry, None))
+            if isinstance(entry, BaseException):
+                entry.__traceback__ = traceback  # Jobs can share an exception, whose traceback would grow with each of them.
+            outcomes.append(error or value)
+        return outcomes[::-1], None
+
+
+def _wrap(function: Callable[[_T], Any], begin: Callable[[_T], _Begun]) -> Callable[[_T], Any]:
+    async def on_loop(argument: _T) -> Any:
+        return await _finish(*begin(argument))
+
+    def in_thread(argument: _T) -> Any:
+        call, end = begin(argument)
+        ending: Ending
+        try:
+            ending = call(), None
+        except BaseException as error:
+            ending = None, error
+        if inspect.isawaitable(ending[0]):  # A decorator hid that the handler is a coroutine function.
+            return _finish(lambda: ending[0], end)
+        return _unwrap(end(ending))
+
+    return on_loop if inspect.iscoroutinefunction(function) else in_thread
+
+
+async def _finish(call: Callable[[], Any], end: Callable[[Ending], Ending]) -> Any:
+    ending: Ending
+    try:
+        value = call()
+        ending = await value if inspect.isawaitable(value) else value, None
+    except BaseException as error:
+        ending = None, error
+    return _unwrap(end(ending))
+
+
+def _unwrap(ending: Ending) -> Any:
+    value, error = ending
+    if error is not None:
+        raise error
+    return value

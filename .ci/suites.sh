@@ -15,7 +15,7 @@ shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.js
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
-  tests/integration/{aspire,opentofu,platform} jepsen-style-tests/faults/memory
+  tests/integration/{aspire,opentofu,platform,python-apps} jepsen-style-tests/faults/memory
 )
 
 core=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
@@ -74,6 +74,7 @@ suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm
 suite import-current    program $integration/import/current.sh          soak
 suite opentofu          program $integration/opentofu/run.sh            soak
 suite platform          program $integration/platform/run.sh            soak
+suite python-apps       program $integration/python-apps/run.sh         soak
 suite aot-native        program "$integration/aot/run.sh --native"      soak
 suite aspire            program $integration/aspire/soak.sh             soak
 suite memory            program $faults/memory/run.sh                   soak

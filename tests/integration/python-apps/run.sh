@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Tests the Python client with current frameworks and libraries, and runs the tests of the Django and FastAPI samples.
+# Only `make soak` runs this suite.
+#
+# Usage: run.sh [PATH…], where a path is a test file or a sample's folder, relative to the repository. Needs micromamba, npm, curl
+# and postgresql. Set RAFTQUEUE_PYTHON_APPS_PREFIX to a directory to keep the environment between runs.
+# Ends with "N passed, N failed".
+#
+# The tests find a node in RAFTQUEUE_SERVER, PostgreSQL in the PG… variables, and raftqueue, mypy and pyright on the PATH.
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+. tests/scripts/databases.sh
+suite=tests/integration/python-apps
+port="${RAFTQUEUE_PYTHON_APPS_PORT:-19551}"
+prefix="${RAFTQUEUE_PYTHON_APPS_PREFIX:-$scratch/conda}"
+packages=(
+  python=3.14 aiohttp=3.13.5 django=6.0.3 fastapi=0.135.2 httpx=0.28.1 mypy=1.20.0 opentelemetry-sdk=1.44.0 psycopg=3.3.3
+  pydantic=2.13.5 pytest=9.1.1 pytest-django=4.12.0 sentry-sdk=2.55.0 uvicorn=0.48.0
+)
+export RAFTQUEUE_SERVER="http://127.0.0.1:$port" PGHOST=127.0.0.1 PGPORT=$((port + 2)) PGUSER=shop PGDATABASE=postgres
+export PATH="$scratch/bin:$prefix/bin:$PATH" PYTHONPATH="$PWD/clients/python/src" PYTHONDONTWRITEBYTECODE=1
+unset RAFTQUEUE_TOKEN RAFTQUEUE_TOKEN_FILE
+node_pid=""
+
+clean_up() {
+  [ -z "$node_pid" ] || stop_process "$node_pid"
+  [ -z "$database_pid" ] || stop_process "$database_pid"
+}
+
+on_failure() { tail -n 120 "$scratch/pytest.log"; }
+
+# Each path gets its own process, because Django, OpenTelemetry and Sentry are configured once per process.
+passes() { timeout 600 python -m pytest -q --tb=short -p no:cacheprovider "$1" >"$scratch/pytest.log" 2>&1; } # passes PATH
+
+[ -x "$prefix/bin/pytest" ] ||
+  micromamba create -y -q -p "$prefix" --override-channels -c conda-forge "${packages[@]}" >"$scratch/install.log" 2>&1 ||
+  abort "micromamba installs Python and the libraries" "$scratch/install.log"
+[ -x "$prefix/bin/pyright" ] || npm install --global --prefix "$prefix" pyright@1.1.414 >"$scratch/install.log" 2>&1 ||
+  abort "npm installs pyright" "$scratch/install.log"
+
+publish "$scratch/bin"
+raftqueue dev --nodes 1 --port "$port" --peer-port $((port + 1)) --data "$scratch/data" >"$scratch/node.log" 2>&1 &
+node_pid=$!
+start_database postgres "$PGPORT" || abort "PostgreSQL starts" "$scratch/postgres.log"
+await 120 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
+
+[ $# -gt 0 ] || set -- "$suite"/test_*.py
+for path in "$@"; do check "$path" passes "$path"; done
+finish

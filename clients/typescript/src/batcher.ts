@@ -1,3 +1,4 @@
+import { currentScope, detached, type Scope } from "./async-context.js";
 import { after, deferred, nextTurn, onAbort } from "./async.js";
 
 export const MAX_ITEMS = 1_000;
@@ -20,6 +21,8 @@ export interface BatchProtocol<Result> {
 interface Call<Result> {
   item: string;
   signal: AbortSignal | undefined;
+  /** The caller's async context, for a request that it does not share. Only the first call of a batch can be alone. */
+  scope: Scope | undefined;
   resolve(result: Result): void;
   reject(error: unknown): void;
 }
@@ -43,8 +46,8 @@ export class Batcher<Result> {
     try {
       return await new Promise<Result>((resolve, reject) => {
         unsubscribe = onAbort(signal, () => reject(signal?.reason));
-        this.#waiting.push({ item, signal, resolve, reject });
-        if (!this.#draining) void this.#drain();
+        this.#waiting.push({ item, signal, scope: this.#waiting.length === 0 ? currentScope() : undefined, resolve, reject });
+        if (!this.#draining) void detached(() => this.#drain());
       });
     } finally {
       unsubscribe();
@@ -80,7 +83,9 @@ export class Batcher<Result> {
     if (calls.length === 0) return;
     const now = performance.now();
     try {
-      const results = await this.#request(calls, batchSentAt === undefined ? undefined : now - batchSentAt);
+      const request = () => this.#request(calls, batchSentAt === undefined ? undefined : now - batchSentAt);
+      const scope = calls.length === 1 ? calls[0]!.scope : undefined;
+      const results = await (scope ? scope(request) : request());
       calls.forEach((call, i) => call.resolve(results[i]!));
     } catch (error) {
       if (calls.length === 1 || !this.#protocol.canSplit(error)) return calls.forEach((call) => call.reject(error));

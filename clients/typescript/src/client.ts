@@ -1,10 +1,13 @@
+import { detached } from "./async-context.js";
 import { withTimeout } from "./async.js";
 import { Enqueuer, toEnqueuedJob } from "./enqueuer.js";
 import { JobCancelledError, JobDeadError, RequestError, RequestFailedError, WaitTimeoutError } from "./errors.js";
+import { Pipeline } from "./middleware.js";
 import { requireAtLeast } from "./settings.js";
 import { Transport, type ApiRequest } from "./transport.js";
 import type { CallOptions, ClientOptions, EnqueueOptions, WaitOptions, WriteOptions } from "./types/client.js";
 import type { AnyJobs, Completion, Dependency, EnqueuedJob, Job, JobLogs, NewJob } from "./types/jobs.js";
+import type { Middleware } from "./types/middleware.js";
 import type { NewSchedule, Schedule } from "./types/schedules.js";
 import type { WorkerOptions } from "./types/worker.js";
 import { decodePayload, encodeJob, segment } from "./wire.js";
@@ -26,10 +29,12 @@ const LAST_RESPONSE_MS = 1_000;
 export class RaftQueue<Jobs extends object = AnyJobs> {
   readonly #transport: Transport;
   readonly #enqueuer: Enqueuer;
+  readonly #middleware: readonly Middleware[];
 
   constructor(options: ClientOptions = {}) {
     this.#transport = new Transport(options);
-    this.#enqueuer = new Enqueuer(this.#transport);
+    this.#middleware = [...(options.middleware ?? [])];
+    this.#enqueuer = new Enqueuer(this.#transport, new Pipeline(this.#middleware));
   }
 
   /**
@@ -164,7 +169,8 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * was revoked (`unauthorized`) or lacks a role or queue (`forbidden`).
    */
   async work(options: WorkerOptions<Jobs>): Promise<void> {
-    await new Worker(this as RaftQueue<any>, this.#transport, options as WorkerOptions).run();
+    const pipeline = new Pipeline([...this.#middleware, ...(options.middleware ?? [])]);
+    await detached(() => new Worker(this as RaftQueue<any>, this.#transport, pipeline, options as WorkerOptions).run());
   }
 
   /** Returns `undefined` if the job is unfinished at the deadline. */

@@ -1,8 +1,10 @@
 import { Batcher } from "./batcher.js";
 import { RequestFailedError } from "./errors.js";
+import type { Pipeline } from "./middleware.js";
 import { isRejection, type Transport } from "./transport.js";
 import type { EnqueueOptions } from "./types/client.js";
 import type { EnqueuedJob, JobOptions } from "./types/jobs.js";
+import type { EnqueueContext } from "./types/middleware.js";
 import { encodeJob, segment } from "./wire.js";
 
 /** How long the server waits by default for room in a full queue that has `onFull: "wait"`. */
@@ -12,28 +14,51 @@ const DEFAULT_WAIT_MS = 10_000;
 const FULL_CODES = ["queue_full", "quota_exceeded"];
 
 type UntypedJob = JobOptions & { payload?: unknown };
+type SendOptions = EnqueueOptions & Pick<EnqueueContext, "traceparent">;
 
 /** Sends new jobs, and batches concurrent calls for the same queue. */
 export class Enqueuer {
   readonly #transport: Transport;
+  readonly #pipeline: Pipeline;
   readonly #batchers = new Map<string, Batcher<EnqueuedJob>>();
 
-  constructor(transport: Transport) {
+  constructor(transport: Transport, pipeline: Pipeline) {
     this.#transport = transport;
+    this.#pipeline = pipeline;
   }
 
-  async one(queue: string, job: UntypedJob, options: EnqueueOptions): Promise<EnqueuedJob> {
+  one(queue: string, job: UntypedJob, options: EnqueueOptions): Promise<EnqueuedJob> {
+    if (!this.#pipeline.wrapsEnqueues) return this.#sendOne(queue, job, options);
+    return this.#intercept("enqueue", queue, [job], options).then((results) => results[0]!);
+  }
+
+  async many(queue: string, jobs: readonly UntypedJob[], options: EnqueueOptions): Promise<EnqueuedJob[]> {
+    if (jobs.length === 0) return [];
+    if (!this.#pipeline.wrapsEnqueues) return this.#sendMany(queue, jobs, options);
+    return this.#intercept("enqueueMany", queue, jobs, options);
+  }
+
+  async #intercept(method: EnqueueContext["method"], queue: string, jobs: readonly UntypedJob[], options: EnqueueOptions) {
+    jobs.forEach(requireJob);
+    const context: EnqueueContext = { method, idempotencyKey: options.idempotencyKey };
+    return this.#pipeline.enqueue(queue, jobs, context, async (changed) => {
+      const traced = { ...options, traceparent: context.traceparent };
+      return method === "enqueue" ? [await this.#sendOne(queue, changed[0]!, traced)] : this.#sendMany(queue, changed, traced);
+    });
+  }
+
+  async #sendOne(queue: string, job: UntypedJob, options: SendOptions): Promise<EnqueuedJob> {
     const item = serialize(job);
     // A ref is scoped to its request. In a shared request, it could link the jobs of unrelated callers.
     const usesRefs = job.ref !== undefined || job.dependsOn?.some((id) => id.startsWith("#"));
-    if (usesRefs || options.idempotencyKey !== undefined || options.waitMs !== undefined) {
+    if (usesRefs || options.idempotencyKey !== undefined || options.waitMs !== undefined || options.traceparent !== undefined) {
       return (await this.#post(queue, item, options))[0]!;
     }
     return this.#batcher(queue).add(item, options.signal);
   }
 
-  async many(queue: string, jobs: readonly UntypedJob[], options: EnqueueOptions): Promise<EnqueuedJob[]> {
-    return jobs.length === 0 ? [] : this.#post(queue, batchOf(jobs.map(serialize)), options);
+  #sendMany(queue: string, jobs: readonly UntypedJob[], options: SendOptions): Promise<EnqueuedJob[]> {
+    return this.#post(queue, batchOf(jobs.map(serialize)), options);
   }
 
   #batcher(queue: string): Batcher<EnqueuedJob> {
@@ -54,12 +79,13 @@ export class Enqueuer {
     return batcher;
   }
 
-  async #post(queue: string, body: string, { idempotencyKey, waitMs, signal }: EnqueueOptions): Promise<EnqueuedJob[]> {
+  async #post(queue: string, body: string, { idempotencyKey, traceparent, waitMs, signal }: SendOptions): Promise<EnqueuedJob[]> {
     const response = await this.#transport.send<EnqueuedJob & { jobs?: EnqueuedJob[] }>({
       method: "POST",
       path: `v1/queues/${segment(queue)}/jobs${waitMs === undefined ? "" : `?waitMs=${waitMs}`}`,
       body,
       idempotencyKey: idempotencyKey ?? crypto.randomUUID(),
+      traceparent,
       waitMs,
       signal,
     });
@@ -71,11 +97,15 @@ export function toEnqueuedJob({ id, state, duplicate = false, replaced = false }
   return { id, state, duplicate, replaced };
 }
 
-function serialize(job: UntypedJob): string {
+function requireJob(job: UntypedJob): void {
   // The server would read an object with a `jobs` field as a batch.
   if (typeof job !== "object" || job === null || Array.isArray(job) || "jobs" in job) {
     throw new TypeError('A job is an object such as { type: "resize", payload: { file: "a.png" } }.');
   }
+}
+
+function serialize(job: UntypedJob): string {
+  requireJob(job);
   return JSON.stringify(encodeJob(job));
 }
 

@@ -15,6 +15,7 @@ export interface ApiRequest {
   path: string;
   body?: string;
   idempotencyKey?: string;
+  traceparent?: string;
   /** How long the server may hold the request before it responds. */
   waitMs?: number;
   /** Shortens the timeout of each attempt. */
@@ -88,6 +89,7 @@ export class Transport {
     if (body !== undefined) headers["Content-Type"] = "application/json";
     if (this.#token !== undefined) headers["Authorization"] = `Bearer ${this.#token}`;
     if (request.idempotencyKey !== undefined) headers["Idempotency-Key"] = request.idempotencyKey;
+    if (request.traceparent !== undefined) headers["traceparent"] = request.traceparent;
     const timeoutMs = Math.min(this.#requestTimeoutMs, request.timeoutMs ?? Infinity) + (request.waitMs ?? 0);
     const result = await this.#exchange({ method, server, path, headers, body, timeoutMs, signal });
     if ("error" in result) {

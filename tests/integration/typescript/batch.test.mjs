@@ -66,7 +66,14 @@ describe("a batch handler", { concurrency: true }, () => {
     const ended = await Promise.all(run.ids.map((id) => jobWhere(id, (job) => job.attempts?.[0]?.endedAt)));
     assert.deepEqual(
       ended.map(({ state, attempts }) => `${state} ${attempts[0].outcome}`),
-      ["succeeded succeeded", "scheduled rescheduled", "scheduled failed", "dead failed", ...jobs(3, "scheduled failed")],
+      [
+        "succeeded succeeded",
+        "scheduled rescheduled",
+        "scheduled failed",
+        "dead failed",
+        ...jobs(2, "scheduled failed"),
+        "dead failed",
+      ],
     );
     assert.deepEqual(ended[0].result, { error: "only data" });
     assert.equal(Date.parse(ended[4].runAt) - Date.parse(ended[4].attempts[0].endedAt), 1e9);

@@ -1,3 +1,5 @@
+import type { Middleware } from "./middleware.js";
+
 export interface ClientOptions {
   /** The addresses of the nodes, as a list or separated by commas. Default: `RAFTQUEUE_SERVER`, or `http://127.0.0.1:8001`. */
   servers?: string | readonly (string | URL)[];
@@ -12,6 +14,8 @@ export interface ClientOptions {
   requestTimeoutMs?: number;
   /** How long a call is retried after its first failure. Every server is tried at least once. Default: 5,000. */
   retryForMs?: number;
+  /** Runs around every enqueue of this client, and around every handler of its workers. */
+  middleware?: readonly Middleware[];
 }
 
 /** The options that the client passes to `fetch`. */

@@ -1,5 +1,6 @@
 import type { BatchHandler } from "../worker/batch.js";
 import type { AnyJobs, Job, NewJob } from "./jobs.js";
+import type { Middleware } from "./middleware.js";
 import type { Steps } from "./steps.js";
 
 export interface WorkerOptions<Jobs = AnyJobs> {
@@ -35,11 +36,20 @@ export interface WorkerOptions<Jobs = AnyJobs> {
   gracePeriodMs?: number;
   /** Receives failures of jobs and requests. Default: `console`. */
   logger?: Logger;
+  /** Runs around every handler, follow-up job and child job of this worker, inside the middleware of the client. */
+  middleware?: readonly Middleware[];
 }
 
 export interface Logger {
-  warn(message: string): void;
-  error(message: string): void;
+  warn(message: string, details?: LogDetails): void;
+  error(message: string, details?: LogDetails): void;
+}
+
+/** The subjects of a log message, for structured logging. The message is complete without them. */
+export interface LogDetails {
+  /** The value that was thrown. */
+  error?: unknown;
+  job?: Pick<Job, "id" | "queue" | "type" | "attempt" | "maxAttempts">;
 }
 
 export type Handlers<Jobs = AnyJobs> = { [Type in keyof Jobs]?: Handler<Jobs[Type], Jobs> | BatchHandler<Jobs[Type], Jobs> };

@@ -1,3 +1,4 @@
+import { detached } from "../async-context.js";
 import { after, onAbort } from "../async.js";
 import { requireAtLeast, requireInteger } from "../settings.js";
 import type { BatchFunction, BatchOptions, RunningJob } from "../types/worker.js";
@@ -83,7 +84,7 @@ export class OpenBatch {
 
   async #run(members: Omit<Member, "unsubscribe">[]): Promise<void> {
     try {
-      const outcomes = await this.#handler.run(members.map(({ job }) => job));
+      const outcomes = await detached(() => this.#handler.run(members.map(({ job }) => job)));
       members.forEach(({ resolve, reject }, i) => (isError(outcomes[i]) ? reject : resolve)(outcomes[i]));
     } catch (error) {
       for (const { reject } of members) reject(error);

@@ -1,4 +1,5 @@
 import type { RaftQueue } from "../client.js";
+import type { Pipeline } from "../middleware.js";
 import type { Transport } from "../transport.js";
 import type { Logger } from "../types/worker.js";
 import type { LeaseOperations } from "./leases.js";
@@ -9,6 +10,7 @@ import type { PostponedJobs } from "./postponed.js";
 export interface WorkerContext {
   client: Pick<RaftQueue, "enqueue" | "listDependencies">;
   transport: Transport;
+  pipeline: Pipeline;
   leases: LeaseOperations;
   outbox: Outbox;
   postponed: PostponedJobs;

@@ -1,6 +1,7 @@
 import type { Handler, Logger, WorkerOptions } from "../types/worker.js";
 import { BatchHandler, OpenBatch } from "./batch.js";
 import type { LeasedJob } from "./leases.js";
+import { about } from "./logging.js";
 
 /** The handlers of one worker. */
 export class HandlerTable {
@@ -42,6 +43,7 @@ export class HandlerTable {
       this.#logger.warn(
         `Queue ${job.queue} has jobs ${kind}, but this worker has no handler for them, so they are released for other workers. ` +
           `Handled types: ${[...this.#byType.keys()].join(", ")}`,
+        about(job),
       );
     }
     return { reason: `The worker has no handler for jobs ${kind}.`, delayMs: releaseDelayMs(job) };

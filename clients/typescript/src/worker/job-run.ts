@@ -1,11 +1,15 @@
+import { detached } from "../async-context.js";
 import { after, backoffMs, deferred, onAbort, sleep } from "../async.js";
-import { JobAbortedError, JobInterruptedError, PermanentError, RetryAfterError } from "../errors.js";
+import { JobAbortedError, JobInterruptedError, PermanentError, RaftQueueError, RetryAfterError } from "../errors.js";
 import type { Job } from "../types/jobs.js";
+import type { ChildJob } from "../types/steps.js";
 import type { Handler, RunningJob } from "../types/worker.js";
 import { decodePayload, encodeJob, snapshot, truncate } from "../wire.js";
 import type { WorkerContext } from "./context.js";
+import { encodeFollowUp, prepareFollowUp } from "./follow-ups.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type { LeasedJob, LeaseResult, Verb } from "./leases.js";
+import { about, describeError } from "./logging.js";
 import { ResumableRun } from "./resume/resumable-run.js";
 
 const MAX_ERROR_BYTES = 4 * 1024;
@@ -39,7 +43,8 @@ export class JobRun {
   readonly #job: LeasedJob;
   readonly #keeper: LeaseKeeper;
   readonly #controller = new AbortController();
-  readonly #followUps: unknown[] = [];
+  /** The entries are promises if the worker has middleware for enqueues. */
+  readonly #followUps: object[] = [];
   readonly #abandoned = deferred<Outcome>();
   readonly #cleanups: (() => void)[] = [];
   #nextRun: object | undefined;
@@ -89,31 +94,63 @@ export class JobRun {
     const abandonSoon = () => this.#cleanups.push(after(ABANDON_AFTER_MS, () => this.#abandoned.resolve(SHUTDOWN)));
     this.#cleanups.push(onAbort(stopping, abandonSoon));
     if (code === "lease_lost") {
-      logger.warn(`${this.#name} lost its lease, and may run again elsewhere. It occupies a slot until its handler ends.`);
+      logger.warn(
+        `${this.#name} lost its lease, and may run again elsewhere. It occupies a slot until its handler ends.`,
+        about(this.#job),
+      );
     }
   }
 
   async #handle(handler: Handler): Promise<Outcome> {
     try {
-      const result = await handler(this.#describe());
+      const job = this.#describe();
+      const { wrapsHandlers, wrapsEnqueues } = this.#worker.pipeline;
+      const result = await detached(() => (wrapsHandlers ? this.#callWithMiddleware(handler, job) : handler(job)));
       if (this.#resumable?.ending) throw this.#resumable.ending.error;
-      const then = this.#followUps.length > 0 ? [...this.#followUps] : undefined;
+      let then = this.#followUps.length > 0 ? [...this.#followUps] : undefined;
+      if (then && wrapsEnqueues) then = await Promise.all(then);
       if (!this.#nextRun) return { verb: "ack", fields: { result: snapshotResult(result), then } };
-      if (result !== undefined) this.#worker.logger.warn(`${this.#name} was rescheduled, so its result is discarded.`);
+      if (result !== undefined)
+        this.#worker.logger.warn(`${this.#name} was rescheduled, so its result is discarded.`, about(this.#job));
       return { verb: "reschedule", fields: { ...this.#nextRun, then } };
     } catch (error) {
       return this.#outcomeOf(this.#resumable ? await this.#resumable.settle(error) : error);
     }
   }
 
+  /** Checks the end of the run inside the middleware, so that it also sees the failures that the handler did not throw. */
+  async #callWithMiddleware(handler: Handler, job: RunningJob): Promise<unknown> {
+    let interruption: { error: unknown } | undefined;
+    const run = async () => {
+      try {
+        const result = await handler(job);
+        if (this.#resumable?.ending) throw this.#resumable.ending.error;
+        await Promise.all(this.#followUps);
+        return this.#nextRun ? result : snapshotResult(result);
+      } catch (thrown) {
+        const error = this.#resumable ? await this.#resumable.settle(thrown) : thrown;
+        if (!this.#isFailure(error)) interruption = { error };
+        throw error;
+      }
+    };
+    return this.#worker.pipeline.handle(job, { isFailure: (error) => this.#isFailure(error) }, run).finally(() => {
+      // The work is unfinished, so middleware that catches the error must not make the job succeed or fail.
+      if (interruption) throw interruption.error;
+    });
+  }
+
+  #isFailure(error: unknown): boolean {
+    if (this.#isCancelRequested || error instanceof JobInterruptedError) return false;
+    // Libraries wrap the reason of an aborted signal in their own errors, so any error may be the result of the shutdown.
+    return !this.#worker.aborting.aborted || error instanceof PermanentError || error instanceof RetryAfterError;
+  }
+
   #outcomeOf(error: unknown): Outcome {
     if (this.#isCancelRequested) return CANCELLED;
-    if (error instanceof JobInterruptedError) return error.code === "shutdown" ? SHUTDOWN : this.#waitingRelease();
-    // Libraries wrap the reason of an aborted signal in their own errors, so any error may be the result of the shutdown.
-    const isDeliberate = error instanceof PermanentError || error instanceof RetryAfterError;
-    if (this.#worker.aborting.aborted && !isDeliberate) return SHUTDOWN;
+    if (error instanceof JobInterruptedError && error.code === "waiting") return this.#waitingRelease();
+    if (!this.#isFailure(error)) return SHUTDOWN;
     const delayMs = error instanceof RetryAfterError ? Math.ceil(error.delayMs) : undefined;
-    return this.#failure(describeError(error), { delayMs, dead: error instanceof PermanentError || undefined });
+    return this.#failure(error, describeError(error), { delayMs, dead: error instanceof PermanentError || undefined });
   }
 
   #waitingRelease(): Outcome {
@@ -138,7 +175,11 @@ export class JobRun {
       log: (message, level = "info") => this.#keeper.logs.add(String(message), truncate(String(level), 32)),
       followUp: (queue, next) => {
         this.#resumable?.requireOutsideSteps("followUp");
-        this.#followUps.push(snapshot({ ...encodeJob(next), queue }));
+        const { pipeline } = this.#worker;
+        const context = { method: "followUp", parent: job as RunningJob } as const;
+        this.#followUps.push(
+          pipeline.wrapsEnqueues ? prepareFollowUp(pipeline, queue, next, context) : encodeFollowUp(queue, next),
+        );
       },
       reschedule: (next) => {
         this.#resumable?.requireOutsideSteps("reschedule");
@@ -146,7 +187,8 @@ export class JobRun {
       },
       step: (name, action) => this.#steps.step(name, action),
       cursor: (name, initial) => this.#steps.cursor(name, initial),
-      waitForJobs: (...args: Parameters<ResumableRun["waitForJobs"]>) => this.#steps.waitForJobs(...args),
+      waitForJobs: (name: string, jobs: readonly ChildJob[], options?: { onFailure?: "die" | "run" }) =>
+        this.#steps.waitForJobs(job as RunningJob, name, jobs, options?.onFailure),
       createExternal: (name, options) => this.#steps.createExternal(name, options),
       waitForEvent: (name, id) => this.#steps.waitForEvent(name, id),
     };
@@ -156,14 +198,14 @@ export class JobRun {
     return Object.assign(job, members);
   }
 
-  #failure(error: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
+  #failure(error: unknown, text: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
     const { attempt, maxAttempts } = this.#job;
     if (!this.#keeper.isLost) {
       const isLast = fields.dead || attempt >= maxAttempts;
-      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt} of ${maxAttempts}: ${error}`;
-      this.#worker.logger[isLast ? "error" : "warn"](message);
+      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt} of ${maxAttempts}: ${text}`;
+      this.#worker.logger[isLast ? "error" : "warn"](message, { ...about(this.#job), error });
     }
-    return { verb: "nack", fields: { error: truncate(error, MAX_ERROR_BYTES), ...fields } };
+    return { verb: "nack", fields: { error: truncate(text, MAX_ERROR_BYTES), ...fields } };
   }
 
   /** Reports the outcome. If the cluster rejects its content, the attempt fails with that reason instead of expiring. */
@@ -177,14 +219,16 @@ export class JobRun {
     }
     const subject = outcome.fields.dependsOn ? "wait" : outcome.verb;
     if (result.status === "invalid" && result.code !== "unauthorized" && subject !== "release") {
-      result = await this.#sendWithState(
-        this.#failure(`The cluster rejected the job's ${subject}: ${result.detail ?? result.code}`),
-      );
+      const error = new RaftQueueError(`The cluster rejected the job's ${subject}: ${result.detail ?? result.code}`);
+      result = await this.#sendWithState(this.#failure(error, error.message));
     }
     // A released job is meant to run again, so it does not matter if it has already been leased again.
     if (result.status === "ok" || (result.status === "lease_lost" && outcome.verb === "release")) return;
     const reason = result.detail ?? result.status;
-    this.#worker.logger.warn(`${this.#name} may run again, because its ${outcome.verb} was not confirmed: ${reason}`);
+    this.#worker.logger.warn(
+      `${this.#name} may run again, because its ${outcome.verb} was not confirmed: ${reason}`,
+      about(this.#job),
+    );
   }
 
   /** Adds the unconfirmed resume state to a nack or a release. A state that the cluster rejects must not cost the outcome. */
@@ -194,7 +238,10 @@ export class JobRun {
     if (!unsaved) return this.#send(outcome);
     return this.#send({ verb, fields: { ...fields, ...unsaved } }).then((result) => {
       if (result.status !== "invalid") return result;
-      this.#worker.logger.warn(`The latest resume state of job ${this.#job.id} was discarded: ${result.detail ?? result.code}`);
+      this.#worker.logger.warn(
+        `The latest resume state of job ${this.#job.id} was discarded: ${result.detail ?? result.code}`,
+        about(this.#job),
+      );
       return this.#send(outcome);
     });
   }
@@ -250,19 +297,6 @@ function snapshotResult(result: unknown): unknown {
   try {
     return snapshot(result);
   } catch (cause) {
-    throw new TypeError("The handler succeeded, but its result cannot be stored as JSON.", { cause });
-  }
-}
-
-/** Describes anything that a handler can throw, with the causes of an error. The first line has the message. */
-function describeError(error: unknown, depth = 0): string {
-  try {
-    if (typeof error !== "object" || error === null) return String(error);
-    const { stack, message, cause } = error as Partial<Error>;
-    if (typeof stack !== "string") return JSON.stringify(error) ?? String(error);
-    const text = stack.includes(message ?? "") ? stack : `${error}\n${stack}`;
-    return cause === undefined || depth === 3 ? text : `${text}\nCaused by: ${describeError(cause, depth + 1)}`;
-  } catch {
-    return "The handler threw a value that cannot be converted to text.";
+    throw new PermanentError("The handler succeeded, but its result cannot be stored as JSON.", { cause });
   }
 }

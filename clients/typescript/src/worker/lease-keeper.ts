@@ -2,6 +2,7 @@ import { after, backoffMs, sleep, withTimeout } from "../async.js";
 import type { WorkerContext } from "./context.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
 import { LogBuffer } from "./log-buffer.js";
+import { about } from "./logging.js";
 
 /** How often a running job is checked for new progress and log lines. */
 const REPORT_INTERVAL_MS = 1_000;
@@ -127,7 +128,10 @@ export class LeaseKeeper {
     if (result.status === "lease_lost") return result.mayFinish === true;
     if (result.status === "invalid") return this.#onRejected(result, progress, withLogs);
     if (result.status !== "ok") {
-      this.#worker.logger.warn(`The lease of job ${this.#job.id} was not extended: ${result.detail ?? result.status}`);
+      this.#worker.logger.warn(
+        `The lease of job ${this.#job.id} was not extended: ${result.detail ?? result.status}`,
+        about(this.#job),
+      );
       return !this.isAbandoned;
     }
 
@@ -152,12 +156,13 @@ export class LeaseKeeper {
     const { detail } = result;
     if (progress && !isDenial(result)) {
       // Invalid progress must not cost the lease. Newer progress is dropped too, so that the next request succeeds.
-      this.#worker.logger.warn(`The progress of job ${this.#job.id} was discarded: ${detail}`);
+      this.#worker.logger.warn(`The progress of job ${this.#job.id} was discarded: ${detail}`, about(this.#job));
       this.progress = undefined;
       return this.#extend(withLogs);
     }
     // A cluster that refuses this worker still serves others, which can lease the job as soon as the lease has expired.
-    if (!this.#isDenied) this.#worker.logger.error(`The lease of job ${this.#job.id} cannot be extended: ${detail}`);
+    if (!this.#isDenied)
+      this.#worker.logger.error(`The lease of job ${this.#job.id} cannot be extended: ${detail}`, about(this.#job));
     this.#isDenied = true;
     return performance.now() < this.#expiresAt;
   }

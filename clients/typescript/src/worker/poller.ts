@@ -94,7 +94,7 @@ export class Poller {
           continue;
         }
         if (isRejection(error)) throw error;
-        logger.warn(`Leasing jobs failed, and the worker keeps trying: ${error.message}`);
+        logger.warn(`Leasing jobs failed, and the worker keeps trying: ${error.message}`, { error });
         await sleep(Math.max(backoffMs(failures++, 500, 5_000), error.retryAfterMs ?? 0), stopping);
       }
     }
@@ -120,7 +120,7 @@ export class Poller {
     } catch (error) {
       // An invalid request, such as one for queues of several shards, cannot have been granted anything.
       if (error instanceof RequestError && error.code === "invalid_request") return [];
-      logger.warn(`If the last lease request was granted jobs, they run again after their leases expire: ${error}`);
+      logger.warn(`If the last lease request was granted jobs, they run again after their leases expire: ${error}`, { error });
       return [];
     }
   }

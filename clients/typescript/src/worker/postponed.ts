@@ -1,5 +1,6 @@
 import type { Logger, WorkerOptions } from "../types/worker.js";
 import type { LeasedJob } from "./leases.js";
+import { about } from "./logging.js";
 
 type Queues = WorkerOptions["queues"];
 
@@ -16,10 +17,11 @@ export class PostponedJobs {
   }
 
   /** Logs a warning if no other job of the queue is waiting. */
-  add({ id, queue }: LeasedJob, detail = ""): void {
+  add(job: LeasedJob, detail = ""): void {
+    const { id, queue } = job;
     if (this.#change(queue, 1) === 1) {
       const problem = `Job ${id} in queue ${queue} has run, but cannot finish until there is room for its follow-up jobs.`;
-      this.#logger.warn(`${problem} The worker keeps its lease and retries. ${detail}`);
+      this.#logger.warn(`${problem} The worker keeps its lease and retries. ${detail}`, about(job));
     }
     this.#onAdded();
   }

@@ -1,4 +1,5 @@
 import { after, deferred, onAbort, onNextTurn } from "../async.js";
+import type { Pipeline } from "../middleware.js";
 import { defaultWorkerName, requireAtLeast, requireInteger } from "../settings.js";
 import type { Transport } from "../transport.js";
 import type { WorkerOptions } from "../types/worker.js";
@@ -7,6 +8,7 @@ import type { WorkerContext } from "./context.js";
 import { HandlerTable } from "./handlers.js";
 import { JobRun } from "./job-run.js";
 import { LeaseOperations, type LeasedJob } from "./leases.js";
+import { consoleLogger } from "./logging.js";
 import { Outbox } from "./outbox.js";
 import { MAX_JOBS, Poller, type Demand } from "./poller.js";
 import { PostponedJobs } from "./postponed.js";
@@ -54,8 +56,8 @@ export class Worker {
   #isAwake = false;
   #failure: { error: unknown } | undefined;
 
-  constructor(client: WorkerContext["client"], transport: Transport, options: WorkerOptions) {
-    const { queues, leaseMs, pullAheadMs, name = defaultWorkerName(), logger = console } = options;
+  constructor(client: WorkerContext["client"], transport: Transport, pipeline: Pipeline, options: WorkerOptions) {
+    const { queues, leaseMs, pullAheadMs, name = defaultWorkerName(), logger = consoleLogger } = options;
     if (!Array.isArray(queues) || queues.length === 0) throw new TypeError("queues must be an array with at least one queue.");
     requireFinite({ leaseMs });
     if (pullAheadMs !== undefined) requireInteger("pullAheadMs", pullAheadMs, 0);
@@ -67,6 +69,7 @@ export class Worker {
     this.#context = {
       client,
       transport,
+      pipeline,
       leases: new LeaseOperations(transport),
       outbox: this.#outbox,
       postponed: new PostponedJobs(logger, () => this.#wake()),

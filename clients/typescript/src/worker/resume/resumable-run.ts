@@ -2,8 +2,9 @@ import { nextTurn } from "../../async.js";
 import { JobInterruptedError, PermanentError } from "../../errors.js";
 import type { Dependency } from "../../types/jobs.js";
 import type { ChildJob, Cursor, ExternalOptions } from "../../types/steps.js";
-import { encodeJob, snapshot } from "../../wire.js";
+import type { RunningJob } from "../../types/worker.js";
 import type { WorkerContext } from "../context.js";
+import { encodeFollowUp, prepareFollowUp } from "../follow-ups.js";
 import type { LeaseKeeper } from "../lease-keeper.js";
 import type { LeasedJob } from "../leases.js";
 import { RunningSteps, type RunningStep } from "./running-steps.js";
@@ -32,6 +33,8 @@ export class ResumableRun {
   readonly #unsettled = new Set<Promise<unknown>>();
   #opened: { state: ResumeState; writer: StateWriter } | undefined;
   #ending: { error: unknown } | undefined;
+  /** The ending, if it is only an error that the handler threw. Middleware may replace such an error. */
+  #thrown: { error: unknown } | undefined;
   #wait: (Wait & { name: string }) | undefined;
   #isFinished = false;
   #yieldAt = 0;
@@ -45,7 +48,7 @@ export class ResumableRun {
 
   /** The error that decides the outcome, whatever the handler returns or throws. */
   get ending(): { error: unknown } | undefined {
-    return this.#ending;
+    return this.#ending === this.#thrown ? undefined : this.#ending;
   }
 
   get unsaved(): StateWriter["unsaved"] {
@@ -67,9 +70,9 @@ export class ResumableRun {
    * because `Promise.all` rejects while they still run, and their work would be repeated.
    */
   async settle(error: unknown): Promise<unknown> {
-    this.#ending ??= { error };
+    this.#ending ??= this.#thrown = { error };
     while (this.#unsettled.size > 0) await Promise.allSettled(this.#unsettled);
-    return this.#ending.error;
+    return this.ending ? this.ending.error : error;
   }
 
   finish(): void {
@@ -122,10 +125,17 @@ export class ResumableRun {
     return this.step(name, async () => (await this.#worker.client.enqueue(queue, job, { signal: this.#worker.deadline })).id);
   }
 
-  waitForJobs(name: string, jobs: readonly ChildJob[], { onFailure }: { onFailure?: "die" | "run" } = {}): Promise<any[]> {
+  waitForJobs(parent: RunningJob, name: string, jobs: readonly ChildJob[], onFailure: "die" | "run" | undefined): Promise<any[]> {
+    const { pipeline } = this.#worker;
+    const toWait = (children: { ref?: string }[]): Wait => {
+      const then = children.map((child, i) => ({ ...child, ref: child.ref ?? `_${i}` }));
+      return { then, dependsOn: then.map(({ ref }) => `#${ref}`), onDependencyFailure: onFailure };
+    };
     const plan = () => {
-      const then = jobs.map((job, i) => ({ ...encodeJob(job), queue: job.queue ?? this.#job.queue, ref: job.ref ?? `_${i}` }));
-      return { then: snapshot(then), dependsOn: then.map(({ ref }) => `#${ref}`), onDependencyFailure: onFailure };
+      if (!pipeline.wrapsEnqueues) return toWait(jobs.map((job) => encodeFollowUp(job.queue ?? this.#job.queue, job)));
+      const context = { method: "waitForJobs", parent } as const;
+      const children = jobs.map(({ queue, ...job }) => prepareFollowUp(pipeline, queue ?? this.#job.queue, job, context));
+      return Promise.all(children).then(toWait);
     };
     return this.#expose(this.#waitFor(name, plan));
   }
@@ -148,10 +158,11 @@ export class ResumableRun {
     return state.get("steps", name);
   }
 
-  async #waitFor(name: string, plan: () => Wait): Promise<Dependency[]> {
+  async #waitFor(name: string, plan: () => Wait | Promise<Wait>): Promise<Dependency[]> {
     const range = this.#claim("waits", name).state.get("waits", name) as WaitRange | undefined;
     if (range) return this.#outcomes(name, range);
-    const wait = plan();
+    const planned = plan();
+    const wait = planned instanceof Promise ? await planned : planned;
     if (wait.dependsOn.length === 0) return [];
     // A wait also frees a stopping worker, so only an earlier decision prevents it.
     if (!this.#ending && !this.#signal.aborted) {

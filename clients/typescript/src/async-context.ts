@@ -1,0 +1,17 @@
+// Tracers and loggers keep the current request in an AsyncLocalStorage. Work that serves several callers or jobs must not run in
+// the context of whichever of them happened to start it.
+const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+
+export type Scope = <T>(action: () => T) => T;
+
+/** Returns a function that runs an action in the current async context. */
+export function currentScope(): Scope {
+  const resource = hooks && new hooks.AsyncResource("RaftQueue");
+  return (action) => (resource ? resource.runInAsyncScope(action) : action());
+}
+
+/** Node.js cannot create an empty context, so the one in which the package was loaded takes its place. */
+const initialScope = currentScope();
+
+/** Runs an action outside the caller's async context. Each action gets a copy, so that `enterWith` does not affect later ones. */
+export const detached: Scope = (action) => initialScope(currentScope)(action);

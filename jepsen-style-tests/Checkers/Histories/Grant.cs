@@ -23,4 +23,7 @@ public sealed record Grant(
 
     [JsonIgnore]
     public IReadOnlyList<SeenDependency> Dependencies { get; init; } = [];
+
+    public override string ToString() =>
+        $"lease {Fence} of job {Job} in {Queue} (attempt {Attempt}, payload {Payload}, due at {RunAtMs}, until {ExpiresAtMs})";
 }

@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
 
@@ -65,11 +64,19 @@ public static class ResumeChecker
         }
 
         // The order of a replacement and another call in the same entry is unknown.
-        bool IsReplaced(long from, long through) => record.MayHaveBeenReplaced(job, new LogIndex(from), new LogIndex(through));
+        bool IsReplaced(long from, long through) => ReplacementsOf(record, job).Any(index => index >= from && index <= through);
         return stored.State is null || !IsReplaced(since, place.Index) ? stored
             : IsReplaced(since + 1, place.Index - 1) ? default
             : stored with { MayBeCleared = true };
     }
+
+    /// <summary>Returns the indexes at which the job was replaced. Only the log shows which follow-up jobs did that.</summary>
+    private static IEnumerable<long> ReplacementsOf(RunRecord record, JobId job) =>
+        record.Truth?.Shards[job.Shard.Value].ReplacementsOf(job)
+        ?? record
+            .EnqueuesByJob[job]
+            .Where(pair => pair is { Requested.Replaced: true, Call.Replayed: false })
+            .Select(pair => pair.Call.Index.Value);
 
     /// <summary>Returns what the call did to the state, or null if it left the state as it was.</summary>
     private static RequestedResume? WriteOf(RunRecord record, JobId job, Operation call) =>

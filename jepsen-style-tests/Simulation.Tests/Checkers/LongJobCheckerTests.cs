@@ -56,13 +56,15 @@ public sealed class LongJobCheckerTests
         AssertNextLeaseReturns(newest);
     }
 
-    [Fact]
-    public void P20AReplacementClearsTheState()
+    [Theory]
+    [InlineData(false, null)]
+    [InlineData(true, "first")]
+    public void P20AReplacementClearsTheStateUnlessItIsAReplay(bool replayed, string? newest)
     {
         Lease(job: 1, fence: 1);
         Call(OperationKind.Release, job: 1, fence: 1, new RequestedResume("first"));
-        _history.Enqueue(1, Ms, Index, created: false).Jobs[0].Replaced = true;
-        AssertNextLeaseReturns(null);
+        _history.Enqueue(1, Ms, Index, created: false, replayed: replayed).Jobs[0].Replaced = true;
+        AssertNextLeaseReturns(newest);
     }
 
     [Fact]

@@ -15,7 +15,7 @@ shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.js
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
-  tests/integration/{aspire,opentofu,platform,python-apps} jepsen-style-tests/faults/memory
+  tests/integration/{aspire,node-apps,opentofu,platform,python-apps} jepsen-style-tests/faults/memory
 )
 
 core=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
@@ -72,6 +72,7 @@ suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{sys
 suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"
 
 suite import-current    program $integration/import/current.sh          soak
+suite node-apps         program $integration/node-apps/run.sh           soak
 suite opentofu          program $integration/opentofu/run.sh            soak
 suite platform          program $integration/platform/run.sh            soak
 suite python-apps       program $integration/python-apps/run.sh         soak

@@ -8,5 +8,5 @@ package="$(realpath -m "${1:?usage: typescript-client.sh DIRECTORY}")/node_modul
 cd "$(dirname "$0")/../../clients/typescript"
 
 ../../tests/scripts/node-tools.sh
-node_modules/.bin/tsc --outDir "$package/dist"
+npm run --silent build -- "$package/dist"
 cp package.json "$package"

@@ -3,7 +3,7 @@
 //
 // Usage: node extract-examples.mjs FILE…
 import { readFileSync, writeFileSync } from "node:fs";
-import * as exported from "raftqueue";
+import exported from "raftqueue";
 
 const imports = `import { ${Object.keys(exported)}, type Handler } from "raftqueue";
 import { client, type Jobs } from "./jobs.js";\n`;

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# Tests the TypeScript client with the libraries in package.json, on a current Node.js. The *.test.mjs files run against one node,
+# and can import ./support.mjs of the typescript suite.
+#
+# Usage: run.sh [FILE…], where a FILE is the name of a test file. Needs micromamba and curl. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+suite="$PWD/tests/integration/node-apps"
+port="${RAFTQUEUE_NODE_APPS_PORT:-19541}"
+nodejs="$PWD/out/tools/nodejs-24"
+libraries="$PWD/out/tools/node-apps"
+app="$scratch/app"
+node_pid=""
+unset RAFTQUEUE_TOKEN_FILE
+export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN="admin-token-of-the-node-apps-suite"
+export PATH="$scratch/bin:$scratch/node_modules/.bin:$nodejs/bin:$PATH"
+
+clean_up() { [ -z "$node_pid" ] || stop_process "$node_pid"; }
+
+quietly() { "$@" >"$scratch/output" 2>&1; }
+
+install_libraries() {
+  cmp -s "$suite/package-lock.json" "$libraries/node_modules/.installed-lock.json" && return
+  mkdir -p "$libraries" && cp "$suite"/package{,-lock}.json "$libraries" &&
+    env -C "$libraries" npm ci --no-audit --no-fund --ignore-scripts --prefer-offline &&
+    cp "$suite/package-lock.json" "$libraries/node_modules/.installed-lock.json"
+}
+
+[ -x "$nodejs/bin/node" ] || quietly micromamba create -y -q -p "$nodejs" --override-channels -c conda-forge nodejs=24 ||
+  abort "micromamba installs Node.js" "$scratch/output"
+quietly install_libraries || abort "npm installs the libraries" "$scratch/output"
+ln -s "$libraries/node_modules" "$scratch"
+
+publish "$scratch/bin"
+raftqueue dev --nodes 1 --port "$port" --peer-port $((port + 1)) --data "$scratch/data" --token "$RAFTQUEUE_TOKEN" \
+  >"$scratch/node.log" 2>&1 &
+node_pid=$!
+
+quietly tests/scripts/typescript-client.sh "$app" || abort "the package builds" "$scratch/output"
+cp -r "$suite"/* tests/integration/typescript/support.mjs "$app"
+await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
+
+quietly env -C "$app" node --test --test-concurrency=2 --test-timeout=240000 --test-reporter=spec "${@:-*.test.mjs}"
+status=$?
+cat "$scratch/output"
+passed=$((passed + $(awk '$2 == "pass" && NF == 3 { count = $3 } END { print count + 0 }' "$scratch/output")))
+[ "$status" -eq 0 ] || abort "all tests pass"
+finish

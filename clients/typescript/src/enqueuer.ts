@@ -14,7 +14,7 @@ const DEFAULT_WAIT_MS = 10_000;
 const FULL_CODES = ["queue_full", "quota_exceeded"];
 
 type UntypedJob = JobOptions & { payload?: unknown };
-type SendOptions = EnqueueOptions & Pick<EnqueueContext, "traceparent">;
+type SendOptions = EnqueueOptions & Pick<EnqueueContext, "traceparent"> & { isShared?: boolean };
 
 /** Sends new jobs, and batches concurrent calls for the same queue. */
 export class Enqueuer {
@@ -68,7 +68,8 @@ export class Enqueuer {
       send: (items, signal, elapsedMs) => {
         // The parts of a rejected batch wait for room in a full queue only for the rest of the default time.
         const waitMs = elapsedMs === undefined ? undefined : Math.max(0, Math.round(DEFAULT_WAIT_MS - elapsedMs));
-        return this.#post(queue, items.length === 1 ? items[0]! : batchOf(items), { signal, waitMs });
+        const isShared = items.length > 1 || elapsedMs !== undefined;
+        return this.#post(queue, items.length === 1 ? items[0]! : batchOf(items), { signal, waitMs, isShared });
       },
       // A batch that may have been applied is never split, because its parts would have new idempotency keys.
       canSplit: (error) =>
@@ -79,13 +80,15 @@ export class Enqueuer {
     return batcher;
   }
 
-  async #post(queue: string, body: string, { idempotencyKey, traceparent, waitMs, signal }: SendOptions): Promise<EnqueuedJob[]> {
+  async #post(queue: string, body: string, options: SendOptions): Promise<EnqueuedJob[]> {
+    const { idempotencyKey, traceparent, isShared, waitMs, signal } = options;
     const response = await this.#transport.send<EnqueuedJob & { jobs?: EnqueuedJob[] }>({
       method: "POST",
       path: `v1/queues/${segment(queue)}/jobs${waitMs === undefined ? "" : `?waitMs=${waitMs}`}`,
       body,
       idempotencyKey: idempotencyKey ?? crypto.randomUUID(),
       traceparent,
+      isShared,
       waitMs,
       signal,
     });

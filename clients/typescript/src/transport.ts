@@ -16,6 +16,8 @@ export interface ApiRequest {
   body?: string;
   idempotencyKey?: string;
   traceparent?: string;
+  /** Whether the request has the jobs of several callers. */
+  isShared?: boolean;
   /** How long the server may hold the request before it responds. */
   waitMs?: number;
   /** Shortens the timeout of each attempt. */
@@ -84,14 +86,14 @@ export class Transport {
   }
 
   async #attempt(request: ApiRequest, server: string): Promise<{ value: unknown } | Failure> {
-    const { method, path, body, signal } = request;
+    const { method, path, body, isShared, signal } = request;
     const headers: Record<string, string> = {};
     if (body !== undefined) headers["Content-Type"] = "application/json";
     if (this.#token !== undefined) headers["Authorization"] = `Bearer ${this.#token}`;
     if (request.idempotencyKey !== undefined) headers["Idempotency-Key"] = request.idempotencyKey;
     if (request.traceparent !== undefined) headers["traceparent"] = request.traceparent;
     const timeoutMs = Math.min(this.#requestTimeoutMs, request.timeoutMs ?? Infinity) + (request.waitMs ?? 0);
-    const result = await this.#exchange({ method, server, path, headers, body, timeoutMs, signal });
+    const result = await this.#exchange({ method, server, path, headers, body, isShared, timeoutMs, signal });
     if ("error" in result) {
       const cause = rootCause(result.error);
       const message = `No response from ${server}: ${cause?.message ?? cause}`;

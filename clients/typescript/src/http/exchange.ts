@@ -5,6 +5,8 @@ export interface HttpRequest {
   path: string;
   headers: Record<string, string>;
   body: string | undefined;
+  /** Whether the request has the jobs of several callers. */
+  isShared: boolean | undefined;
   timeoutMs: number;
   signal: AbortSignal | undefined;
 }

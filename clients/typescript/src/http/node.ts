@@ -38,6 +38,8 @@ function exchange({ send, agent, hostname, url }: Endpoint, request: HttpRequest
   const { method, headers, body, signal } = request;
   return new Promise((resolve) => {
     const outgoing = send({ agent, hostname, port: url.port, method, path: url.pathname + request.path, headers });
+    // A tracer may have added this header, which the cluster would copy to the jobs of all callers.
+    if (request.isShared && !outgoing.headersSent) outgoing.removeHeader("traceparent");
     // A failure on a reused connection is ambiguous: a connection that the server had closed before the request looks the same
     // as one that broke after the server had applied it.
     let isConnected = outgoing.reusedSocket;

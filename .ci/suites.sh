@@ -57,7 +57,7 @@ suite resume      program  $integration/resume/run.sh        samples/import $int
 suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Commands,Work}
 suite tour        program  $integration/tour/run.sh          "${core[@]}"
 suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \
-                                                             samples/import/typescript
+                                                             samples/import/typescript docs/guides/typescript
 
 suite upgrade     program  $faults/upgrade/run.sh            "${core[@]}"
 suite simulation  -        "jepsen-style-tests/Simulation/run.sh $minutes" "${core[@]}"

@@ -6,9 +6,9 @@ import raftqueue
 
 
 async def use(client: raftqueue.Client, async_client: raftqueue.AsyncClient) -> str:
-    client.enqueue("mail", priority="high")  # type: ignore[arg-type]
-    client.enqueue("mail", dealy=1)  # type: ignore[call-arg]
-    await async_client.enqueue("mail", run_at="tomorrow")  # type: ignore[arg-type]
+    client.enqueue("mail", priority="high")  # type: ignore[call-overload]
+    client.enqueue("mail", dealy=1)  # type: ignore[call-overload]
+    await async_client.enqueue("mail", run_at="tomorrow")  # type: ignore[call-overload]
     return client.enqueue("mail", {"to": "ada"}, delay=timedelta(minutes=1), unique="ada").id
 
 
@@ -20,3 +20,15 @@ async def resume(job: raftqueue.RunningJob) -> int:
     job.cursor("line", 0).advance("one")  # type: ignore[arg-type]
     job.wait_for_jobs("parts", [], on_failure="ignore")  # type: ignore[arg-type]
     return job.step("length", len, "text") + await job.step_async("double", double, 1) + await job.step_async("one", lambda: 1)
+
+
+@raftqueue.task("text")
+async def count(text: str) -> int:
+    return len(text)
+
+
+def call_task(client: raftqueue.Client) -> str:
+    count.bind(1)  # type: ignore[arg-type]
+    job = client.enqueue(count.bind("text"))
+    length = client.wait_for_result(job)
+    return length  # type: ignore[return-value]

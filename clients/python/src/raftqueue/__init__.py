@@ -23,6 +23,9 @@ from ._options import Backoff, Duration, JobOptions, NewJob, Unique
 from ._resuming.cursor import Cursor
 from ._running_job import Reschedule, RetryError, RunningJob
 from ._sync_client import Client
+from ._tasks.enqueued_task import EnqueuedTask
+from ._tasks.task import Task, current_job, task
+from ._tasks.task_call import TaskCall
 from ._worker import Worker
 
 __all__ = [
@@ -34,6 +37,7 @@ __all__ = [
     "Dependency",
     "Duration",
     "EnqueuedJob",
+    "EnqueuedTask",
     "Job",
     "JobCancelledError",
     "JobDeadError",
@@ -56,7 +60,11 @@ __all__ = [
     "RetryError",
     "RunningJob",
     "Schedule",
+    "Task",
+    "TaskCall",
     "Unique",
     "UniqueConflictError",
     "Worker",
+    "current_job",
+    "task",
 ]

@@ -6,7 +6,7 @@ import math
 import os
 import time
 from collections.abc import Iterable, Sequence
-from typing import Any, Literal, Unpack
+from typing import Any, Literal, TypeVar, Unpack, overload
 from urllib.parse import quote, urlencode
 
 from ._batcher import Batcher
@@ -14,8 +14,12 @@ from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, RaftQue
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse_enqueued, parse_log, parse_schedule
-from ._options import Duration, JobOptions, NewJob, encode, encode_list, job_json, milliseconds, seconds, without_none
+from ._options import Duration, JobOptions, NewJob, encode, encode_list, milliseconds, seconds, without_none
+from ._tasks.enqueued_task import EnqueuedTask
+from ._tasks.task_call import TaskCall, resolve, typed
 from ._transport import DEFAULT_TIMEOUT_SECONDS, Cluster, Transport, new_key, path_of
+
+_T = TypeVar("_T")
 
 _FULL_QUEUE_WAIT_SECONDS = 10.0
 _RESULT_POLL_SECONDS = 20.0
@@ -94,9 +98,30 @@ class AsyncClient:
             await session.enqueues.join()
             await session.transport.aclose()
 
+    @overload
     async def enqueue(
         self,
         queue: str,
+        payload: Any = None,
+        *,
+        idempotency_key: str | None = None,
+        wait_if_full: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> EnqueuedJob: ...
+
+    @overload
+    async def enqueue(
+        self,
+        queue: TaskCall[_T],
+        *,
+        idempotency_key: str | None = None,
+        wait_if_full: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> EnqueuedTask[_T]: ...
+
+    async def enqueue(
+        self,
+        queue: str | TaskCall[Any],
         payload: Any = None,
         *,
         idempotency_key: str | None = None,
@@ -106,25 +131,25 @@ class AsyncClient:
         """Enqueues a job, and returns when a majority of the nodes has stored it.
 
         Args:
-            queue: The queue, which is created if it does not exist.
+            queue: The queue, which is created if it does not exist. The result of `Task.bind` replaces the queue and the payload.
             payload: Any value that `json.dumps` accepts, or `bytes`.
             idempotency_key: Repeating the call with the same key and arguments, from any process, returns the first result.
                 The cluster retains the key for an hour by default.
             wait_if_full: How long to wait for room in a queue with `onFull: wait`. The default is 10 seconds.
             options: See `JobOptions`.
         """
-        job = job_json(payload, options)
+        name, job = resolve(queue, payload, options)
         if not self._middleware:
-            return await self._send_job(queue, job, idempotency_key, wait_if_full)
-        with sending(self._middleware, queue, [job], idempotency_key) as call:
-            call.results = [await self._send_job(queue, job, idempotency_key, wait_if_full, call.trace_parent)]
-        return call.results[0]
+            return typed(queue, await self._send_job(name, job, idempotency_key, wait_if_full))
+        with sending(self._middleware, name, [job], idempotency_key) as call:
+            call.results = [await self._send_job(name, job, idempotency_key, wait_if_full, call.trace_parent)]
+        return typed(queue, call.results[0])
 
     async def enqueue_many(
         self, queue: str, jobs: Iterable[NewJob], *, idempotency_key: str | None = None, wait_if_full: Duration | None = None
     ) -> list[EnqueuedJob]:
         """Enqueues all of the jobs or none, and returns their results in order. The limits are 1,000 jobs and 8 MiB."""
-        encoded = [job._encoded for job in jobs]
+        encoded = [job._encoded_for(queue) for job in jobs]
         if not encoded or not self._middleware:
             return await self._send_jobs(queue, encoded, idempotency_key, wait_if_full)
         decoded = [json.loads(job) for job in encoded]
@@ -173,14 +198,24 @@ class AsyncClient:
         path = path_of("jobs", job_id) + ("?force=true" if force else "")
         return Job(**job_fields(await self._request("DELETE", path)))
 
-    async def wait_for_result(self, job_id: str, timeout: Duration | None = None) -> Any:
+    @overload
+    async def wait_for_result(self, job_id: str, timeout: Duration | None = None) -> Any: ...
+
+    @overload
+    async def wait_for_result(self, job_id: EnqueuedTask[_T], timeout: Duration | None = None) -> _T: ...
+
+    async def wait_for_result(self, job_id: str | EnqueuedTask[Any], timeout: Duration | None = None) -> Any:
         """Waits until a job has succeeded, and returns its result. Without `timeout`, there is no time limit.
+
+        Given an `EnqueuedTask` instead of an id, it converts the result as `Task.parse_result` does.
 
         Raises:
             JobDeadError: The job failed permanently. It may have moved to a dead letter queue.
             JobCancelledError: The job was cancelled.
             ResultTimeoutError: The job had not finished when the timeout elapsed.
         """
+        if isinstance(job_id, EnqueuedTask):
+            return job_id._parse_result(await self.wait_for_result(job_id.id, timeout))
         deadline = math.inf if timeout is None else time.monotonic() + seconds(timeout)
         while True:
             wait_seconds = min(max(0, deadline - time.monotonic()), _RESULT_POLL_SECONDS)
@@ -194,7 +229,7 @@ class AsyncClient:
     async def put_schedule(
         self,
         name: str,
-        queue: str,
+        queue: str | TaskCall[Any],
         payload: Any = None,
         *,
         cron: str | None = None,
@@ -208,6 +243,7 @@ class AsyncClient:
         """Creates or replaces a schedule that enqueues a job with this payload and these options.
 
         Args:
+            queue: The jobs' queue. The result of `Task.bind` replaces the queue and the payload.
             cron: A cron expression. Either `cron` or `every` is required.
             every: A fixed interval of at least a second.
             time_zone: The time zone of `cron`, such as `Europe/Berlin`. The default is UTC.
@@ -215,8 +251,9 @@ class AsyncClient:
             missed: Which of the runs that are more than a minute late are enqueued. The default is `one`.
             overlap: `skip` omits a run while an earlier job of the schedule is unfinished.
         """
+        queue, job = resolve(queue, payload, options)
         timing: Json = {"cron": cron, "everyMs": milliseconds(every), "timeZone": time_zone, "dayMatch": day_match}
-        spec: Json = {**timing, "missed": missed, "overlap": overlap, "queue": queue, "job": job_json(payload, options)}
+        spec: Json = {**timing, "missed": missed, "overlap": overlap, "queue": queue, "job": job}
         return parse_schedule(await self._request("PUT", path_of("schedules", name), encode(without_none(spec))))
 
     async def get_schedule(self, name: str) -> Schedule:

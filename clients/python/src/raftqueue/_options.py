@@ -94,8 +94,15 @@ class JobOptions(TypedDict, total=False):
 class NewJob:
     """A job for `enqueue_many` or `wait_for_jobs`. It takes the payload and options of `enqueue`, and serializes them now."""
 
+    _queue: str | None = None
+
     def __init__(self, payload: Any = None, **options: Unpack[JobOptions]) -> None:
         self._encoded = encode(job_json(payload, options))
+
+    def _encoded_for(self, queue: str) -> bytes:
+        if self._queue not in (None, queue):
+            raise ValueError(f"The task belongs to the queue {self._queue!r}, and not to {queue!r}.")
+        return self._encoded
 
 
 def encode(value: object) -> bytes:

@@ -16,6 +16,7 @@ from ._models import Dependency, Job, Json, job_fields
 from ._options import Duration, JobOptions, NewJob, encode, job_json, milliseconds, payload_json, timestamp
 from ._resuming.cursor import Cursor
 from ._resuming.resumption import Resumption, Run
+from ._tasks.task_call import TaskCall, resolve
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -100,14 +101,16 @@ class RunningJob(Job):
         """Adds a line to the job's log, which everyone who may read the payload can read. A job keeps its newest 64 KiB."""
         self._logs.add(message, level)
 
-    def then(self, queue: str, payload: Any = None, **options: Unpack[JobOptions]) -> None:
+    def then(self, queue: str | TaskCall[Any], payload: Any = None, **options: Unpack[JobOptions]) -> None:
         """Enqueues a job if and only if this run succeeds or is rescheduled, in the same step. The limit is 1,000 jobs.
 
-        A job can depend on earlier ones by their `ref`. Calling this inside a step makes the job dead.
+        The result of `Task.bind` replaces the queue and the payload. A job can depend on earlier ones by their `ref`.
+        Calling this inside a step makes the job dead.
         """
         if self._resumption:
             self._resumption.check_follow_up()
-        self._follow_ups.append(_snapshot(self._deferred({"queue": queue, **job_json(payload, options)})))
+        queue, job = resolve(queue, payload, options)
+        self._follow_ups.append(_snapshot(self._deferred({"queue": queue, **job})))
 
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
         """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.
@@ -148,14 +151,16 @@ class RunningJob(Job):
         When the jobs have finished, the handler runs again from its beginning, and this call returns without reading `jobs`.
 
         Args:
-            queue: The queue of the jobs, which must be in the shard of this job's queue. The default is this job's queue.
+            queue: The queue of the jobs, which must be in the shard of this job's queue. The default is a task's own
+                queue, or else this job's.
             on_failure: If one of the jobs dies or is cancelled, this job either dies too or still runs.
         """
 
         def release_fields() -> Json:
-            defaults = {"queue": self.queue if queue is None else queue}
-            then = [{**defaults, "ref": f"wait-{index}", **json.loads(job._encoded)} for index, job in enumerate(jobs)]
-            then = [self._deferred(job) for job in then]
+            then = []
+            for index, job in enumerate(jobs):
+                target = (job._queue or self.queue) if queue is None else queue
+                then.append(self._deferred({"queue": target, "ref": f"wait-{index}", **json.loads(job._encoded_for(target))}))
             return {"then": then, "dependsOn": [f"#{job['ref']}" for job in then], "onDependencyFailure": on_failure}
 
         return self._resume().wait(name, release_fields)

@@ -6,14 +6,16 @@ import json
 import os
 import threading
 from collections.abc import Callable, Coroutine, Iterable, Sequence
-from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack
+from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
 
 from ._blocking import BlockingTransport, run_blocking
 from ._client import AsyncClient, Session
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Json
-from ._options import Duration, JobOptions, NewJob, encode, job_json
+from ._options import Duration, JobOptions, NewJob, encode
+from ._tasks.enqueued_task import EnqueuedTask
+from ._tasks.task_call import TaskCall, resolve, typed
 from ._threads import background_loop
 from ._transport import DEFAULT_TIMEOUT_SECONDS
 
@@ -101,6 +103,7 @@ class Client:
             finally:
                 self._direct.lock.release()
 
+    @overload
     def enqueue(
         self,
         queue: str,
@@ -109,14 +112,34 @@ class Client:
         idempotency_key: str | None = None,
         wait_if_full: Duration | None = None,
         **options: Unpack[JobOptions],
+    ) -> EnqueuedJob: ...
+
+    @overload
+    def enqueue(
+        self,
+        queue: TaskCall[_T],
+        *,
+        idempotency_key: str | None = None,
+        wait_if_full: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> EnqueuedTask[_T]: ...
+
+    def enqueue(
+        self,
+        queue: str | TaskCall[Any],
+        payload: Any = None,
+        *,
+        idempotency_key: str | None = None,
+        wait_if_full: Duration | None = None,
+        **options: Unpack[JobOptions],
     ) -> EnqueuedJob:
         """Enqueues a job, and returns when a majority of the nodes has stored it. See `AsyncClient.enqueue`."""
-        job = job_json(payload, options)
+        name, job = resolve(queue, payload, options)
         if not self._middleware:
-            return self._send_job(queue, job, idempotency_key, wait_if_full)
-        with sending(self._middleware, queue, [job], idempotency_key) as call:
-            call.results = [self._send_job(queue, job, idempotency_key, wait_if_full, call.trace_parent)]
-        return call.results[0]
+            return typed(queue, self._send_job(name, job, idempotency_key, wait_if_full))
+        with sending(self._middleware, name, [job], idempotency_key) as call:
+            call.results = [self._send_job(name, job, idempotency_key, wait_if_full, call.trace_parent)]
+        return typed(queue, call.results[0])
 
     def _send_job(
         self, queue: str, job: Json, key: str | None, wait_if_full: Duration | None, trace_parent: str | None = None
@@ -138,7 +161,7 @@ class Client:
     ) -> list[EnqueuedJob]:
         """Enqueues all of the jobs or none, and returns their results in order. The limits are 1,000 jobs and 8 MiB."""
         # A generator may block or use thread-local state, such as a database cursor, so it runs on the caller's thread.
-        encoded = [job._encoded for job in jobs]
+        encoded = [job._encoded_for(queue) for job in jobs]
         if not encoded or not self._middleware:
             return _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full))
         decoded = [json.loads(job) for job in encoded]
@@ -147,13 +170,22 @@ class Client:
             call.results = _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full, call.trace_parent))
         return call.results
 
+    @overload
+    def wait_for_result(self, job_id: str, timeout: Duration | None = None) -> Any: ...
+
+    @overload
+    def wait_for_result(self, job_id: EnqueuedTask[_T], timeout: Duration | None = None) -> _T: ...
+
+    def wait_for_result(self, job_id: str | EnqueuedTask[Any], timeout: Duration | None = None) -> Any:
+        """Waits until a job has succeeded, and returns its result. See `AsyncClient.wait_for_result`."""
+        return _run(self._client.wait_for_result(job_id, timeout))
+
     get_job = _blocking(AsyncClient.get_job)
     find_job = _blocking(AsyncClient.find_job)
     complete_job = _blocking(AsyncClient.complete_job)
     clear_resume_state = _blocking(AsyncClient.clear_resume_state)
     get_job_log = _blocking(AsyncClient.get_job_log)
     cancel_job = _blocking(AsyncClient.cancel_job)
-    wait_for_result = _blocking(AsyncClient.wait_for_result)
     put_schedule = _blocking(AsyncClient.put_schedule)
     get_schedule = _blocking(AsyncClient.get_schedule)
     list_schedules = _blocking(AsyncClient.list_schedules)

@@ -6,8 +6,8 @@ import logging
 import math
 import os
 import socket
-from collections.abc import Callable, Mapping, Sequence
-from typing import TypeVar
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, TypeVar
 
 from ._batch_handler import BatchFunction, BatchHandler
 from ._dispatcher import Dispatcher, Handlers
@@ -21,6 +21,7 @@ from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
 from ._signals import handle_signals, restore_signals
 from ._state import WorkerState
+from ._tasks.task import Task
 from ._threads import DaemonExecutor
 from ._transport import DEFAULT_TIMEOUT_SECONDS, BackgroundTransport, Cluster
 
@@ -36,7 +37,9 @@ class Worker:
     """Leases jobs and runs their handlers. A worker can be run once.
 
     Args:
-        queues: A queue, a list of queues in strict order of priority, or a mapping from queues to their weights.
+        queues: A queue, a list of queues in strict order of priority, or a mapping from queues to their weights. The
+            default is the queues of `tasks`, with equal weights.
+        tasks: The tasks to run. Their queues must be among `queues`.
         servers, token, ca_file: As for `AsyncClient`.
         concurrency: The maximum number of jobs that run at the same time. The default is 10, or the largest `max_size` of
             the batch handlers if that is more.
@@ -52,8 +55,9 @@ class Worker:
 
     def __init__(
         self,
-        queues: str | Sequence[str] | Mapping[str, int],
+        queues: str | Sequence[str] | Mapping[str, int] | None = None,
         *,
+        tasks: Iterable[Task[..., Any, Any]] = (),
         servers: str | Sequence[str] | None = None,
         token: str | None = None,
         ca_file: str | os.PathLike[str] | None = None,
@@ -66,6 +70,12 @@ class Worker:
         job_log_level: int | None = logging.INFO,
         middleware: Sequence[Middleware] = (),
     ) -> None:
+        tasks = list(tasks)
+        if others := [task for task in tasks if not isinstance(task, Task)]:
+            raise TypeError(f"{others[0]!r} is not a task. Decorate it with @raftqueue.task.")
+        if queues is None:
+            equal_weights = {task.queue: 1 for task in tasks}
+            queues = equal_weights if len(equal_weights) > 1 else list(equal_weights)
         if not queues or (concurrency is not None and concurrency < 1) or seconds(grace_period) < 0:
             raise ValueError("A worker needs a queue, a concurrency of at least 1, and a grace period that is not negative.")
         if not isinstance(max_prefetch, int) or max_prefetch < 0:
@@ -86,6 +96,8 @@ class Worker:
         self._batch_handlers: list[BatchHandler] = []
         self._loop: asyncio.AbstractEventLoop | None = None
         self._state = WorkerState()
+        for task in tasks:
+            self.handler(task.type, queue=task.queue)(task._handler())
 
     def handler(self, job_type: str | None = None, *, queue: str | None = None) -> Callable[[_H], _H]:
         """Returns a decorator that registers a function for the jobs of a type, in one queue or in all of the worker's.

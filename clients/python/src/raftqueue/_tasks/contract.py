@@ -1,0 +1,34 @@
+"""What a task's annotations say about its payload and its result."""
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from types import NoneType, UnionType
+from typing import Any, Union, get_args, get_origin, get_type_hints
+
+from .._running_job import Reschedule
+from .conversion import Converters
+
+
+class Contract:
+    """The payload is an object with the arguments by name. A missing annotation allows any JSON value."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._signature = inspect.signature(function)
+        parameters = self._signature.parameters
+        for name, parameter in parameters.items():
+            if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
+                raise TypeError(f"A task's arguments are stored by name, so {name!r} cannot be {parameter.kind.description}.")
+        hints = get_type_hints(function)
+        arguments = {name: hints.get(name, Any) for name in parameters}
+        required = [name for name, parameter in parameters.items() if parameter.default is parameter.empty]
+        returned = hints.get("return", Any)
+        cases = get_args(returned) if get_origin(returned) in (Union, UnionType) else [returned]
+        results = [case for case in cases if case is not Reschedule] or [NoneType]
+        dumping, loading = Converters(dumps=True), Converters(dumps=False)
+        self._dump_arguments = dumping.fields(arguments, required)
+        self.load_arguments = loading.fields(arguments, required)
+        self.dump_result = dumping.any_of(results)
+        self.load_result = loading.any_of(results)
+
+    def dump_arguments(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Any:
+        return self._dump_arguments(self._signature.bind(*args, **kwargs).arguments)

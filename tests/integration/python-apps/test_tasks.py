@@ -1,0 +1,66 @@
+"""Typed tasks with Pydantic, current syntax and current type checkers."""
+
+import asyncio
+import os
+import re
+import subprocess
+import uuid
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+from pydantic import BaseModel, ConfigDict, Field
+
+import raftqueue
+
+PATIENCE_SECONDS = 120
+QUEUE = "tasks-" + uuid.uuid4().hex
+
+
+class Order(BaseModel):
+    model_config = ConfigDict(strict=True)
+
+    cents: int = Field(gt=0)
+    placed_at: datetime = Field(alias="placedAt")
+
+
+@raftqueue.task(QUEUE)
+async def largest(orders: list[Order]) -> Order | None:
+    return max(orders, key=lambda order: order.cents, default=None)
+
+
+def test_models_are_payloads_and_results_and_their_constraints_hold():
+    orders = [Order(cents=cents, placedAt=datetime(2030, 1, 1, tzinfo=UTC)) for cents in (1, 2)]
+
+    async def main():
+        worker = raftqueue.Worker(tasks=[largest])
+        running = asyncio.create_task(worker.run_async())
+        async with raftqueue.AsyncClient(request_timeout=PATIENCE_SECONDS) as client:
+            try:
+                assert await client.wait_for_result(await client.enqueue(largest.bind(orders)), PATIENCE_SECONDS) == orders[1]
+                invalid = await client.enqueue(QUEUE, {"orders": [{"cents": 0, "placedAt": "2030-01-01T00:00:00Z"}]})
+                with pytest.raises(raftqueue.JobDeadError, match=r"(?s)orders\.0: not a valid Order.*greater than 0") as caught:
+                    await client.wait_for_result(invalid.id, PATIENCE_SECONDS)
+                assert caught.value.job.attempt == 1
+            finally:
+                worker.stop()
+                await running
+
+    asyncio.run(main())
+
+
+def test_an_annotation_can_be_a_recursive_alias_that_is_defined_later():
+    names = {"raftqueue": raftqueue}
+    # The repository's code is parsed as Python 3.11, which has no type statement.
+    exec("@raftqueue.task('q')\ndef walk(tree: Tree) -> None: ...\ntype Tree = int | tuple[Tree, ...]", names)
+    assert names["walk"].bind((1, (2,))).payload == {"tree": [1, [2]]}
+    with pytest.raises(TypeError, match="but got str"):
+        names["walk"].bind((1, ("2",)))
+
+
+@pytest.mark.parametrize("command", [["mypy", "--strict", "--cache-dir", os.devnull], ["pyright"]], ids=["mypy", "pyright"])
+def test_a_type_checker_rejects_exactly_the_wrong_lines(command):
+    path = Path(__file__).with_name("typed_tasks.py")
+    wrong = {number for number, line in enumerate(path.read_text().splitlines(), 1) if line.endswith("# wrong")}
+    output = subprocess.run([*command, path], capture_output=True, text=True).stdout
+    assert {int(number) for number in re.findall(r"typed_tasks\.py:(\d+):(?:\d+ -)? error", output)} == wrong, output

@@ -1,0 +1,185 @@
+"""Typed tasks. The suite python-apps tests them with Pydantic and with current type checkers."""
+
+import asyncio
+import enum
+import pickle
+import threading
+import unittest
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime
+from decimal import Decimal
+from typing import Literal, NewType, NotRequired, TypedDict
+from uuid import UUID
+
+from support import PATIENCE_SECONDS, Case, new_name, until
+
+import raftqueue
+
+NOON = datetime(2030, 1, 2, 12, tzinfo=UTC)
+
+
+class Size(enum.Enum):
+    SMALL = "s"
+
+
+class Address(TypedDict):
+    city: str
+    floor: "NotRequired[int]"
+
+
+@dataclass
+class Part:
+    price: Decimal
+    parts: list["Part"] = field(default_factory=list)
+
+
+@dataclass
+class SpecialPart(Part):
+    discount: int = 0
+
+
+@raftqueue.task("parts")
+def total(part: Part, *, count: int = 1) -> Decimal:
+    return part.price * count
+
+
+def identity(hint):
+    def function(value: hint) -> hint:
+        return value
+
+    return raftqueue.task("unused")(function)
+
+
+class ConversionTests(unittest.TestCase):
+    def test_values_survive_their_json_form(self):
+        cases = [
+            (datetime, NOON, "2030-01-02T12:00:00+00:00"),
+            (date | None, NOON.date(), "2030-01-02"),
+            (date | None, None, None),
+            (UUID, UUID(int=1), "00000000-0000-0000-0000-000000000001"),
+            (Size, Size.SMALL, "s"),
+            (Literal["a", Size.SMALL], Size.SMALL, "s"),
+            (NewType("Id", int), 7, 7),
+            (float, 2, 2),
+            (tuple[int, Size], (1, Size.SMALL), [1, "s"]),
+            (tuple[int, ...], (1, 2), [1, 2]),
+            (set[str], set("fedcba"), list("abcdef")),
+            (Mapping[str, Sequence[Size]], {"a": [Size.SMALL]}, {"a": ["s"]}),
+            (dict, {"a": [1]}, {"a": [1]}),
+            (Address, {"city": "Oslo"}, {"city": "Oslo"}),
+            (Part, Part(Decimal("1.10"), [Part(Decimal(2))]), {"price": "1.10", "parts": [{"price": "2", "parts": []}]}),
+        ]
+        for hint, value, stored in cases:
+            with self.subTest(hint):
+                self.assertEqual({"value": stored}, identity(hint).bind(value).payload)
+                self.assertEqual(value, identity(hint).parse_result(stored))
+
+    def test_a_value_of_another_type_is_rejected_in_both_directions(self):
+        cases = [
+            (int, True),
+            (int, 1.5),
+            (str, None),
+            (Sequence[str], "ab"),
+            (tuple[int, int], [1]),
+            (Literal[1], True),
+            (Size, "xl"),
+            (Decimal, "much"),
+            (dict[str, int], {1: 1}),
+            (Address, {"floor": 1}),
+            (Address, {"city": "Oslo", "flor": 1}),
+            (date, NOON),
+            (Part, SpecialPart(Decimal(1))),
+        ]
+        for hint, value in cases:
+            with self.subTest(hint):
+                self.assertRaisesRegex(TypeError, "Invalid argument.*: value", identity(hint).bind, value)
+                self.assertRaisesRegex(ValueError, "Invalid result", identity(hint).parse_result, value)
+
+    def test_mistakes_are_reported_before_a_job_exists(self):
+        call = total.bind(Part(Decimal(1)))
+        mistakes = {
+            "missing a required argument": total.bind,
+            "has no JSON form": lambda: raftqueue.Worker(tasks=[identity(threading.Thread)]),
+            "stored by name": lambda: raftqueue.task("q")(lambda *values: None).bind(),
+            "Call the decorator": lambda: raftqueue.task(len),
+            "not a job option": lambda: raftqueue.task("q", dealy=1)(len),
+            "is not a task": lambda: raftqueue.Worker(tasks=[len]),
+            "already has a handler": lambda: raftqueue.Worker(tasks=[total, total]),
+            "not one of the worker's queues": lambda: raftqueue.Worker("other", tasks=[total]),
+            "bind method": lambda: raftqueue.Client().enqueue(total),
+            "determines the payload": lambda: raftqueue.Client().enqueue(call, 1),
+            "and the type": lambda: call.with_options(type="other"),
+            "belongs to the queue 'parts'": lambda: raftqueue.Client().enqueue_many("other", [call]),
+            "No task is running": raftqueue.current_job,
+        }
+        for text, mistake in mistakes.items():
+            self.assertRaisesRegex((TypeError, ValueError, RuntimeError), text, mistake)
+
+    def test_a_task_is_still_a_function(self):
+        self.assertEqual(("total", 6), (total.__name__, total(Part(Decimal(2)), count=3)))
+        self.assertIs(total, pickle.loads(pickle.dumps(total)))
+
+
+class TaskTests(Case):
+    async def test_both_clients_enqueue_both_kinds_of_tasks(self):
+        @raftqueue.task(self.queue, priority=7, max_attempts=3)
+        def double(part: Part) -> tuple[Part, str]:
+            return Part(part.price * 2), raftqueue.current_job().id
+
+        @raftqueue.task(new_name(), type="day")
+        async def day_of(time: datetime = NOON) -> date | raftqueue.Reschedule:
+            await asyncio.sleep(0)
+            return time.date() if raftqueue.current_job().runs else raftqueue.Reschedule(0)
+
+        self.run_worker(raftqueue.Worker(tasks=[double, day_of]))
+        job = await self.client.enqueue(double.bind(Part(Decimal(2))), priority=9)
+        self.assertEqual((Part(Decimal(4)), job.id), await self.result(job))
+        stored = await self.client.get_job(job.id)
+        self.assertEqual((self.queue, "double", 9, 3), (stored.queue, stored.type, stored.priority, stored.max_attempts))
+        with raftqueue.Client(request_timeout=PATIENCE_SECONDS) as client:
+            day = await asyncio.to_thread(lambda: client.wait_for_result(client.enqueue(day_of.bind()), PATIENCE_SECONDS))
+        self.assertEqual(NOON.date(), day)
+        self.assertEqual("2030-01-02", await self.result((await self.client.enqueue(day_of.queue, type="day")).id))
+
+    async def test_a_task_is_a_child_a_follow_up_and_a_scheduled_job(self):
+        seen = []
+
+        @raftqueue.task(self.queue, tags=["note"])
+        def note(size: Size, origin: str) -> Size:
+            seen.append((size, origin, raftqueue.current_job().tags))
+            return size
+
+        @raftqueue.task(self.queue)
+        def parent() -> None:
+            job = raftqueue.current_job()
+            [child] = job.wait_for_jobs("children", [note.bind(Size.SMALL, "child").with_options(tags=["own"])])
+            job.then(note.bind(note.parse_result(child.result), "follow-up"))
+
+        self.run_worker(raftqueue.Worker(tasks=[note, parent]))
+        await self.client.enqueue_many(self.queue, [parent.bind()])
+        await self.client.put_schedule(self.queue, note.bind(Size.SMALL, "schedule"), cron="0 0 29 2 *")
+        await self.client.run_schedule(self.queue)
+        await self.client.delete_schedule(self.queue)
+        await until(lambda: len(seen) == 3)
+        origins = {"child": ["own"], "follow-up": ["note"], "schedule": ["note"]}
+        self.assertCountEqual([(Size.SMALL, origin, tags) for origin, tags in origins.items()], seen)
+
+    async def test_an_invalid_payload_or_result_is_not_retried_but_an_exception_is(self):
+        @raftqueue.task(self.queue)
+        def price(part: Part) -> int:
+            if part.price == 0:
+                raise ValueError("No price.")
+            return part.price
+
+        self.run_worker(raftqueue.Worker(tasks=[price]))
+        cases = {
+            "Invalid payload for the task 'price': part.parts.0.price: a value is required": {"price": "1", "parts": [{}]},
+            "Invalid result of the task 'price': expected int, but got Decimal": {"price": "1"},
+            "ValueError: No price.": {"price": "0"},
+        }
+        retry = raftqueue.Backoff("fixed", base=0.01)
+        ids = await self.enqueue_all([{"part": part} for part in cases.values()], type="price", max_attempts=2, retry=retry)
+        jobs = [await self.death(job_id) for job_id in ids]
+        self.assertEqual(list(cases), [job.error.splitlines()[0] for job in jobs])
+        self.assertEqual([1, 1, 2], [job.attempt for job in jobs])

@@ -15,6 +15,7 @@ logger = logging.getLogger("raftqueue")
 _MAX_MESSAGE_BYTES = 16 * 1024
 _MAX_WAITING_BYTES = 63 * 1024  # A job keeps 64 KiB, which leaves room for the line that reports dropped lines.
 _LINE_OVERHEAD_BYTES = 16
+_RECORD_ATTRIBUTES = {*vars(logging.makeLogRecord({})), "message", "asctime"}
 
 
 def valid_text(text: str, max_bytes: int) -> str:
@@ -70,17 +71,70 @@ class LogBuffer:
             self._batch = []
 
 
+class _FieldFormatter(logging.Formatter):
+    """Appends a record's `extra` fields to its message."""
+
+    def formatMessage(self, record: logging.LogRecord) -> str:
+        fields = ((str(name), value) for name, value in vars(record).items() if name not in _RECORD_ATTRIBUTES)
+        return " ".join([record.message, *(f"{name}={value!r}" for name, value in fields if not name.startswith("_"))])
+
+
+class _LoweredLevel(int):
+    """A level that a worker has given the root logger. Its type distinguishes it from an equal one that the application sets."""
+
+    original: int
+
+
+def _is_enabled_by_application(record: logging.LogRecord) -> bool:
+    level = logging.getLogger(record.name).getEffectiveLevel()
+    return not isinstance(level, _LoweredLevel) or record.levelno >= level.original
+
+
+_root_level_lock = threading.Lock()
+
+
+def _adjust_root_level() -> None:
+    """Lowers the root logger's level as far as the installed captures need, or restores it.
+
+    A logger does not create the records below its level. The application's handlers filter out the additional records.
+    """
+    root = logging.getLogger()
+    with _root_level_lock:
+        original = root.level.original if isinstance(root.level, _LoweredLevel) else root.level
+        lowered = _LoweredLevel(min([original, *(each.job_level for each in root.handlers if isinstance(each, LogCapture))]))
+        lowered.original = original
+        loggers = [root, *(each for each in list(root.manager.loggerDict.values()) if isinstance(each, logging.Logger))]
+        handlers = [handler for each in loggers for handler in each.handlers if not isinstance(handler, LogCapture)]
+        if lowered < original:
+            for handler in handlers:
+                handler.addFilter(_is_enabled_by_application)
+            root.setLevel(lowered)
+        else:
+            root.setLevel(original)
+            for handler in handlers:
+                handler.removeFilter(_is_enabled_by_application)
+
+
 class LogCapture(logging.Handler):
     """A handler for the root logger that copies each record to the log of the job in whose context it was written."""
 
     def __init__(self, level: int) -> None:
         super().__init__()
         self.current: ContextVar[LogBuffer | None] = ContextVar("raftqueue_job_log", default=None)
-        self._job_level = level
+        self.job_level = level
+        self.setFormatter(_FieldFormatter())
+
+    def install(self) -> None:
+        logging.getLogger().addHandler(self)
+        _adjust_root_level()
+
+    def uninstall(self) -> None:
+        logging.getLogger().removeHandler(self)
+        _adjust_root_level()
 
     def emit(self, record: logging.LogRecord) -> None:
         try:
-            if (buffer := self.current.get()) is not None and record.levelno >= self._job_level:
+            if (buffer := self.current.get()) is not None and record.levelno >= self.job_level:
                 buffer.add(self.format(record), record.levelname.lower())
         except Exception:
             self.handleError(record)
@@ -94,4 +148,5 @@ class LogCapture(logging.Handler):
         while source:
             handlers += source.handlers
             source = source.parent
-        return handlers[:1] == [self] and all(isinstance(handler, LogCapture) for handler in handlers)
+        is_alone = handlers[:1] == [self] and all(isinstance(handler, LogCapture) for handler in handlers)
+        return is_alone and _is_enabled_by_application(record)

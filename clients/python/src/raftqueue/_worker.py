@@ -223,7 +223,7 @@ class Worker:
         for batches in self._batch_handlers:
             batches.start(invoker)
         if self._capture:
-            logging.getLogger().addHandler(self._capture)
+            self._capture.install()
         logger.info("Processing %s with concurrency %d.", ", ".join(self._queues), concurrency)
         leasing = asyncio.create_task(leases.run())
         leasing.add_done_callback(lambda _: state.record_error(None if leasing.cancelled() else leasing.exception()))
@@ -237,7 +237,7 @@ class Worker:
             await dispatcher.abort(CLEANUP_SECONDS + _SHUTDOWN_TIMEOUT_SECONDS)
         finally:
             if self._capture:
-                logging.getLogger().removeHandler(self._capture)
+                self._capture.uninstall()
             invoker.threads.shutdown()
             await dispatcher.api.aclose()
         if isinstance(error := state.error, OutcomeUnknownError) and error.status in (401, 403):

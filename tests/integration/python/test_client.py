@@ -190,7 +190,7 @@ class ScheduleTests(Case):
 
         await self.client.put_schedule(name, self.queue, "tick", every=1)
         await until(lambda: "tick" in self.payloads())
-        self.assertEqual([timedelta(seconds=1)], [item.every for item in await self.client.list_schedules() if item.name == name])
+        self.assertEqual([timedelta(seconds=1)], [item.every async for item in self.client.list_schedules() if item.name == name])
         for _ in range(2):
             await self.client.delete_schedule(name)
         with self.assertRaises(raftqueue.NotFoundError):

@@ -27,6 +27,10 @@ class ExampleTests(Case):
             process.send_signal(signal.SIGINT)
             await self.exits(process)
 
+    async def test_the_management_guide(self):
+        output = await self.exits(await self.run_program("\n".join(examples("docs/guides/python/managing.md"))))
+        self.assertEqual(b"1 ready\n{'number': 9} is ready\n", output)
+
     async def test_the_guide(self):
         """The examples with a handler continue the guide's worker, and the others continue its producer."""
         worker_code, *others = examples("docs/guides/python.md")

@@ -9,6 +9,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from raftqueue import AsyncClient, Backoff, Unique, _models, _options, _transport
+from raftqueue._management.models import parse_limit, parse_queue
 
 DOCUMENT = Path(__file__).parents[3] / "src/RaftQueue.Server/OpenApi/v1.json"
 SCHEMAS = json.loads(DOCUMENT.read_text(encoding="utf-8"))["components"]["schemas"]
@@ -88,6 +89,9 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             ("JobLog.logs", lambda line: _models.parse_log({"logs": [line]}), ""),
             # These fields are available in `Schedule.raw`.
             ("Schedule", _models.parse_schedule, "job lastJob lastError payloadHidden"),
+            ("Limit", parse_limit, ""),
+            # These fields are available in `Queue.raw`.
+            ("Queue", parse_queue, "settings payloadHidden enqueuedTotal succeededTotal failedTotal"),
             # The status comes from HTTP. The type and the title only repeat the code.
             ("Problem", parse_problem, "status type title"),
             # The client does not expose the job that a single validation error refers to.

@@ -114,7 +114,7 @@ class SyncClientTests(Case):
         self.assertEqual([[threading.current_thread().name]] * 2, [job.tags, schedule.raw["job"]["tags"]])
 
     async def test_the_clients_have_the_same_methods(self):
-        methods = [{name for name in vars(client) if name[0] != "_"} for client in (raftqueue.Client, raftqueue.AsyncClient)]
+        methods = [{name for name in dir(client) if name[0] != "_"} for client in (raftqueue.Client, raftqueue.AsyncClient)]
         self.assertEqual({"close", "aclose"}, methods[0] ^ methods[1])
 
     async def test_a_client_survives_a_fork_and_does_not_block_exit(self):

@@ -16,6 +16,8 @@ from ._errors import (
     ResultTimeoutError,
     UniqueConflictError,
 )
+from ._management.models import Limit, Queue, Rate
+from ._management.settings import JobDefaults, QueueSettings
 from ._middleware.middleware import Middleware
 from ._middleware.outgoing_job import OutgoingJob
 from ._models import Dependency, EnqueuedJob, Job, JobLog, LogLine, Schedule
@@ -41,9 +43,11 @@ __all__ = [
     "Job",
     "JobCancelledError",
     "JobDeadError",
+    "JobDefaults",
     "JobLog",
     "JobOptions",
     "JobSuspended",
+    "Limit",
     "LogLine",
     "Middleware",
     "NewJob",
@@ -51,9 +55,12 @@ __all__ = [
     "OutcomeUnknownError",
     "OutgoingJob",
     "PermanentError",
+    "Queue",
     "QueueFullError",
+    "QueueSettings",
     "QuotaExceededError",
     "RaftQueueError",
+    "Rate",
     "RequestFailedError",
     "Reschedule",
     "ResultTimeoutError",

@@ -54,10 +54,11 @@ class BatchHandler:
 
     def start(self, invoker: Invoker) -> None:
         self._invoker = invoker
+        self._is_stopping = False
 
     def stop(self) -> None:
         """Makes the call for the open batch now, and lets no later job wait."""
-        self._max_wait_seconds = 0
+        self._is_stopping = True
         self._call()
 
     async def handle(self, job: RunningJob) -> Any:
@@ -88,7 +89,7 @@ class BatchHandler:
 
     def _open_batch(self) -> _Batch:
         self._open = _Batch()
-        self._timer = self._invoker.loop.call_later(self._max_wait_seconds, self._call)
+        self._timer = self._invoker.loop.call_later(0 if self._is_stopping else self._max_wait_seconds, self._call)
         return self._open
 
     def _leave(self, batch: _Batch, token: str) -> None:

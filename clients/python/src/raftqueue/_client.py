@@ -5,12 +5,13 @@ import json
 import math
 import os
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import Any, Literal, TypeVar, Unpack, overload
-from urllib.parse import quote, urlencode
+from urllib.parse import quote
 
 from ._batcher import Batcher
-from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, RaftQueueError, ResultTimeoutError
+from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, ResultTimeoutError
+from ._management.client import Management
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse_enqueued, parse_log, parse_schedule
@@ -52,7 +53,7 @@ class Session:
         return list((await self.enqueue(path, encode_list("jobs", jobs), None, wait_seconds))["jobs"])
 
 
-class AsyncClient:
+class AsyncClient(Management):
     """A client for asyncio. Share one instance, so that concurrent enqueues are batched.
 
     Every method raises `RequestFailedError` if nothing was applied, and `OutcomeUnknownError` if something may have been.
@@ -164,11 +165,9 @@ class AsyncClient:
 
     async def find_job(self, queue: str, unique_key: str) -> Job | None:
         """Returns the newest job of a queue that has this unique key, whatever its state, or None."""
-        query = {"queue": queue, "uniqueKey": unique_key, "order": "newest", "limit": 1}
-        page = await self._request("GET", f"/v1/jobs?{urlencode(query)}")
-        while not page["jobs"] and "next" in page:
-            page = await self._request("GET", f"/v1/jobs?{urlencode(query | {'cursor': page['next']})}")
-        return Job(**job_fields(page["jobs"][0])) if page["jobs"] else None
+        async for data in self._list("jobs", job_fields, queue=queue, uniqueKey=unique_key, order="newest", limit=1):
+            return Job(**data)
+        return None
 
     async def complete_job(self, job_id: str, result: Any = None, *, error: str | None = None) -> Job:
         """Ends the wait of an external job. It succeeds with the JSON value `result`, or is dead if `error` is given.
@@ -260,9 +259,9 @@ class AsyncClient:
         """Returns a schedule. Raises `NotFoundError` if it does not exist."""
         return parse_schedule(await self._request("GET", path_of("schedules", name)))
 
-    async def list_schedules(self) -> list[Schedule]:
-        """Returns all schedules."""
-        return [parse_schedule(item) for item in await read_pages(self._session().transport, "/v1/schedules", "schedules")]
+    def list_schedules(self) -> AsyncIterator[Schedule]:
+        """Iterates over all schedules, in the order of their names."""
+        return self._list("schedules", parse_schedule)
 
     async def pause_schedule(self, name: str) -> Schedule:
         """Stops a schedule from enqueuing jobs until it is resumed."""
@@ -278,11 +277,7 @@ class AsyncClient:
 
     async def delete_schedule(self, name: str) -> None:
         """Deletes a schedule if it exists. The jobs that it has enqueued remain."""
-        try:
-            await self._request("DELETE", path_of("schedules", name))
-        except RaftQueueError as error:
-            if error.code != "schedule_not_found":
-                raise
+        await self._delete(path_of("schedules", name), "schedule_not_found")
 
     async def _send_job(
         self, queue: str, job: Json, key: str | None, wait_if_full: Duration | None, trace_parent: str | None = None

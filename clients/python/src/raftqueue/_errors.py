@@ -34,7 +34,7 @@ class AccessDeniedError(RequestFailedError):
 
 
 class NotFoundError(RequestFailedError):
-    """The job or schedule does not exist, or is no longer retained."""
+    """The job, queue, limit or schedule does not exist, or is no longer retained."""
 
 
 class QueueFullError(RequestFailedError):

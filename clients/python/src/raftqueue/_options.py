@@ -140,9 +140,9 @@ def payload_json(payload: object) -> Json:
 def job_json(payload: object, options: Mapping[str, object]) -> Json:
     job = {} if payload is None else payload_json(payload)
     for option, value in options.items():
-        if option not in _FIELDS:
-            raise TypeError(f"{option!r} is not a job option. The options are: {', '.join(_FIELDS)}.")
-        name, convert = _FIELDS[option]
+        if option not in JOB_FIELDS:
+            raise TypeError(f"{option!r} is not a job option. The options are: {', '.join(JOB_FIELDS)}.")
+        name, convert = JOB_FIELDS[option]
         if value is not None:
             job[name] = convert(value) if convert else value
     return job
@@ -157,37 +157,36 @@ def _unique(unique: str | Unique) -> Json:
     )
 
 
-def _backoff(retry: Backoff) -> Json:
-    return without_none(
-        {"backoff": retry.strategy, "baseMs": milliseconds(retry.base), "maxMs": milliseconds(retry.max), "jitter": retry.jitter}
-    )
+def backoff_json(retry: Backoff) -> Json:
+    durations = {"baseMs": milliseconds(retry.base), "maxMs": milliseconds(retry.max)}
+    return {"backoff": retry.strategy, **durations, "jitter": retry.jitter}
 
 
-def _strings(values: Sequence[str]) -> list[str]:
+def strings(values: Sequence[str]) -> list[str]:
     if isinstance(values, str):
         raise TypeError(f"Expected a list of strings, but got the string {values!r}.")
     return list(values)
 
 
-_FIELDS: dict[str, tuple[str, Callable[[Any], object] | None]] = {
+JOB_FIELDS: dict[str, tuple[str, Callable[[Any], object] | None]] = {
     "type": ("type", None),
     "priority": ("priority", None),
     "delay": ("delayMs", milliseconds),
     "run_at": ("runAt", timestamp),
     "unique": ("unique", _unique),
     "group": ("group", None),
-    "limits": ("limits", _strings),
+    "limits": ("limits", strings),
     "max_attempts": ("maxAttempts", None),
-    "retry": ("retry", _backoff),
+    "retry": ("retry", lambda retry: without_none(backoff_json(retry))),
     "timeout": ("timeoutMs", milliseconds),
     "expire_after": ("expireAfterMs", milliseconds),
     "keep": ("keepMs", milliseconds),
     "keep_dead": ("keepDeadMs", milliseconds),
-    "depends_on": ("dependsOn", _strings),
+    "depends_on": ("dependsOn", strings),
     "on_dependency_failure": ("onDependencyFailure", None),
     "ref": ("ref", None),
     "external": ("external", None),
-    "tags": ("tags", _strings),
+    "tags": ("tags", strings),
     "headers": ("headers", dict),
     "source": ("source", None),
     "content_type": ("contentType", None),

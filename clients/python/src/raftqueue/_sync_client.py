@@ -5,7 +5,7 @@ import functools
 import json
 import os
 import threading
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
 
 from ._blocking import BlockingTransport, run_blocking
@@ -42,6 +42,26 @@ def _blocking(method: Callable[Concatenate[AsyncClient, _P], Coroutine[Any, Any,
     def call(self: "Client", /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
         _read_collections(kwargs)
         return _run(method(self._client, *args, **kwargs))
+
+    functools.update_wrapper(call, method)
+    return call
+
+
+def _iterating(
+    method: Callable[Concatenate[AsyncClient, _P], AsyncIterator[_T]],
+) -> Callable[Concatenate["Client", _P], Iterator[_T]]:
+    async def take(items: AsyncIterator[_T]) -> list[_T]:
+        try:
+            return [await anext(items)]
+        except StopAsyncIteration:
+            return []
+
+    def iterate(items: AsyncIterator[_T]) -> Iterator[_T]:
+        while taken := _run(take(items)):
+            yield from taken
+
+    def call(self: "Client", /, *args: _P.args, **kwargs: _P.kwargs) -> Iterator[_T]:
+        return iterate(method(self._client, *args, **kwargs))
 
     functools.update_wrapper(call, method)
     return call
@@ -188,8 +208,21 @@ class Client:
     cancel_job = _blocking(AsyncClient.cancel_job)
     put_schedule = _blocking(AsyncClient.put_schedule)
     get_schedule = _blocking(AsyncClient.get_schedule)
-    list_schedules = _blocking(AsyncClient.list_schedules)
+    list_schedules = _iterating(AsyncClient.list_schedules)
     pause_schedule = _blocking(AsyncClient.pause_schedule)
     resume_schedule = _blocking(AsyncClient.resume_schedule)
     run_schedule = _blocking(AsyncClient.run_schedule)
     delete_schedule = _blocking(AsyncClient.delete_schedule)
+    list_jobs = _iterating(AsyncClient.list_jobs)
+    retry_job = _blocking(AsyncClient.retry_job)
+    list_queues = _iterating(AsyncClient.list_queues)
+    get_queue = _blocking(AsyncClient.get_queue)
+    put_queue = _blocking(AsyncClient.put_queue)
+    update_queue = _blocking(AsyncClient.update_queue)
+    pause_queue = _blocking(AsyncClient.pause_queue)
+    resume_queue = _blocking(AsyncClient.resume_queue)
+    delete_queue = _blocking(AsyncClient.delete_queue)
+    list_limits = _iterating(AsyncClient.list_limits)
+    get_limit = _blocking(AsyncClient.get_limit)
+    put_limit = _blocking(AsyncClient.put_limit)
+    delete_limit = _blocking(AsyncClient.delete_limit)

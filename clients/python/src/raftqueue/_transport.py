@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
 from urllib.parse import quote, urlsplit
 
 from ._connections import Connections, NoResponseError, Request, Sender
@@ -37,6 +37,8 @@ _ERROR_TYPES = {
     "forbidden": AccessDeniedError,
     "job_not_found": NotFoundError,
     "schedule_not_found": NotFoundError,
+    "queue_not_found": NotFoundError,
+    "not_found": NotFoundError,
     "queue_full": QueueFullError,
     "quota_exceeded": QuotaExceededError,
     "unique_conflict": UniqueConflictError,
@@ -45,6 +47,9 @@ _ERROR_TYPES = {
 
 class Cluster:
     """The addresses and credentials of a cluster, from the arguments or else from the environment."""
+
+    replacement: ClassVar["Cluster | None"] = None
+    """The node of a test, which receives the requests for every cluster."""
 
     def __init__(self, servers: str | Sequence[str] | None, token: str | None, ca_file: str | os.PathLike[str] | None) -> None:
         if servers is None:
@@ -95,10 +100,10 @@ class Transport:
         self._timeout_seconds = timeout_seconds
         self._retry_seconds = retry_seconds
         self._preferred = random.randrange(len(cluster.servers))
-        self._connections = {server: self._connect(server) for server in cluster.servers}
+        self._connections: dict[str, Sender] = {}
 
     async def aclose(self) -> None:
-        for connections in self._connections.values():
+        for connections in list(self._connections.values()):
             await connections.aclose()
 
     async def request(
@@ -116,7 +121,8 @@ class Transport:
 
         `wait_seconds` is how long the node may hold the request, and is added to the timeout of each attempt.
         """
-        headers = dict(self._cluster.headers)
+        cluster = Cluster.replacement or self._cluster
+        headers = dict(cluster.headers)
         if body is not None:
             headers["Content-Type"] = "application/json"
         if key is not None:
@@ -126,7 +132,7 @@ class Transport:
         if trace_parent is not None:
             headers["traceparent"] = trace_parent
         request = Request(method, path, headers, body)
-        servers, first = self._cluster.servers, self._preferred
+        servers, first = cluster.servers, self._preferred
         deadline: float | None = None
         ambiguous: RaftQueueError | None = None
         for attempt in itertools.count():
@@ -159,6 +165,8 @@ class Transport:
         await asyncio.sleep(seconds)
 
     async def _attempt(self, request: Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
+        if server not in self._connections:
+            self._connections[server] = self._connect(server)
         try:
             status, content = await self._connections[server].send(request, timeout_seconds, wait_seconds)
         except NoResponseError as failure:

@@ -1,0 +1,1 @@
+"""The operations that list jobs and manage queues and limits."""

@@ -1,0 +1,154 @@
+"""The methods of `AsyncClient` that list jobs and manage queues and limits."""
+
+import abc
+from collections.abc import AsyncIterator, Callable, Sequence
+from datetime import datetime
+from typing import Literal, TypeVar, Unpack
+from urllib.parse import urlencode
+
+from .._errors import RaftQueueError
+from .._models import Job, Json, job_fields
+from .._options import encode, strings, timestamp, without_none
+from .._transport import path_of
+from .models import Limit, Queue, Rate, parse_limit, parse_queue
+from .settings import QueueSettings, rate_json, settings_patch, without_nulls
+
+_T = TypeVar("_T")
+_State = Literal["scheduled", "ready", "blocked", "leased", "succeeded", "dead", "cancelled"]
+
+
+class Management(abc.ABC):
+    def list_jobs(
+        self,
+        queue: str | None = None,
+        *,
+        state: _State | Sequence[_State] | None = None,
+        type: str | None = None,
+        tags: Sequence[str] | None = None,
+        group: str | None = None,
+        unique_key: str | None = None,
+        created_after: datetime | None = None,
+        created_before: datetime | None = None,
+        worker: str | None = None,
+        payload_contains: str | None = None,
+        error_contains: str | None = None,
+        holds_limit: str | None = None,
+        retrying: bool | None = None,
+        order: Literal["oldest", "newest"] | None = None,
+    ) -> AsyncIterator[Job]:
+        """Iterates over the jobs that match all of the arguments. Pages are read as needed, so this is not a snapshot.
+
+        Args:
+            state: A state, or a list of which any must match.
+            tags: A job must have all of these.
+            worker: The name of the worker that has, or last had, the job's lease.
+            payload_contains, error_contains: A text to search for, ignoring the case of ASCII letters.
+            holds_limit: The name of a limit of which the job holds a permit.
+            retrying: Whether the job waits for another attempt after a failure.
+            order: By the time of the enqueue. The default is `oldest` first.
+        """
+        if state is not None and not state:
+            raise ValueError("state must name at least one state, or be None for all of them.")
+        query: Json = {
+            "queue": queue,
+            "state": state if state is None or isinstance(state, str) else list(state),
+            "type": type,
+            "tag": None if tags is None else strings(tags),
+            "group": group,
+            "uniqueKey": unique_key,
+            "createdAfter": created_after and timestamp(created_after),
+            "createdBefore": created_before and timestamp(created_before),
+            "worker": worker,
+            "payloadContains": payload_contains,
+            "errorContains": error_contains,
+            "holdsLimit": holds_limit,
+            "retrying": None if retrying is None else str(retrying).lower(),
+            "order": order,
+        }
+        return self._list("jobs", lambda data: Job(**job_fields(data)), **without_none(query))
+
+    async def retry_job(self, job_id: str) -> Job:
+        """Runs a dead, cancelled or succeeded job again, with all of its attempts.
+
+        Raises `UniqueConflictError` if another job has taken its unique key. Fails with the code `wrong_state` if the job is
+        scheduled, ready or running.
+        """
+        return Job(**job_fields(await self._request("POST", path_of("jobs", job_id) + "/retry")))
+
+    def list_queues(self) -> AsyncIterator[Queue]:
+        """Iterates over all queues, in the order of their names."""
+        return self._list("queues", parse_queue)
+
+    async def get_queue(self, name: str) -> Queue:
+        """Returns a queue. Raises `NotFoundError` if it does not exist."""
+        return parse_queue(await self._request("GET", path_of("queues", name)))
+
+    async def put_queue(self, name: str, **settings: Unpack[QueueSettings]) -> Queue:
+        """Creates a queue or replaces its settings. The settings that are omitted return to their defaults."""
+        return parse_queue(await self._request("PUT", path_of("queues", name), encode(without_nulls(settings_patch(settings)))))
+
+    async def update_queue(self, name: str, **settings: Unpack[QueueSettings]) -> Queue:
+        """Changes only these settings, and resets those that are None. `defaults` and its `headers` are merged by key."""
+        return parse_queue(await self._request("PATCH", path_of("queues", name), encode(settings_patch(settings))))
+
+    async def pause_queue(self, name: str) -> Queue:
+        """Stops a queue's jobs from starting. Running jobs continue, and enqueues succeed. Creates the queue if necessary."""
+        return parse_queue(await self._request("POST", path_of("queues", name) + "/pause"))
+
+    async def resume_queue(self, name: str) -> Queue:
+        """Resumes a paused queue. Raises `NotFoundError` if it does not exist."""
+        return parse_queue(await self._request("POST", path_of("queues", name) + "/resume"))
+
+    async def delete_queue(self, name: str, *, force: bool = False) -> None:
+        """Deletes a queue and its jobs, if it exists. Without `force`, fails if the queue has unfinished jobs."""
+        await self._delete(path_of("queues", name) + ("?force=true" if force else ""), "queue_not_found")
+
+    def list_limits(self) -> AsyncIterator[Limit]:
+        """Iterates over all named limits, in the order of their names."""
+        return self._list("limits", parse_limit)
+
+    async def get_limit(self, name: str) -> Limit:
+        """Returns a named limit. Raises `NotFoundError` if it does not exist."""
+        return parse_limit(await self._request("GET", path_of("limits", name)))
+
+    async def put_limit(
+        self,
+        name: str,
+        *,
+        concurrency: int | None = None,
+        rate: Rate | None = None,
+        scope: Literal["shard", "cluster"] | None = None,
+    ) -> Limit:
+        """Creates or replaces the limit for the jobs that have this name in their `limits`, in any queue.
+
+        Args:
+            name: If it ends in `*`, each name with that prefix gets a limit of its own.
+            concurrency: The maximum number of jobs that run at once.
+            rate: How many jobs may start in a period.
+            scope: Whether the limit applies to each `shard` separately (the default), or to the whole `cluster`.
+        """
+        spec = without_nulls({"concurrency": concurrency, "rate": rate and rate_json(rate), "scope": scope})
+        return parse_limit(await self._request("PUT", path_of("limits", name), encode(spec)))
+
+    async def delete_limit(self, name: str) -> None:
+        """Deletes a named limit if it exists."""
+        await self._delete(path_of("limits", name), "not_found")
+
+    async def _delete(self, path: str, missing_code: str) -> None:
+        try:
+            await self._request("DELETE", path)
+        except RaftQueueError as error:  # A repeated request also finds nothing, if the response to the first one was lost.
+            if error.code != missing_code:
+                raise
+
+    async def _list(self, collection: str, parse: Callable[[Json], _T], **query: object) -> AsyncIterator[_T]:
+        while True:
+            page = await self._request("GET", f"/v1/{collection}?{urlencode(query, doseq=True)}")
+            for item in page[collection]:
+                yield parse(item)
+            if "next" not in page:
+                return
+            query["cursor"] = page["next"]
+
+    @abc.abstractmethod
+    async def _request(self, method: str, path: str, body: bytes | None = None) -> Json: ...

@@ -1,0 +1,137 @@
+"""A job that a test passes directly to a handler."""
+
+import asyncio
+import base64
+import json
+import uuid
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Any, NoReturn
+
+from .._models import Dependency, Json, LogLine, parse_log
+from .._options import encode, job_json, timestamp, without_none
+from .._resuming.resumption import Resumption
+from .._running_job import RunningJob
+from .._threads import background_loop
+
+_NEEDS_NODE = "Waits and external jobs need a real node. Test this handler with raftqueue.testing.LocalNode."
+
+
+@dataclass(frozen=True)
+class FollowUp:
+    """A job that a handler passed to `then`. `raw` is the job in the format of the HTTP API, and is not compared."""
+
+    queue: str
+    payload: Any = None
+    type: str | None = None
+    raw: Json = field(default_factory=dict, compare=False, repr=False)
+
+
+class FakeJob(RunningJob):
+    """A running job without a cluster or a worker. The arguments set the attributes with the same names.
+
+    The payload passes through JSON, as it does in a cluster. Steps and cursors work. Waits and `create_external` raise
+    `RuntimeError`, because they need a `LocalNode`. Middleware does not run, and no node validates the follow-up jobs.
+    """
+
+    def __init__(
+        self,
+        payload: Any = None,
+        *,
+        id: str | None = None,
+        queue: str = "test",
+        type: str | None = None,
+        attempt: int = 1,
+        max_attempts: int = 25,
+        runs: int = 0,
+        fence: int = 1,
+        priority: int = 0,
+        group: str | None = None,
+        unique_key: str | None = None,
+        tags: Sequence[str] | None = None,
+        headers: Mapping[str, str] | None = None,
+        content_type: str | None = None,
+        scheduled_for: datetime | None = None,
+        dependencies: Sequence[Dependency] = (),
+        resume_state: Any = None,
+    ) -> None:
+        now = timestamp(datetime.now(UTC))
+        options = {"type": type, "group": group, "tags": tags, "headers": headers, "content_type": content_type}
+        data = job_json(payload, options) | {
+            "id": uuid.uuid4().hex if id is None else id,
+            "queue": queue,
+            "state": "leased",
+            "priority": priority,
+            "attempt": attempt,
+            "maxAttempts": max_attempts,
+            "runs": runs,
+            "createdAt": now,
+            "runAt": now,
+            "scheduledFor": scheduled_for and timestamp(scheduled_for),
+            "uniqueKey": unique_key,
+            "resumeState": resume_state,
+            "lease": {"token": uuid.uuid4().hex, "fence": fence},
+        }
+        super().__init__(json.loads(encode(without_none(data))))
+        self.dependencies = list(dependencies)
+        self._local_run = _LocalRun(self)
+        self._resumption = _LocalResumption(self._local_run, self.resume_state, self.dependencies)
+
+    @property
+    def follow_ups(self) -> list[FollowUp]:
+        """The jobs that the handler has passed to `then`, in order. A worker enqueues them only if the handler returns."""
+        return [FollowUp(job["queue"], _payload_of(job), job.get("type"), job) for job in self._follow_ups]
+
+    @property
+    def logs(self) -> list[LogLine]:
+        """The lines that the handler has passed to `log`. Records of the `logging` module are not captured."""
+        return parse_log({"logs": [{**line, "attempt": self.attempt} for line in self._logs.batch(final=True)]}).lines
+
+    @property
+    def stored_state(self) -> Any:
+        """The finished steps and the cursor positions so far. Pass it as the `resume_state` of the next run's job."""
+        return json.loads(encode(self._resume().state.members)) or None
+
+    def cancel(self) -> None:
+        """Acts as if the job had been cancelled: `cancelled` becomes true, and steps and cursors raise `CancelledError`."""
+        self.cancel_requested = self._cancelled = True
+
+    def stop_worker(self) -> None:
+        """Acts as if the worker were stopping: `Cursor.advance` and the next step that would run raise `JobSuspended`."""
+        self._local_run.is_stopping = True
+
+
+class _LocalRun:
+    """Takes the worker's place in a run. The state stays in memory."""
+
+    def __init__(self, job: RunningJob) -> None:
+        self.is_stopping = False
+        self._job = job
+
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        # The test's loop counts as the worker's, so that a blocking step in an `async def` handler fails as it does in a worker.
+        try:
+            return asyncio.get_running_loop()
+        except RuntimeError:
+            return background_loop()
+
+    @property
+    def is_cancelled(self) -> bool:
+        return self._job.cancelled
+
+    async def store_state(self) -> bool:
+        return True
+
+    async def enqueue(self, queue: str, job: bytes) -> NoReturn:
+        raise RuntimeError(_NEEDS_NODE)
+
+
+class _LocalResumption(Resumption):
+    def wait(self, name: str, release_fields: Callable[[], Json]) -> NoReturn:
+        raise RuntimeError(_NEEDS_NODE)
+
+
+def _payload_of(job: Json) -> Any:
+    return base64.b64decode(job["payloadBase64"]) if "payloadBase64" in job else job.get("payload")

@@ -4,6 +4,7 @@ import asyncio
 import os
 import re
 import subprocess
+import sys
 import uuid
 from datetime import UTC, datetime
 from pathlib import Path
@@ -14,6 +15,7 @@ from pydantic import BaseModel, ConfigDict, Field
 import raftqueue
 
 PATIENCE_SECONDS = 120
+ROOT = Path(__file__).parents[3]
 QUEUE = "tasks-" + uuid.uuid4().hex
 
 
@@ -64,3 +66,24 @@ def test_a_type_checker_rejects_exactly_the_wrong_lines(command):
     wrong = {number for number, line in enumerate(path.read_text().splitlines(), 1) if line.endswith("# wrong")}
     output = subprocess.run([*command, path], capture_output=True, text=True).stdout
     assert {int(number) for number in re.findall(r"typed_tasks\.py:(\d+):(?:\d+ -)? error", output)} == wrong, output
+
+
+def test_the_examples_of_the_guide(tmp_path):
+    guide = (ROOT / "docs/guides/python/tasks.md").read_text(encoding="utf-8")
+    for code, name in re.findall(r"(?ms)^```python\n(# (\w+\.py)\n.*?)^```", guide):
+        (tmp_path / name).write_text(code)
+
+    def python(*arguments):
+        ended = subprocess.run([sys.executable, *arguments], cwd=tmp_path, capture_output=True, text=True)
+        assert ended.returncode == 0, ended.stdout + ended.stderr
+        return ended.stdout
+
+    with subprocess.Popen([sys.executable, "-u", "shop.py"], cwd=tmp_path, stdout=subprocess.PIPE, text=True) as worker:
+        try:
+            assert python("checkout.py") == "R-7 19.90\n"
+            assert worker.stdout.readline() == "Sending R-7\n"
+        finally:
+            worker.terminate()
+    assert "3 passed" in python("-m", "pytest", "-p", "raftqueue.testing.pytest_plugin")
+    # The suite python cannot check the OpenTelemetry module, because it does not install that library.
+    python("-m", "mypy", "--strict", ".", ROOT / "clients/python/src/raftqueue/otel")

@@ -30,8 +30,9 @@ succeeds() { # succeeds NAME PATTERN: waits for the command, whose output must m
   return "$code"
 }
 
-# Debian's mypy still treats typed keyword arguments (PEP 692) as experimental.
-[ $# -gt 0 ] || start mypy /usr/bin/mypy --config-file clients/python/pyproject.toml --cache-dir /dev/null \
+# Debian's mypy still treats typed keyword arguments (PEP 692) as experimental. The suite python-apps, which has
+# OpenTelemetry, checks raftqueue.otel.
+[ $# -gt 0 ] || start mypy /usr/bin/mypy --config-file clients/python/pyproject.toml --cache-dir /dev/null --exclude /otel/ \
   --enable-incomplete-feature Unpack clients/python/src samples/python samples/import/python "$suite/typed_usage.py"
 
 publish "$scratch/bin"

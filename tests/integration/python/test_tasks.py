@@ -96,6 +96,9 @@ class ConversionTests(unittest.TestCase):
                 self.assertRaisesRegex(TypeError, "Invalid argument.*: value", identity(hint).bind, value)
                 self.assertRaisesRegex(ValueError, "Invalid result", identity(hint).parse_result, value)
 
+    def test_a_set_cannot_hold_a_list(self):
+        self.assertRaisesRegex(ValueError, "Invalid result", identity(set).parse_result, [[1]])
+
     def test_mistakes_are_reported_before_a_job_exists(self):
         call = total.bind(Part(Decimal(1)))
         mistakes = {

@@ -169,7 +169,10 @@ class Converters:
             items = [_at(index, convert_item, item) for index, item in enumerate(value)]
             if self._dumps and isinstance(value, set | frozenset):
                 items.sort(key=repr)  # A call that another process repeats with an idempotency key must have the same body.
-            return items if self._dumps else cls(items)
+            try:
+                return items if self._dumps else cls(items)
+            except TypeError as error:  # A set accepts only hashable items.
+                raise MismatchError(str(error)) from error
 
         return convert
 

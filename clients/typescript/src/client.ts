@@ -5,15 +5,27 @@ import { JobCancelledError, JobDeadError, RequestError, RequestFailedError, Wait
 import { Pipeline } from "./middleware.js";
 import { requireAtLeast } from "./settings.js";
 import { Transport, type ApiRequest } from "./transport.js";
-import type { CallOptions, ClientOptions, EnqueueOptions, WaitOptions, WriteOptions } from "./types/client.js";
+import type {
+  CallOptions,
+  ClientArguments,
+  ClientOptions,
+  EnqueueOptions,
+  JobFilter,
+  WaitOptions,
+  WriteOptions,
+} from "./types/client.js";
+import type { JobId, ResultOf } from "./types/definitions.js";
 import type { AnyJobs, Completion, Dependency, EnqueuedJob, Job, JobLogs, NewJob } from "./types/jobs.js";
 import type { Middleware } from "./types/middleware.js";
+import type { Limit, LimitSettings, Queue, QueueChanges, QueueSettings } from "./types/queues.js";
 import type { NewSchedule, Schedule } from "./types/schedules.js";
 import type { WorkerOptions } from "./types/worker.js";
-import { decodePayload, encodeJob, segment } from "./wire.js";
+import { Validator } from "./validator.js";
+import { decodePayload, encodeJob, encodeQuery, encodeSettings, segment } from "./wire.js";
 import { Worker } from "./worker/worker.js";
 
 const POLL_MS = 20_000;
+const NOT_FOUND_CODES = ["job_not_found", "queue_not_found", "schedule_not_found"];
 const DEATH_REASONS = ["expired", "attempts", "nacked", "external"];
 
 /** How long the response to the last poll of `waitForResult` may take after the timeout. */
@@ -21,7 +33,7 @@ const LAST_RESPONSE_MS = 1_000;
 
 /**
  * A client of a RaftQueue cluster. Create one per process; it does not need to be closed. `Jobs` maps each job type to the type
- * of its payload.
+ * of its payload, to the type of its schema, or to a `JobType`, which also declares its result.
  *
  * Calls fail over between the nodes. A call that does not succeed rejects with `RequestFailedError` if nothing was applied, and
  * with `OutcomeUnknownError` otherwise.
@@ -30,24 +42,35 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   readonly #transport: Transport;
   readonly #enqueuer: Enqueuer;
   readonly #middleware: readonly Middleware[];
+  readonly #validator: Validator;
 
-  constructor(options: ClientOptions = {}) {
+  constructor(...args: ClientArguments<Jobs>) {
+    const options = (args[0] ?? {}) as ClientOptions;
     this.#transport = new Transport(options);
     this.#middleware = [...(options.middleware ?? [])];
-    this.#enqueuer = new Enqueuer(this.#transport, new Pipeline(this.#middleware));
+    this.#validator = new Validator(options.schemas);
+    this.#enqueuer = new Enqueuer(this.#transport, new Pipeline([...this.#middleware, ...this.#validator.middleware()]));
   }
 
   /**
    * Enqueues a job, and creates the queue if necessary. Concurrent calls share requests, but succeed or fail independently. A
    * call with an `idempotencyKey` or `waitMs` gets its own request.
    */
-  enqueue(queue: string, job: NewJob<Jobs>, options: EnqueueOptions = {}): Promise<EnqueuedJob> {
-    return this.#enqueuer.one(queue, job, options);
+  enqueue<Type extends keyof Jobs = keyof Jobs>(
+    queue: string,
+    job: NewJob<Jobs> & { type?: Type },
+    options: EnqueueOptions = {},
+  ): Promise<EnqueuedJob<ResultOf<Jobs[Type]>>> {
+    return this.#enqueuer.one(queue, job, options) as Promise<EnqueuedJob<any>>;
   }
 
   /** Enqueues up to 1,000 jobs or 8 MiB atomically: all of them or none. The results are in the order of the jobs. */
-  enqueueMany(queue: string, jobs: readonly NewJob<Jobs>[], options: EnqueueOptions = {}): Promise<EnqueuedJob[]> {
-    return this.#enqueuer.many(queue, jobs, options);
+  enqueueMany<Type extends keyof Jobs = keyof Jobs>(
+    queue: string,
+    jobs: readonly (NewJob<Jobs> & { type?: Type })[],
+    options: EnqueueOptions = {},
+  ): Promise<EnqueuedJob<ResultOf<Jobs[Type]>>[]> {
+    return this.#enqueuer.many(queue, jobs, options) as Promise<EnqueuedJob<any>[]>;
   }
 
   /** Returns a job, or `undefined` if it does not exist. */
@@ -63,6 +86,21 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     const query = { queue, uniqueKey, order: "newest", limit: "1" };
     for await (const job of this.#list<Job>("v1/jobs", "jobs", signal, query)) return decodePayload(job);
     return undefined;
+  }
+
+  /** Lists the jobs that match the filter, and fetches them in pages. A job that matches throughout is listed exactly once. */
+  async *listJobs(filter: JobFilter = {}, { signal }: CallOptions = {}): AsyncGenerator<Job, void> {
+    for await (const job of this.#list<Job>("v1/jobs", "jobs", signal, filter)) yield decodePayload(job);
+  }
+
+  /**
+   * Runs a dead, cancelled or succeeded job again with all of its attempts, and returns it. The jobs that ended because of it are
+   * retried too.
+   *
+   * @throws `RequestFailedError` with the code `job_not_found`, or `wrong_state` if the job is not in such a state.
+   */
+  async retryJob(id: string, options: WriteOptions = {}): Promise<Job> {
+    return decodePayload(await this.#post<Job>(`${jobPath(id)}/retry`, options));
   }
 
   /**
@@ -108,12 +146,13 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   }
 
   /**
-   * Waits until a job has succeeded and returns its result, which is not checked against `Result`.
+   * Waits until a job has succeeded and returns its result. `Result` is inferred from an id that `enqueue` returned, and is not
+   * checked at run time.
    *
    * @throws `JobDeadError`, `JobCancelledError` or `WaitTimeoutError`; `RequestFailedError` if the job does not exist
    * (`job_not_found`), the token may not read its result (`forbidden`), or the cluster is unavailable.
    */
-  async waitForResult<Result = unknown>(id: string, { timeoutMs = Infinity, signal }: WaitOptions = {}): Promise<Result> {
+  async waitForResult<Result = unknown>(id: JobId<Result>, { timeoutMs = Infinity, signal }: WaitOptions = {}): Promise<Result> {
     const deadline = performance.now() + requireAtLeast("timeoutMs", timeoutMs, 0);
     const job = await withTimeout(timeoutMs + LAST_RESPONSE_MS, signal, (limited) =>
       this.#pollUntilFinished(id, deadline, limited).catch((error) => {
@@ -129,7 +168,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 
   /** Creates or replaces a recurring schedule. If its timing is unchanged, so are its next runs. */
   async putSchedule(name: string, schedule: NewSchedule<Jobs>, { signal }: CallOptions = {}): Promise<Schedule> {
-    const body = JSON.stringify({ ...schedule, job: schedule.job && encodeJob(schedule.job) });
+    const body = JSON.stringify({ ...schedule, job: schedule.job && encodeJob(await this.#validator.check(schedule.job)) });
     return decodeSchedule(await this.#transport.send({ method: "PUT", path: schedulePath(name), body, signal }));
   }
 
@@ -151,16 +190,79 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 
   /** Pauses a schedule. The runs that are due before it is resumed are skipped. */
   async pauseSchedule(name: string, options: WriteOptions = {}): Promise<Schedule> {
-    return decodeSchedule(await this.#postToSchedule(name, "pause", options));
+    return decodeSchedule(await this.#post(`${schedulePath(name)}/pause`, options));
   }
 
   async resumeSchedule(name: string, options: WriteOptions = {}): Promise<Schedule> {
-    return decodeSchedule(await this.#postToSchedule(name, "resume", options));
+    return decodeSchedule(await this.#post(`${schedulePath(name)}/resume`, options));
   }
 
   /** Enqueues a schedule's job now, even if the schedule is paused. */
   async runSchedule(name: string, options: WriteOptions = {}): Promise<EnqueuedJob> {
-    return toEnqueuedJob(await this.#postToSchedule(name, "run", options));
+    return toEnqueuedJob(await this.#post(`${schedulePath(name)}/run`, options));
+  }
+
+  /** Returns a queue with its settings and counts, or `undefined` if it does not exist. */
+  async getQueue(name: string, { signal }: CallOptions = {}): Promise<Queue | undefined> {
+    return this.#find({ method: "GET", path: queuePath(name), signal });
+  }
+
+  /** Lists all queues, ordered by name. */
+  async *listQueues({ signal }: CallOptions = {}): AsyncGenerator<Queue, void> {
+    yield* this.#list<Queue>("v1/queues", "queues", signal);
+  }
+
+  /** Replaces all settings of a queue, and creates it if necessary. An absent setting is reset to its default. */
+  async putQueue(name: string, settings: QueueSettings, { signal }: CallOptions = {}): Promise<Queue> {
+    return this.#transport.send({ method: "PUT", path: queuePath(name), body: encodeSettings(settings), signal });
+  }
+
+  /** Changes only the given settings of a queue, and creates it if necessary. `null` resets a setting to its default. */
+  async updateQueue(name: string, changes: QueueChanges, { signal }: CallOptions = {}): Promise<Queue> {
+    return this.#transport.send({ method: "PATCH", path: queuePath(name), body: encodeSettings(changes), signal });
+  }
+
+  /**
+   * Deletes a queue with its settings and jobs, if it exists.
+   *
+   * @throws `RequestFailedError` with the code `wrong_state` if the queue has unfinished jobs and `force` is not set.
+   */
+  async deleteQueue(name: string, { force, signal }: CallOptions & { force?: boolean } = {}): Promise<void> {
+    await this.#find({ method: "DELETE", path: queuePath(name) + (force ? "?force=true" : ""), signal });
+  }
+
+  /** Keeps a queue's jobs from starting, and creates the queue if necessary. Running jobs and enqueues are not affected. */
+  async pauseQueue(name: string, options: WriteOptions = {}): Promise<Queue> {
+    return this.#post(`${queuePath(name)}/pause`, options);
+  }
+
+  /**
+   * Lets a paused queue's jobs start again.
+   *
+   * @throws `RequestFailedError` with the code `queue_not_found`.
+   */
+  async resumeQueue(name: string, options: WriteOptions = {}): Promise<Queue> {
+    return this.#post(`${queuePath(name)}/resume`, options);
+  }
+
+  /** Creates or replaces a named limit. A name that ends in `*` applies separately to each name with that prefix. */
+  async putLimit(name: string, settings: LimitSettings, { signal }: CallOptions = {}): Promise<Limit> {
+    return this.#transport.send({ method: "PUT", path: limitPath(name), body: encodeSettings(settings), signal });
+  }
+
+  /** Returns the limit with exactly this name, or `undefined` if it does not exist. */
+  async getLimit(name: string, { signal }: CallOptions = {}): Promise<Limit | undefined> {
+    return this.#find({ method: "GET", path: limitPath(name), signal }, ["not_found"]);
+  }
+
+  /** Lists all named limits, ordered by name. */
+  async *listLimits({ signal }: CallOptions = {}): AsyncGenerator<Limit, void> {
+    yield* this.#list<Limit>("v1/limits", "limits", signal);
+  }
+
+  /** Deletes a named limit if it exists. The name then no longer limits the jobs that refer to it. */
+  async deleteLimit(name: string, { signal }: CallOptions = {}): Promise<void> {
+    await this.#find({ method: "DELETE", path: limitPath(name), signal }, ["not_found"]);
   }
 
   /**
@@ -169,7 +271,8 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * was revoked (`unauthorized`) or lacks a role or queue (`forbidden`).
    */
   async work(options: WorkerOptions<Jobs>): Promise<void> {
-    const pipeline = new Pipeline([...this.#middleware, ...(options.middleware ?? [])]);
+    const validation = this.#validator.middleware(Object.keys(options.handlers ?? {})[0]);
+    const pipeline = new Pipeline([...this.#middleware, ...(options.middleware ?? []), ...validation]);
     await detached(() => new Worker(this as RaftQueue<any>, this.#transport, pipeline, options as WorkerOptions).run());
   }
 
@@ -183,15 +286,15 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     }
   }
 
-  #postToSchedule<T>(name: string, action: string, { idempotencyKey = crypto.randomUUID(), signal }: WriteOptions): Promise<T> {
-    return this.#transport.send({ method: "POST", path: `${schedulePath(name)}/${action}`, body: "{}", idempotencyKey, signal });
+  #post<T>(path: string, { idempotencyKey = crypto.randomUUID(), signal }: WriteOptions): Promise<T> {
+    return this.#transport.send({ method: "POST", path, body: "{}", idempotencyKey, signal });
   }
 
-  async #find<T>(request: ApiRequest): Promise<T | undefined> {
+  async #find<T>(request: ApiRequest, codes = NOT_FOUND_CODES): Promise<T | undefined> {
     try {
       return await this.#transport.send<T>(request);
     } catch (error) {
-      if (error instanceof RequestError && ["job_not_found", "schedule_not_found"].includes(error.code)) return undefined;
+      if (error instanceof RequestError && codes.includes(error.code)) return undefined;
       throw error;
     }
   }
@@ -199,7 +302,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   async *#list<T>(path: string, field: string, signal: AbortSignal | undefined, parameters = {}): AsyncGenerator<T, void> {
     let cursor: string | undefined;
     do {
-      const query = String(new URLSearchParams(cursor ? { ...parameters, cursor } : parameters));
+      const query = encodeQuery({ ...parameters, cursor });
       const page = await this.#transport.send<Record<string, T[]> & { next?: string }>({
         method: "GET",
         path: query ? `${path}?${query}` : path,
@@ -212,6 +315,8 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 }
 
 const jobPath = (id: string) => `v1/jobs/${segment(id)}`;
+const limitPath = (name: string) => `v1/limits/${segment(name)}`;
+const queuePath = (name: string) => `v1/queues/${segment(name)}`;
 const schedulePath = (name: string) => `v1/schedules/${segment(name)}`;
 
 /** A job that went to a dead letter queue is `cancelled` in its own queue, but keeps the reason for its death. */

@@ -1,3 +1,4 @@
+import type { SchemaIssue } from "./types/definitions.js";
 import type { Job } from "./types/jobs.js";
 
 /** The base class of the errors that the client throws. */
@@ -111,6 +112,23 @@ export class JobInterruptedError extends RaftQueueError {
 /** A handler throws this error to make its job dead, even if attempts remain. */
 export class PermanentError extends Error {
   override name = "PermanentError";
+}
+
+/** A payload does not match the schema of its job type. Nothing is enqueued, or the job is dead without its handler being run. */
+export class InvalidPayloadError extends PermanentError {
+  override name = "InvalidPayloadError";
+
+  constructor(
+    readonly type: string,
+    readonly issues: readonly SchemaIssue[],
+  ) {
+    super(`The payload of a job of type ${type} is invalid: ${issues.map(describeIssue).join("; ")}`);
+  }
+}
+
+function describeIssue({ path = [], message }: SchemaIssue): string {
+  const keys = path.map((segment) => String(typeof segment === "object" ? segment.key : segment));
+  return keys.length > 0 ? `${keys.join(".")}: ${message}` : message;
 }
 
 /** A handler throws this error to fail the attempt and have the next one start after `delayMs` instead of the job's backoff. */

@@ -24,6 +24,27 @@ export function requireFinite(options: object, prefix = ""): void {
   }
 }
 
+/** Serializes settings. JSON would turn `NaN` and `Infinity` into `null`, which removes a limit. */
+export function encodeSettings(settings: object): string {
+  return JSON.stringify(settings, (name, value) => {
+    if (typeof value === "number" && !Number.isFinite(value)) throw new RangeError(`${name} must not be ${value}.`);
+    return value;
+  });
+}
+
+/** Returns a query string, in which an array repeats its parameter. */
+export function encodeQuery(parameters: object): string {
+  const query = new URLSearchParams();
+  for (const [name, values] of Object.entries(parameters)) {
+    // Without the parameter, "any of no states" would select every job.
+    if (name === "state" && values?.length === 0) throw new TypeError("state must not be empty.");
+    for (const value of [values].flat()) {
+      if (value !== undefined) query.append(name, value instanceof Date ? value.toISOString() : String(value));
+    }
+  }
+  return String(query);
+}
+
 /** Converts a binary payload of the HTTP API to bytes, in place. */
 export function decodePayload<T extends { payload?: unknown; payloadBase64?: string }>(job: T): T {
   if (job.payloadBase64 === undefined) return job;

@@ -37,7 +37,7 @@ raftqueue dev --nodes 1 --port "$port" --peer-port $((port + 1)) --data "$scratc
 node_pid=$!
 
 quietly tests/scripts/typescript-client.sh "$app" || abort "the package builds" "$scratch/output"
-cp -r "$suite"/* tests/integration/typescript/support.mjs docs/guides/typescript/middleware.md "$app"
+cp -r "$suite"/* tests/integration/typescript/support.mjs docs/guides/typescript/{middleware,types}.md "$app"
 await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
 
 quietly env -C "$app" node --test --test-concurrency=2 --test-timeout=240000 --test-reporter=spec "${@:-*.test.mjs}"

@@ -79,6 +79,16 @@ describe("middleware", { concurrency: true }, () => {
     assert.deepEqual([seen, (await client.getJob(id)).state], [[["JobAbortedError", false]], "ready"]);
   });
 
+  test("can delay a job of a batch until the worker is stopping", async (t) => {
+    const [started, stopping] = [gate(), gate()];
+    const middleware = [{ handle: (job, context, next) => (started.open(), stopping.opened.then(next)) }];
+    const run = batchHandler(() => ["done"], { maxWaitMs: Infinity });
+    const { worker, result } = await runJob(t, run, { worker: { middleware, gracePeriodMs: 60_000 } });
+    await started.opened;
+    await Promise.all([worker.stop(), stopping.open()]);
+    assert.equal(await result(), "done");
+  });
+
   test("fails the run by refusing a follow-up job", async (t) => {
     const middleware = [{ enqueue: () => Promise.reject(new PermanentError("refused")) }];
     const run = (job) => (job.followUp("q", {}), new Promise(setImmediate));

@@ -25,6 +25,12 @@ const models = [
   ["ScheduleSpec", "api.NewSchedule"],
   ["Schedule", "api.Schedule"],
   ["Schedule.lastError", "api.Schedule['lastError']"],
+  ["Queue", "api.Queue"],
+  ["QueueSettings", "api.QueueSettings"],
+  ["QueueSettings.defaults", "api.QueueSettings['defaults']"],
+  ["Rate", "api.Rate"],
+  ["LimitSpec", "api.LimitSettings"],
+  ["Limit", "api.Limit"],
   // The queue is a separate argument.
   ["FollowUp", "api.NewJob", "queue payloadBase64"],
   // The worker adds the token, the log lines and the follow-ups.

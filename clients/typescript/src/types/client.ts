@@ -1,6 +1,13 @@
+import type { Schemas, TypesWithSchemas } from "./definitions.js";
+import type { AnyJobs, JobState } from "./jobs.js";
 import type { Middleware } from "./middleware.js";
 
-export interface ClientOptions {
+/** The arguments of the client's constructor. The options are required if `Jobs` refers to schemas. */
+export type ClientArguments<Jobs> = [TypesWithSchemas<Jobs>] extends [never]
+  ? [options?: ClientOptions<NoInfer<Jobs>>]
+  : [options: ClientOptions<NoInfer<Jobs>> & { schemas: unknown }];
+
+export interface ClientOptions<Jobs = AnyJobs> {
   /** The addresses of the nodes, as a list or separated by commas. Default: `RAFTQUEUE_SERVER`, or `http://127.0.0.1:8001`. */
   servers?: string | readonly (string | URL)[];
   /** The access token. Default: `RAFTQUEUE_TOKEN`, or the content of the file that `RAFTQUEUE_TOKEN_FILE` names. */
@@ -16,6 +23,11 @@ export interface ClientOptions {
   retryForMs?: number;
   /** Runs around every enqueue of this client, and around every handler of its workers. */
   middleware?: readonly Middleware[];
+  /**
+   * The Standard Schemas that validate payloads, by job type. An invalid payload is not enqueued, and makes its job dead if a
+   * worker receives it. Both cause an `InvalidPayloadError`.
+   */
+  schemas?: Schemas<Jobs>;
 }
 
 /** The options that the client passes to `fetch`. */
@@ -43,6 +55,33 @@ export interface WriteOptions extends CallOptions {
 export interface EnqueueOptions extends WriteOptions {
   /** How long to wait for room in a full queue that has `onFull: "wait"`. Default: 10,000. */
   waitMs?: number;
+}
+
+/** Selects the jobs that match all of the given fields. */
+export interface JobFilter {
+  queue?: string;
+  /** One state, or any of several. */
+  state?: JobState | readonly JobState[];
+  type?: string;
+  /** One tag, or all of several. */
+  tag?: string | readonly string[];
+  group?: string;
+  uniqueKey?: string;
+  /** A string is in RFC 3339 format. */
+  createdAfter?: Date | string;
+  createdBefore?: Date | string;
+  /** The worker of the current or latest attempt. */
+  worker?: string;
+  /** Text in the payload. The case of ASCII letters is ignored. */
+  payloadContains?: string;
+  /** Text in the current error. The case of ASCII letters is ignored. */
+  errorContains?: string;
+  /** The named limit of which the job holds a permit. */
+  holdsLimit?: string;
+  /** Whether the job waits for another attempt after a failure. */
+  retrying?: boolean;
+  /** The order of the times of the enqueues. Default: `oldest`. */
+  order?: "oldest" | "newest";
 }
 
 export interface WaitOptions extends CallOptions {

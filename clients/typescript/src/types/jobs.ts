@@ -1,3 +1,5 @@
+import type { InputOf, JobId } from "./definitions.js";
+
 /** The job types of a client that declares none: any type with any payload. */
 export type AnyJobs = Record<string, any>;
 
@@ -59,17 +61,17 @@ export interface JobOptions {
 
 /** A job type with its payload, which is a JSON value or a `Uint8Array`. `Jobs` maps each job type to the type of its payload. */
 export type JobContent<Jobs = AnyJobs> = string extends keyof Jobs
-  ? { type?: string; payload?: Jobs[keyof Jobs] }
+  ? { type?: string; payload?: InputOf<Jobs[keyof Jobs]> }
   : {
-      [Type in keyof Jobs & string]: { type: Type } & (null extends Jobs[Type]
-        ? { payload?: Jobs[Type] }
-        : { payload: Jobs[Type] });
+      [Type in keyof Jobs & string]: { type: Type } & (null extends InputOf<Jobs[Type]>
+        ? { payload?: InputOf<Jobs[Type]> }
+        : { payload: InputOf<Jobs[Type]> });
     }[keyof Jobs & string];
 
 export type NewJob<Jobs = AnyJobs> = JobContent<Jobs> & JobOptions;
 
-export interface EnqueuedJob {
-  id: string;
+export interface EnqueuedJob<Result = unknown> {
+  id: unknown extends Result ? string : JobId<Result>;
   state: JobState;
   /** Whether another job held the unique key. `id` is then the id of that job. */
   duplicate: boolean;

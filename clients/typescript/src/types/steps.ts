@@ -1,3 +1,4 @@
+import type { ResultOf } from "./definitions.js";
 import type { AnyJobs, JobOptions, NewJob } from "./jobs.js";
 
 /**
@@ -24,22 +25,25 @@ export interface Steps<Jobs = AnyJobs> {
    * If one of the jobs dies or is cancelled, so is this job, unless `onFailure` is `run`.
    */
   readonly waitForJobs: {
-    <Result = unknown>(
+    <Result = never, Type extends keyof Jobs = keyof Jobs>(
       name: string,
-      jobs: readonly ChildJob<Jobs>[],
+      jobs: readonly (ChildJob<Jobs> & { type?: Type })[],
       options?: { onFailure?: "die" },
-    ): Promise<Success<Result>[]>;
-    <Result = unknown>(
+    ): Promise<Success<ChildResult<Result, Jobs[Type]>>[]>;
+    <Result = never, Type extends keyof Jobs = keyof Jobs>(
       name: string,
-      jobs: readonly ChildJob<Jobs>[],
+      jobs: readonly (ChildJob<Jobs> & { type?: Type })[],
       options: { onFailure: "die" | "run" },
-    ): Promise<JobOutcome<Result>[]>;
+    ): Promise<JobOutcome<ChildResult<Result, Jobs[Type]>>[]>;
   };
   /** A step that enqueues an external job and returns its id. Trigger the event in a later step, so that it cannot be missed. */
   readonly createExternal: (name: string, options?: ExternalOptions) => Promise<string>;
   /** Waits like `waitForJobs` until the external job `id` has finished. It is `dead` if it failed or timed out. */
   readonly waitForEvent: <Result = unknown>(name: string, id: string) => Promise<JobOutcome<Result>>;
 }
+
+/** The type that the caller has given, or else the declared results of the jobs. */
+type ChildResult<Given, Entry> = [Given] extends [never] ? ResultOf<Entry> : Given;
 
 export interface Cursor<Value> {
   /** The latest value, after a round trip through JSON. */

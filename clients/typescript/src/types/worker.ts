@@ -1,4 +1,5 @@
 import type { BatchHandler } from "../worker/batch.js";
+import type { InputOf, PayloadOf, ReturnOf } from "./definitions.js";
 import type { AnyJobs, Job, NewJob } from "./jobs.js";
 import type { Middleware } from "./middleware.js";
 import type { Steps } from "./steps.js";
@@ -54,13 +55,18 @@ export interface LogDetails {
 
 export type Handlers<Jobs = AnyJobs> = { [Type in keyof Jobs]?: Handler<Jobs[Type], Jobs> | BatchHandler<Jobs[Type], Jobs> };
 
-/** Runs a job. The value that it returns or resolves to is stored as the job's result, and an exception fails the attempt. */
-export type Handler<Payload = any, Jobs = any> = (job: RunningJob<Payload, Jobs>) => unknown;
+/**
+ * Runs a job. The value that it returns or resolves to is stored as the job's result, and an exception fails the attempt. `Entry`
+ * is the job type's entry of `Jobs`, such as the type of its payload.
+ */
+export type Handler<Entry = any, Jobs = any> = (job: RunningJob<Entry, Jobs>) => Awaitable<ReturnOf<Entry>>;
+
+type Awaitable<T> = T | PromiseLike<T>;
 
 /** Runs several jobs. It returns nothing if all succeed, or one entry per job: an `Error` that fails the job, or its result. */
-export type BatchFunction<Payload = any, Jobs = any> = (
-  jobs: readonly RunningJob<Payload, Jobs>[],
-) => void | readonly unknown[] | PromiseLike<void | readonly unknown[]>;
+export type BatchFunction<Entry = any, Jobs = any> = (
+  jobs: readonly RunningJob<Entry, Jobs>[],
+) => Awaitable<readonly (ReturnOf<Entry> | Error)[] | (undefined extends ReturnOf<Entry> ? void : never)>;
 
 export interface BatchOptions {
   /** The maximum number of jobs in one call. Default: 100. */
@@ -70,7 +76,7 @@ export interface BatchOptions {
 }
 
 /** The job that a handler is running. Its functions can be destructured. */
-export interface RunningJob<Payload = any, Jobs = any> extends Omit<Job<Payload>, "lease">, Steps<Jobs> {
+export interface RunningJob<Entry = any, Jobs = any> extends Omit<Job<PayloadOf<Entry>>, "lease">, Steps<Jobs> {
   /** The fencing token, which increases with every lease. Other systems can use it to reject a worker that lost its lease. */
   readonly fence: number;
   /** Aborted with a `JobAbortedError` when the job is cancelled, its lease is lost, or the grace period of a shutdown ends. */
@@ -85,7 +91,7 @@ export interface RunningJob<Payload = any, Jobs = any> extends Omit<Job<Payload>
    */
   readonly followUp: (queue: string, job: NewJob<Jobs>) => void;
   /** Makes the same job run again later if this run succeeds. Such a run has no result, so the handler must return nothing. */
-  readonly reschedule: (next: NextRun<Payload>) => void;
+  readonly reschedule: (next: NextRun<InputOf<Entry>>) => void;
 }
 
 /** When a rescheduled job runs again. Its payload and priority are kept unless they are given. */

@@ -4,12 +4,12 @@ import { requireAtLeast, requireInteger } from "../settings.js";
 import type { BatchFunction, BatchOptions, RunningJob } from "../types/worker.js";
 
 /** A handler that runs several jobs in one call. Create it with `batchHandler`. */
-export class BatchHandler<Payload = any, Jobs = any> {
+export class BatchHandler<Entry = any, Jobs = any> {
   readonly maxSize: number;
   readonly maxWaitMs: number;
-  readonly #handle: BatchFunction<Payload, Jobs>;
+  readonly #handle: BatchFunction<Entry, Jobs>;
 
-  constructor(handle: BatchFunction<Payload, Jobs>, { maxSize = 100, maxWaitMs = 1_000 }: BatchOptions) {
+  constructor(handle: BatchFunction<Entry, Jobs>, { maxSize = 100, maxWaitMs = 1_000 }: BatchOptions) {
     if (typeof handle !== "function") throw new TypeError("The first argument of batchHandler is not a function.");
     this.#handle = handle;
     this.maxSize = requireInteger("maxSize", maxSize, 1);
@@ -17,7 +17,7 @@ export class BatchHandler<Payload = any, Jobs = any> {
   }
 
   /** Calls the function, and returns one entry per job: its result, or the error that fails it. */
-  readonly run = async (jobs: readonly RunningJob<Payload, Jobs>[]): Promise<readonly unknown[]> => {
+  readonly run = async (jobs: readonly RunningJob<Entry, Jobs>[]): Promise<readonly unknown[]> => {
     // Outcomes are matched by position, so the function must not reorder the jobs.
     const outcomes: unknown = await this.#handle.call(undefined, Object.freeze([...jobs]));
     if (outcomes === undefined) return jobs.map(() => undefined);
@@ -32,10 +32,10 @@ export class BatchHandler<Payload = any, Jobs = any> {
  * return an array with one entry per job, in which an `Error` fails that job and any other value is its result. If it throws, all
  * jobs of the call fail.
  */
-export function batchHandler<Payload = any, Jobs = any>(
-  handle: BatchFunction<Payload, Jobs>,
+export function batchHandler<Entry = any, Jobs = any>(
+  handle: BatchFunction<Entry, Jobs>,
   options: BatchOptions = {},
-): BatchHandler<Payload, Jobs> {
+): BatchHandler<Entry, Jobs> {
   return new BatchHandler(handle, options);
 }
 
@@ -49,17 +49,21 @@ interface Member {
 /** The jobs of one worker that wait for the next call of a batch handler. Each keeps its own slot, lease and outcome. */
 export class OpenBatch {
   readonly #handler: BatchHandler;
+  readonly #stopping: AbortSignal;
   readonly #members = new Set<Member>();
   #cancelTimer: (() => void) | undefined;
 
   constructor(handler: BatchHandler, stopping: AbortSignal) {
     this.#handler = handler;
+    this.#stopping = stopping;
     onAbort(stopping, () => void this.#call());
   }
 
   /** Acts as the handler of one job. The job leaves the batch if its signal is aborted before the call. */
   readonly join = (job: RunningJob): Promise<unknown> =>
     new Promise((resolve, reject) => {
+      // Middleware can delay a job until after its signal is aborted, or after the worker has begun to stop.
+      job.signal.throwIfAborted();
       // Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
       if (job.attempt > 1 && job.attempt >= job.maxAttempts) return void this.#run([{ job, resolve, reject }]);
       const unsubscribe = onAbort(job.signal, () => {
@@ -69,7 +73,7 @@ export class OpenBatch {
       });
       const member = { job, resolve, reject, unsubscribe };
       this.#members.add(member);
-      if (this.#members.size === this.#handler.maxSize) void this.#call();
+      if (this.#members.size === this.#handler.maxSize || this.#stopping.aborted) void this.#call();
       else if (this.#members.size === 1) this.#cancelTimer = after(this.#handler.maxWaitMs, () => void this.#call());
     });
 

@@ -121,10 +121,11 @@ describe("a process", { concurrency: true }, () => {
   });
 });
 
-test("the package imports nothing but its own files", () => {
-  const dist = "node_modules/raftqueue/dist";
+test("the package imports nothing but its own files, except for the API that raftqueue/otel needs", () => {
+  const dist = "node_modules/raftqueue/dist/esm";
   const files = readdirSync(dist, { recursive: true }).filter((file) => file.endsWith(".js"));
-  const imports = files.flatMap((file) => [...readFileSync(`${dist}/${file}`, "utf8").matchAll(/(?:from|import) ?\(?"(.+?)"/g)]);
-  assert.ok(imports.length > 0);
-  for (const [, specifier] of imports) assert.match(specifier, /^\.\.?\//);
+  const importsOf = (file) => [...readFileSync(`${dist}/${file}`, "utf8").matchAll(/(?:from|import) ?\(?"(.+?)"/g)];
+  const imports = files.flatMap((file) => importsOf(file).map(([, specifier]) => [file, specifier]));
+  const foreign = imports.filter(([, specifier]) => !/^\.\.?\//.test(specifier) || specifier.endsWith("/otel.js"));
+  assert.deepEqual(foreign, [["otel.js", "@opentelemetry/api"]]);
 });

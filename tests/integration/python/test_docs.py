@@ -35,7 +35,7 @@ class ExampleTests(Case):
         """The examples with a handler continue the guide's worker, and the others continue its producer."""
         worker_code, *others = examples("docs/guides/python.md")
         handlers = [code for code in others if "@worker." in code]
-        worker = await self.run_program(worker_code.replace("worker.run()", "\n".join([*handlers, "worker.run()"])))
+        worker = await self.run_program(worker_code.replace("if __name__", "\n".join([*handlers, "if __name__"])))
         output = await self.exits(await self.run_program("\n".join(code for code in others if code not in handlers)))
         for expected in (b"Sent to ada@example.org", b"The job's progress is None", b"small-cat.png", b"is succeeded"):
             self.assertIn(expected, output)

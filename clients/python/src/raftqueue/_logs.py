@@ -18,6 +18,11 @@ _LINE_OVERHEAD_BYTES = 16
 _RECORD_ATTRIBUTES = {*vars(logging.makeLogRecord({})), "message", "asctime"}
 
 
+def log_to_standard_error() -> None:
+    """Configures logging, unless the application already has."""
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+
+
 def valid_text(text: str, max_bytes: int) -> str:
     """Truncates the text, and escapes lone surrogates, which have no UTF-8 form."""
     return text.encode(errors="backslashreplace")[:max_bytes].decode(errors="ignore")

@@ -10,12 +10,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
 
 from ._batch_handler import BatchFunction, BatchHandler
+from ._command.importing import refuse_during_import
 from ._dispatcher import Dispatcher, Handlers
 from ._errors import AccessDeniedError, OutcomeUnknownError, RaftQueueError
 from ._invocation import Invoker
 from ._job_run import CLEANUP_SECONDS, Handler
 from ._lease_loop import LeaseLoop
-from ._logs import LogCapture, logger
+from ._logs import LogCapture, log_to_standard_error, logger
 from ._middleware.handling import wrap_batch_function, wrap_handler
 from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
@@ -96,6 +97,7 @@ class Worker:
         self._batch_handlers: list[BatchHandler] = []
         self._loop: asyncio.AbstractEventLoop | None = None
         self._state = WorkerState()
+        self._was_signalled = False
         for task in tasks:
             self.handler(task.type, queue=task.queue)(task._handler())
 
@@ -148,8 +150,10 @@ class Worker:
         Raises:
             AccessDeniedError: The token was revoked, or lacks the `work` role or one of the queues.
             RequestFailedError: The cluster rejected the worker's settings. Outages are retried indefinitely instead.
+            RuntimeError: A queue has no handler, or the call has no `__main__` guard and its module is being imported by
+                multiprocessing or the worker command.
         """
-        logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+        log_to_standard_error()
         # asyncio.run() would wait indefinitely for a handler that ignores its cancellation.
         loop = asyncio.new_event_loop()
         loop.set_default_executor(DaemonExecutor(max(32, self._concurrency)))
@@ -169,6 +173,7 @@ class Worker:
 
         Cancelling the call stops the worker without a grace period. Running jobs are still released.
         """
+        refuse_during_import()
         if self._loop is not None:
             raise RuntimeError("A worker can be run only once.")
         if unhandled := [queue for queue, handlers in self._handlers.items() if not handlers]:
@@ -208,9 +213,11 @@ class Worker:
             self._handlers[name][job_type] = handler
 
     def _on_signal(self) -> None:
-        if self._state.stopping:
+        # A supervisor may have called `stop` because of the same Ctrl-C, so only the signals are counted.
+        if self._was_signalled:
             self._state.end_grace_period()
         else:
+            self._was_signalled = True
             logger.info("Stopping. Running jobs have %g seconds to finish.", self._grace_seconds)
             self.stop()
 

@@ -1,0 +1,82 @@
+"""Presents a job as a `TaskResult`."""
+
+import re
+from dataclasses import replace
+from datetime import datetime
+from typing import Any
+
+from django.conf import settings
+from django.tasks import Task, TaskResult, TaskResultStatus
+from django.tasks.base import TaskError
+from django.utils import timezone
+
+from .._models import Job, Json
+
+_STATUSES = {
+    "leased": TaskResultStatus.RUNNING,
+    "succeeded": TaskResultStatus.SUCCESSFUL,
+    "dead": TaskResultStatus.FAILED,
+    "cancelled": TaskResultStatus.FAILED,
+}
+
+# A worker reports an exception as "module.Class: message", followed by the traceback.
+_EXCEPTION_CLASS = re.compile(r"([\w.]+)(?=[:\n].*Traceback \(most recent call last\):)", re.DOTALL)
+
+
+def task_arguments(job: Job) -> tuple[list[Any], Json] | None:
+    """Returns the positional and keyword arguments, or None if the payload does not have that form."""
+    payload = {} if job.payload is None else job.payload
+    if not isinstance(payload, dict) or payload.keys() - {"args", "kwargs"}:
+        return None
+    args, kwargs = payload.get("args", []), payload.get("kwargs", {})
+    return (args, kwargs) if isinstance(args, list) and isinstance(kwargs, dict) else None
+
+
+def task_result(task: Task, alias: str, job: Job) -> TaskResult:
+    args, kwargs = task_arguments(job) or ([], {})
+    # A release uses no attempt. A manual retry starts the numbers over, so later entries replace earlier ones.
+    entries = {entry["attempt"]: entry for entry in job.raw["attempts"] if entry["outcome"] != "released"}
+    attempts = [entries.get(number, {}) for number in range(1, job.attempt + 1)]
+    starts = [datetime.fromisoformat(attempt["startedAt"]) for attempt in attempts if attempt]
+    result = TaskResult(
+        task=replace(task, backend=alias, queue_name=job.queue, priority=job.priority),
+        id=job.id,
+        status=_STATUSES.get(job.state, TaskResultStatus.READY),
+        enqueued_at=_django_time(job.created_at),
+        started_at=_django_time(min(starts, default=None)),
+        last_attempted_at=_django_time(max(starts, default=None)),
+        finished_at=_django_time(job.finished_at),
+        args=args,
+        kwargs=kwargs,
+        backend=alias,
+        errors=_errors(job, attempts),
+        worker_ids=[attempt.get("worker", "") for attempt in attempts],
+    )
+    return with_return_value(result, job.result)
+
+
+def with_return_value(result: TaskResult, value: object) -> TaskResult:
+    object.__setattr__(result, "_return_value", value)  # Django's own backends also have no other way.
+    return result
+
+
+def _django_time(time: datetime | None) -> datetime | None:
+    return time if time is None or settings.USE_TZ else timezone.make_naive(time, timezone.get_default_timezone())
+
+
+def _errors(job: Job, attempts: list[Json]) -> list[TaskError]:
+    errors = [_attempt_error(attempt) for attempt in attempts if attempt.get("outcome") in ("failed", "expired")]
+    if job.state == "cancelled":
+        errors.append(TaskError(exception_class_path="raftqueue.JobCancelledError", traceback="The job was cancelled."))
+    elif job.state == "dead" and not errors:
+        errors.append(TaskError(exception_class_path="raftqueue.JobDeadError", traceback=job.error or job.reason))
+    return errors
+
+
+def _attempt_error(attempt: Json) -> TaskError:
+    text = attempt.get("error", attempt["outcome"])
+    if match := _EXCEPTION_CLASS.match(text):
+        path = match[1] if "." in match[1] else f"builtins.{match[1]}"
+    else:
+        path = "builtins.TimeoutError" if attempt["outcome"] == "expired" else "builtins.Exception"
+    return TaskError(exception_class_path=path, traceback=text)

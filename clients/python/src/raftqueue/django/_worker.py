@@ -1,0 +1,127 @@
+"""Runs tasks in a worker."""
+
+import inspect
+import traceback
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from django.core.exceptions import ImproperlyConfigured
+from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, Task, TaskContext, TaskResult, TaskResultStatus, task_backends
+from django.tasks.base import TaskError
+from django.tasks.signals import task_finished, task_started
+from django.utils import timezone
+from django.utils.json import normalize_json
+
+from .._errors import PermanentError
+from .._job_run import Handler
+from .._running_job import Reschedule, RunningJob, result_error
+from .._worker import Worker
+from ._backend import TaskBackend, checked_backend
+from ._database import DatabaseMiddleware
+from ._discovery import discover_tasks
+from ._results import task_arguments, task_result, with_return_value
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class JobContext(TaskContext):
+    """The context of a task with `takes_context=True`. `job` provides progress, steps, cursors, waits and cancellation."""
+
+    job: RunningJob
+
+
+def create_worker(
+    backend: str = DEFAULT_TASK_BACKEND_ALIAS, *, queues: str | Sequence[str] | Mapping[str, int] | None = None, **options: Any
+) -> Worker:
+    """Returns a worker for the tasks in the `tasks` modules of the installed applications, and in all other imported modules.
+
+    Args:
+        backend: An alias in the `TASKS` setting, which provides the connection and the middleware.
+        queues: As for `Worker`. The default is the backend's `QUEUES`, with equal weights.
+        options: The other arguments of `Worker`, such as `concurrency`.
+
+    Raises:
+        ImproperlyConfigured: The backend is not RaftQueue, a queue is not one of its `QUEUES`, or no task was found.
+    """
+    source = checked_backend(task_backends[backend])
+    if queues is None:
+        # A single queue has no weight, because the cluster does not prefetch from weighted queues.
+        queues = dict.fromkeys(sorted(source.queues), 1) if len(source.queues) > 1 else list(source.queues)
+    names = {queues} if isinstance(queues, str) else set(queues)
+    if not names or (source.queues and not names <= source.queues):
+        raise ImproperlyConfigured(f"A worker needs queues from the QUEUES of the backend {backend!r}, but got {sorted(names)}.")
+    if not (tasks := discover_tasks()):
+        raise ImproperlyConfigured("No task was found. Declare tasks in the tasks module of an installed application.")
+    middleware = [DatabaseMiddleware(), *source._settings.middleware]
+    worker = Worker(queues, **source._settings.connection, middleware=middleware, **options)
+    for path, task in tasks.items():
+        worker.handler(path)(_handler(task, source))
+    return worker
+
+
+def _handler(task: Task, backend: TaskBackend) -> Handler:
+    # `task_finished` is sent inside `except`, because Django's logger reads the current exception. A receiver's error is
+    # only logged, so that it cannot repeat finished work.
+    def run(job: RunningJob) -> Any:
+        attempt = _Attempt(task, backend.alias, job)
+        task_started.send(type(backend), task_result=attempt.result)
+        try:
+            value = _serializable(attempt.call())
+        except Exception as error:
+            if failed := attempt.failed(error):
+                task_finished.send_robust(type(backend), task_result=failed)
+            raise
+        if not isinstance(value, Reschedule):
+            task_finished.send_robust(type(backend), task_result=attempt.succeeded(value))
+        return value
+
+    async def run_async(job: RunningJob) -> Any:
+        attempt = _Attempt(task, backend.alias, job)
+        await task_started.asend(type(backend), task_result=attempt.result)
+        try:
+            value = _serializable(await attempt.call())
+        except Exception as error:
+            if failed := attempt.failed(error):
+                await task_finished.asend_robust(type(backend), task_result=failed)
+            raise
+        if not isinstance(value, Reschedule):
+            await task_finished.asend_robust(type(backend), task_result=attempt.succeeded(value))
+        return value
+
+    return run_async if inspect.iscoroutinefunction(task.func) else run
+
+
+class _Attempt:
+    def __init__(self, task: Task, alias: str, job: RunningJob) -> None:
+        self.result = task_result(task, alias, job)
+        self._job = job
+
+    def call(self) -> Any:
+        if task_arguments(self._job) is None:
+            raise PermanentError('The payload of a task must have the form {"args": […], "kwargs": {…}}.')
+        task = self.result.task
+        context = [JobContext(task_result=self.result, job=self._job)] if task.takes_context else []
+        return task.func(*context, *self.result.args, **self.result.kwargs)
+
+    def succeeded(self, value: object) -> TaskResult:
+        return with_return_value(replace(self.result, status=TaskResultStatus.SUCCESSFUL, finished_at=timezone.now()), value)
+
+    def failed(self, error: Exception) -> TaskResult | None:
+        """Returns None if the task will be retried."""
+        if not isinstance(error, PermanentError) and self._job.attempt < self._job.max_attempts:
+            return None
+        path = f"{type(error).__module__}.{type(error).__qualname__}"
+        errors = [*self.result.errors, TaskError(exception_class_path=path, traceback="".join(traceback.format_exception(error)))]
+        return replace(self.result, status=TaskResultStatus.FAILED, finished_at=timezone.now(), errors=errors)
+
+
+def _serializable(value: object) -> Any:
+    if isinstance(value, Reschedule):
+        return value
+    try:
+        value = normalize_json(value)
+    except (TypeError, ValueError, RecursionError) as error:
+        raise PermanentError(f"The task's result is not valid JSON: {error}") from error
+    if rejection := result_error(value):
+        raise rejection
+    return value

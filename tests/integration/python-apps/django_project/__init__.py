@@ -1,0 +1,1 @@
+"""The project of test_django.py."""

@@ -50,7 +50,9 @@ def run_worker(load: Callable[[], Worker], processes: int | None) -> None:
 
 
 def _add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("worker", type=_reference, metavar="MODULE:ATTRIBUTE", help="The Worker to run, such as shop.jobs:worker.")
+    parser.add_argument(
+        "worker", type=_reference, metavar="MODULE:ATTRIBUTE", help="The Worker to run, such as shop.jobs:worker."
+    )
     add_processes_argument(parser)
 
 

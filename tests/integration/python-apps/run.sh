@@ -30,7 +30,10 @@ clean_up() {
 on_failure() { tail -n 120 "$scratch/pytest.log"; }
 
 # Each path gets its own process, because Django, OpenTelemetry and Sentry are configured once per process.
-passes() { timeout 600 python -m pytest -q --tb=short -p no:cacheprovider "$1" >"$scratch/pytest.log" 2>&1; } # passes PATH
+passes() { # passes PATH
+  timeout 600 python -m pytest -q --tb=short -p no:cacheprovider -p raftqueue.testing.pytest_plugin "$1" \
+    >"$scratch/pytest.log" 2>&1
+}
 
 [ -x "$prefix/bin/pytest" ] ||
   micromamba create -y -q -p "$prefix" --override-channels -c conda-forge "${packages[@]}" >"$scratch/install.log" 2>&1 ||
@@ -44,6 +47,6 @@ node_pid=$!
 start_database postgres "$PGPORT" || abort "PostgreSQL starts" "$scratch/postgres.log"
 await 120 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
 
-[ $# -gt 0 ] || set -- "$suite"/test_*.py
+[ $# -gt 0 ] || set -- "$suite"/test_*.py samples/{django,fastapi}
 for path in "$@"; do check "$path" passes "$path"; done
 finish

@@ -222,6 +222,13 @@ def test_the_command_supervises_processes(node):
     assert "Processing other with concurrency 3." in output
 
 
+def test_the_module_passes_mypy(tmp_path):
+    # Most of Django has no annotations. The python suite checks the rest of the package.
+    options = ["--strict", "--follow-untyped-imports", "--allow-untyped-calls", "--follow-imports=silent"]
+    package = HERE.parents[2] / "clients/python/src/raftqueue/django"
+    subprocess.run(["mypy", *options, "--cache-dir", tmp_path, package], check=True)
+
+
 GUIDE_SETTINGS = """
 INSTALLED_APPS += ["shop"]
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "guide-%s"}}

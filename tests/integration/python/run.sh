@@ -31,8 +31,9 @@ succeeds() { # succeeds NAME PATTERN: waits for the command, whose output must m
 }
 
 # Debian's mypy still treats typed keyword arguments (PEP 692) as experimental. The suite python-apps, which has
-# OpenTelemetry, checks raftqueue.otel.
-[ $# -gt 0 ] || start mypy /usr/bin/mypy --config-file clients/python/pyproject.toml --cache-dir /dev/null --exclude /otel/ \
+# OpenTelemetry and Django, checks raftqueue.otel and raftqueue.django.
+[ $# -gt 0 ] || start mypy /usr/bin/mypy --config-file clients/python/pyproject.toml --cache-dir /dev/null \
+  --exclude '/(django|otel)/' \
   --enable-incomplete-feature Unpack clients/python/src samples/python samples/import/python "$suite/typed_usage.py"
 
 publish "$scratch/bin"

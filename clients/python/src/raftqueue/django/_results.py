@@ -69,12 +69,12 @@ def _errors(job: Job, attempts: list[Json]) -> list[TaskError]:
     if job.state == "cancelled":
         errors.append(TaskError(exception_class_path="raftqueue.JobCancelledError", traceback="The job was cancelled."))
     elif job.state == "dead" and not errors:
-        errors.append(TaskError(exception_class_path="raftqueue.JobDeadError", traceback=job.error or job.reason))
+        errors.append(TaskError(exception_class_path="raftqueue.JobDeadError", traceback=job.error or str(job.reason)))
     return errors
 
 
 def _attempt_error(attempt: Json) -> TaskError:
-    text = attempt.get("error", attempt["outcome"])
+    text: str = attempt.get("error") or attempt["outcome"]
     if match := _EXCEPTION_CLASS.match(text):
         path = match[1] if "." in match[1] else f"builtins.{match[1]}"
     else:

@@ -20,10 +20,10 @@ from django.db.transaction import TransactionManagementError
 from django.tasks import default_task_backend, task_backends
 from django.tasks.exceptions import InvalidTask, InvalidTaskBackend, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued, task_finished, task_started
-from raftqueue.testing import LocalNode
 
 import raftqueue
 from raftqueue.django import create_worker, enqueue_in_transaction
+from raftqueue.testing import LocalNode
 
 os.environ["DJANGO_SETTINGS_MODULE"] = "django_project.settings"
 django.setup()

@@ -29,8 +29,8 @@ def crash(job):
 """
 
 STUCK_APPLICATION = """
-import os, time, raftqueue, raftqueue._command.child
-raftqueue._command.child.EXIT_TIMEOUT_SECONDS = 0.01
+import os, time, raftqueue, raftqueue._process.child
+raftqueue._process.child.EXIT_TIMEOUT_SECONDS = 0.01
 worker = raftqueue.Worker(os.environ["QUEUE"], grace_period=0)
 
 @worker.handler()

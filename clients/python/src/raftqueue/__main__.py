@@ -1,6 +1,6 @@
 """The entry point of `python -m raftqueue`."""
 
-from ._command.cli import main
+from ._process.cli import main
 
 if __name__ == "__main__":
     main()

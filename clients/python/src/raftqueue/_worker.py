@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
 
 from ._batch_handler import BatchFunction, BatchHandler
-from ._command.importing import refuse_during_import
 from ._dispatcher import Dispatcher, Handlers
 from ._errors import AccessDeniedError, OutcomeUnknownError, RaftQueueError
 from ._invocation import Invoker
@@ -20,7 +19,8 @@ from ._logs import LogCapture, log_to_standard_error, logger
 from ._middleware.handling import wrap_batch_function, wrap_handler
 from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
-from ._signals import handle_signals, restore_signals
+from ._process.importing import refuse_during_import
+from ._process.signals import handle_signals, restore_signals
 from ._state import WorkerState
 from ._tasks.task import Task
 from ._threads import DaemonExecutor

@@ -6,7 +6,7 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError
 from django.tasks import DEFAULT_TASK_BACKEND_ALIAS
 
-from ...._command.cli import add_processes_argument, run_worker
+from ...._process.cli import add_processes_argument, run_worker
 from ..._worker import create_worker
 
 _WORKER_OPTIONS = ("queues", "concurrency", "max_prefetch", "lease", "grace_period")

@@ -9,8 +9,8 @@ from asyncio.subprocess import PIPE, Process
 from collections.abc import Sequence
 
 from .._logs import log_to_standard_error, logger
-from .._signals import handle_signals, restore_signals
 from .child import FATAL_EXIT_CODE, SUPERVISED_VARIABLE
+from .signals import handle_signals, restore_signals
 
 _FIRST_DELAY_SECONDS = 0.25
 _MAX_DELAY_SECONDS = 30.0
@@ -32,7 +32,7 @@ def supervise(command: Sequence[str], count: int) -> int:
 
 class _Supervisor:
     def __init__(self, command: Sequence[str]) -> None:
-        self._command = command
+        self._process = command
         self._processes: set[Process] = set()
         self._stopping = asyncio.Event()
         self._stop_requests = 0
@@ -66,7 +66,7 @@ class _Supervisor:
                 delay = min(delay * 2, _MAX_DELAY_SECONDS)
 
     async def _run_process(self) -> tuple[int, int]:
-        process = await asyncio.create_subprocess_exec(*self._command, stdin=PIPE, env=os.environ | {SUPERVISED_VARIABLE: "1"})
+        process = await asyncio.create_subprocess_exec(*self._process, stdin=PIPE, env=os.environ | {SUPERVISED_VARIABLE: "1"})
         logger.info("Started worker process %d.", process.pid)
         self._processes.add(process)
         _send_stop_requests(process, self._stop_requests)  # Signals may have arrived while the process was being created.

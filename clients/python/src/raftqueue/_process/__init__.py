@@ -1,0 +1,1 @@
+"""The worker as a process: signals, the command line and the supervisor."""

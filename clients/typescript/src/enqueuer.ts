@@ -14,7 +14,12 @@ const DEFAULT_WAIT_MS = 10_000;
 const FULL_CODES = ["queue_full", "quota_exceeded"];
 
 type UntypedJob = JobOptions & { payload?: unknown };
-type SendOptions = EnqueueOptions & Pick<EnqueueContext, "traceparent"> & { isShared?: boolean };
+
+export interface SendOptions extends EnqueueOptions, Pick<EnqueueContext, "traceparent"> {
+  isShared?: boolean;
+  /** Receives the whole response, which for a single job is that job. It requires `idempotencyKey`, which prevents batching. */
+  onResponse?: (job: EnqueuedJob & { external?: boolean }) => void;
+}
 
 /** Sends new jobs, and batches concurrent calls for the same queue. */
 export class Enqueuer {
@@ -92,6 +97,7 @@ export class Enqueuer {
       waitMs,
       signal,
     });
+    options.onResponse?.(response);
     return (response.jobs ?? [response]).map(toEnqueuedJob);
   }
 }

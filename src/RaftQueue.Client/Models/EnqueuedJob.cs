@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace RaftQueue.Client;
 
 /// <summary>The result of enqueuing a job.</summary>
@@ -15,4 +17,8 @@ public sealed record EnqueuedJob
     /// For a <see cref="Duplicate"/>, whether the existing job's payload and due time were replaced with the new ones.
     /// </summary>
     public bool Replaced { get; init; }
+
+    /// <summary>Whether the job is external. Only the response to a request with a single job says so.</summary>
+    [JsonInclude]
+    internal bool External { get; init; }
 }

@@ -114,7 +114,8 @@ public sealed partial class JobRun
     /// <param name="timeout">How long after its creation the external job dies unless it is completed, or null for never.</param>
     /// <param name="options">
     /// Settings such as a unique key, by which the sender can find the job. <see cref="NewJob.Queue"/> defaults to this job's
-    /// queue, and <see cref="JobSettings.Keep"/> to 14 days.
+    /// queue, <see cref="JobSettings.Keep"/> to 14 days, and the key to <c>ID:RUNS:NAME</c> of this job and step. If a job that
+    /// is not external holds the key, this job fails permanently.
     /// </param>
     /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/exception"/>
     public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null) =>

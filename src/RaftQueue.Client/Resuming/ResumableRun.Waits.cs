@@ -1,7 +1,12 @@
+using System.Security.Cryptography;
+using System.Text;
+
 namespace RaftQueue.Client;
 
 internal sealed partial class ResumableRun
 {
+    private const int MaxKeyBytes = 256;
+
     /// <summary>How long a completed external job is kept, so that an event that precedes the wait is not forgotten.</summary>
     private static readonly TimeSpan DefaultExternalKeep = TimeSpan.FromDays(14);
 
@@ -43,12 +48,22 @@ internal sealed partial class ResumableRun
             External = true,
             ExpireAfter = timeout ?? options.ExpireAfter,
             Keep = options.Keep ?? DefaultExternalKeep,
+            Unique = options.Unique ?? new UniqueOptions(DefaultKey(name)),
         };
-        return StepAsync(
-            name,
-            async () => (await _job.Client.EnqueueAsync(QueueOf(options), job, _handlerToken).ConfigureAwait(false)).Id,
-            ClientJson.Default.String
-        );
+        return StepAsync(name, EnqueueAsync, ClientJson.Default.String);
+
+        async Task<string> EnqueueAsync()
+        {
+            // An idempotency key prevents batching, whose response does not say whether a job is external.
+            EnqueuedJob enqueued = await _job
+                .Client.EnqueueAsync(QueueOf(options), job, Guid.NewGuid().ToString("N"), wait: null, _handlerToken)
+                .ConfigureAwait(false);
+            return enqueued is { Duplicate: true, External: false }
+                ? throw Fail(
+                    $"Job {enqueued.Id} holds the external job's unique key, but is not external. Use another key or queue."
+                )
+                : enqueued.Id;
+        }
     }
 
     /// <summary>
@@ -60,7 +75,16 @@ internal sealed partial class ResumableRun
     private ResumeDocument DocumentWith(JobWait wait)
     {
         ResumeDocument document = Document;
-        return document with { Waits = document.Waits.Add((wait.Name, _run.Job.Dependencies.Count, wait.DependsOn.Count)) };
+        return document with { Waits = document.Waits.Add(new(wait.Name, _run.Job.Dependencies.Count, wait.DependsOn.Count)) };
+    }
+
+    /// <summary>Without a key, the external jobs of different jobs would share the one that a queue's UniqueBy derives.</summary>
+    private string DefaultKey(string name)
+    {
+        string prefix = $"{_run.Job.Id}:{_run.Job.Runs}:";
+        return Encoding.UTF8.GetByteCount(prefix + name) <= MaxKeyBytes
+            ? prefix + name
+            : prefix + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)));
     }
 
     private string QueueOf(NewJob job) => job.Queue ?? job.DeclaredQueue ?? _run.Job.Queue;
@@ -69,17 +93,45 @@ internal sealed partial class ResumableRun
     private async Task<IReadOnlyList<JobDependency>?> FindResultsAsync(string name)
     {
         Claim("wait", name);
-        if (Document.Waits.Find(each => each.Name == name) is not { Name: not null } wait)
+        if (Document.Waits.Find(each => each.Name == name) is not { } wait)
             return null;
         JobDependency[] results = [.. _run.Job.Dependencies.Skip(wait.First).Take(wait.Count)];
         if (!results.Any(result => result.ResultOmitted))
-            return results;
-        return await _job
+            return WithRecordedFailures(wait, results);
+        results = await _job
             .Client.ListDependenciesAsync(_run.Job.Id, _handlerToken)
             .Skip(wait.First)
             .Take(wait.Count)
             .ToArrayAsync(_handlerToken)
             .ConfigureAwait(false);
+        return WithRecordedFailures(wait, results);
+    }
+
+    /// <summary>Keeps a failure that the handler acts on, because an operator may retry that job before the next run.</summary>
+    private JobDependency[] WithRecordedFailures(StoredWait wait, JobDependency[] results)
+    {
+        var failed = wait.Failed.ToBuilder();
+        for (int i = 0; i < results.Length; i++)
+        {
+            if (results[i].State != JobState.Succeeded)
+                failed.TryAdd(i, results[i].State == JobState.Cancelled ? JobState.Cancelled : JobState.Dead);
+            if (failed.TryGetValue(i, out JobState state))
+                results[i] = new JobDependency(results[i].Id) { State = state };
+        }
+
+        if (failed.Count == wait.Failed.Count)
+            return results;
+        StoredWait recorded = wait with { Failed = failed.ToImmutable() };
+        lock (_lock)
+        {
+            ResumeDocument changed = Document with
+            {
+                Waits = Document.Waits.ConvertAll(each => each.Name == wait.Name ? recorded : each),
+            };
+            Change(WithinLimit(changed, $"The failed jobs of wait \"{wait.Name}\""));
+        }
+
+        return results;
     }
 
     /// <summary>Unwinds the handler. Of concurrent waits, only the first begins, and the others follow in later runs.</summary>

@@ -7,12 +7,13 @@ namespace RaftQueue.Client;
 /// <summary>The steps, cursors and waits of one run of a job. It exists only if the handler uses one. Thread-safe.</summary>
 internal sealed partial class ResumableRun
 {
-    /// <summary>The step whose body is running. A step may start another job's handler, as it does in tests.</summary>
-    private static readonly AsyncLocal<(ResumableRun? Run, string Name)> CurrentStep = new();
+    /// <summary>The enclosing steps, outermost first. A step may start another job's handler, as it does in tests.</summary>
+    private static readonly AsyncLocal<(ResumableRun? Run, string[] Names)> CurrentSteps = new();
 
     private readonly Lock _lock = new();
     private readonly HashSet<(string Kind, string Name)> _usedNames = [];
     private readonly HashSet<Task> _runningSteps = [];
+    private readonly HashSet<string> _interruptedSteps = [];
     private readonly JobRun _run;
     private readonly RunningJob _job;
     private readonly CancellationToken _handlerToken;
@@ -36,6 +37,8 @@ internal sealed partial class ResumableRun
         }
     }
 
+    private string[] EnclosingSteps => CurrentSteps.Value is var (run, names) && run == this ? names : [];
+
     public async Task<T> StepAsync<T>(string name, Func<Task<T>> body, JsonTypeInfo<T>? type)
     {
         Claim("step", name);
@@ -52,12 +55,24 @@ internal sealed partial class ResumableRun
                 _runningSteps.Add(running.Task);
             }
 
-            JsonText json = Serialize(await RunBodyAsync(name, body).ConfigureAwait(false), type, subject);
+            T value = await RunBodyAsync(name, body).ConfigureAwait(false);
+            lock (_lock)
+            {
+                // The step may have returned early because it saw the token, or caught the exception that ends the run.
+                if (_handlerToken.IsCancellationRequested || _interruptedSteps.Contains(name))
+                    ThrowIfEnding();
+            }
+
+            JsonText json = Serialize(value, type, subject);
             T result = Deserialize(json, type, subject);
             lock (_lock)
                 Change(WithinLimit(Document with { Steps = Document.Steps.Add((name, json)) }, subject));
             await _job.StoreStateAsync().ConfigureAwait(false);
             return result;
+        }
+        catch (RaftQueueException exception) when (exception == _run.State?.Rejection && IsPermanent(exception))
+        {
+            throw Fail(exception.Message, exception);
         }
         finally
         {
@@ -100,7 +115,7 @@ internal sealed partial class ResumableRun
     /// <summary>Fails the job if the caller is in a step, because a later run would skip the step and lose the job.</summary>
     public void RejectFollowUpInStep()
     {
-        if (CurrentStep.Value is var (run, name) && run == this)
+        if (EnclosingSteps is [.., var name])
             throw Fail($"Step \"{name}\" adds a follow-up job, which would be lost when the job resumes. Add it after the step.");
     }
 
@@ -111,21 +126,29 @@ internal sealed partial class ResumableRun
             _usedNames.Clear();
     }
 
-    /// <summary>Returns the outcome for a handler that has ended. A release first waits for the steps in progress.</summary>
+    /// <summary>
+    /// Returns the outcome for a handler that has ended. A release or a failure first waits for the steps in progress, which
+    /// would otherwise overlap with their own repetition.
+    /// </summary>
     public async Task<JobOutcome> FinishAsync(JobOutcome handlerOutcome)
     {
+        if (handlerOutcome is JobOutcome.Failure)
+            Decide(handlerOutcome);
         Task[] steps;
         lock (_lock)
-            steps = _outcome is JobOutcome.Return ? [.. _runningSteps] : [];
+            steps = _outcome is null ? [] : [.. _runningSteps];
         await Task.WhenAll(steps).ConfigureAwait(false);
         return _outcome ?? handlerOutcome;
     }
+
+    /// <summary>Whether the cluster rejected the state for its content, which a retry would only produce again.</summary>
+    private static bool IsPermanent(RaftQueueException rejection) => rejection.Code is "invalid_request" or "payload_too_large";
 
     private static string CursorSubject(string name) => $"The value of cursor \"{name}\"";
 
     private async Task<T> RunBodyAsync<T>(string name, Func<Task<T>> body)
     {
-        CurrentStep.Value = (this, name);
+        CurrentSteps.Value = (this, [.. EnclosingSteps, name]);
         try
         {
             return await body().ConfigureAwait(false);
@@ -223,12 +246,20 @@ internal sealed partial class ResumableRun
     private void ThrowIfDecided()
     {
         if (_outcome is JobOutcome.Return release)
-            throw new JobInterruptedException($"The job will resume later. {release.Reason}");
+            throw Interrupt(new JobInterruptedException($"The job will resume later. {release.Reason}"));
         if (_outcome is JobOutcome.Failure failure)
-            throw new InvalidOperationException(failure.Error);
+            throw Interrupt(new InvalidOperationException(failure.Error));
         if (_run.State?.Rejection is { } rejection)
-            throw rejection;
+            throw IsPermanent(rejection) ? Fail(rejection.Message, rejection) : rejection;
         _handlerToken.ThrowIfCancellationRequested();
+    }
+
+    private T Interrupt<T>(T exception)
+        where T : Exception
+    {
+        lock (_lock)
+            _interruptedSteps.UnionWith(EnclosingSteps);
+        return exception;
     }
 
     /// <summary>Fails the job permanently, because every retry would repeat the work and then fail in the same way.</summary>
@@ -241,6 +272,6 @@ internal sealed partial class ResumableRun
                 _outcome = new JobOutcome.Failure(error, Delay: null, Final: true) { Exception = exception };
         }
 
-        return exception;
+        return Interrupt(exception);
     }
 }

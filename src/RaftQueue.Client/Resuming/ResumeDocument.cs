@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 
@@ -7,7 +8,8 @@ namespace RaftQueue.Client;
 
 /// <summary>
 /// The resume state of a job that uses steps, cursors or waits. The clients of all languages, the command line and the dashboard
-/// share its format: <c>{"steps":{NAME:result},"cursors":{NAME:value},"waits":{NAME:{"first":0,"count":8}}}</c>.
+/// share its format: <c>{"steps":{NAME:result},"cursors":{NAME:value},"waits":{NAME:{"first":0,"count":8}}}</c>. A wait
+/// that has returned jobs that did not succeed also has <c>"failed":{INDEX:"dead" or "cancelled"}</c>.
 /// </summary>
 internal sealed record ResumeDocument
 {
@@ -21,7 +23,7 @@ internal sealed record ResumeDocument
     public ImmutableList<(string Name, JsonText Value)> Cursors { get; init; } = [];
 
     /// <summary>The range of each wait in <see cref="Job.Dependencies"/>.</summary>
-    public ImmutableList<(string Name, int First, int Count)> Waits { get; init; } = [];
+    public ImmutableList<StoredWait> Waits { get; init; } = [];
 
     /// <summary>Returns the document of a stored state, or null if the state has another format.</summary>
     public static ResumeDocument? Parse(JsonText? state)
@@ -42,7 +44,7 @@ internal sealed record ResumeDocument
             else if (member.Name == "cursors")
                 document = document with { Cursors = [.. entries.Select(ToValue)] };
             else if (member.Name == "waits" && entries.Select(ToWait).All(wait => wait is { First: >= 0, Count: >= 0 }))
-                document = document with { Waits = [.. entries.Select(ToWait)] };
+                document = document with { Waits = [.. entries.Select(entry => ToWait(entry)!)] };
             else
                 return null;
         }
@@ -68,13 +70,27 @@ internal sealed record ResumeDocument
     private static (string Name, JsonText Value) ToValue(JsonProperty entry) =>
         (entry.Name, new JsonText(entry.Value.GetRawText()));
 
-    private static (string Name, int First, int Count) ToWait(JsonProperty entry)
+    private static StoredWait? ToWait(JsonProperty entry)
     {
-        return (entry.Name, Number("first"), Number("count"));
+        if (entry.Value.ValueKind != JsonValueKind.Object)
+            return null;
+        var wait = new StoredWait(entry.Name, Number("first"), Number("count"));
+        if (!entry.Value.TryGetProperty("failed", out JsonElement failed))
+            return wait;
+        if (failed.ValueKind != JsonValueKind.Object)
+            return null;
+        foreach (JsonProperty job in failed.EnumerateObject())
+        {
+            string? state = job.Value.ValueKind == JsonValueKind.String ? job.Value.GetString() : null;
+            if (state is not ("dead" or "cancelled") || !int.TryParse(job.Name, CultureInfo.InvariantCulture, out int index))
+                return null;
+            wait = wait with { Failed = wait.Failed.SetItem(index, state == "dead" ? JobState.Dead : JobState.Cancelled) };
+        }
+
+        return wait;
 
         int Number(string name) =>
-            entry.Value.ValueKind == JsonValueKind.Object
-            && entry.Value.TryGetProperty(name, out JsonElement value)
+            entry.Value.TryGetProperty(name, out JsonElement value)
             && value.ValueKind == JsonValueKind.Number
             && value.TryGetInt32(out int number)
                 ? number
@@ -102,11 +118,7 @@ internal sealed record ResumeDocument
         json.WriteStartObject();
         Write(json, "steps", Steps);
         Write(json, "cursors", Cursors);
-        Write(
-            json,
-            "waits",
-            Waits.ConvertAll(wait => (wait.Name, new JsonText($$"""{"first":{{wait.First}},"count":{{wait.Count}}}""")))
-        );
+        Write(json, "waits", Waits.ConvertAll(wait => (wait.Name, wait.ToJson())));
         json.WriteEndObject();
         json.Flush();
         return buffer;

@@ -39,6 +39,39 @@ public sealed class ResumingWorkerTests : IDisposable
     }
 
     [Fact]
+    public async Task AFailureWaitsForTheStepInProgress()
+    {
+        var gate = new TaskCompletionSource<int>();
+        await RunAsync(run =>
+        {
+            _ = run.StepAsync("running", () => gate.Task);
+            _ = Task.Delay(200).ContinueWith(_ => gate.SetResult(7), TaskScheduler.Default);
+            throw new IOException("own error");
+        });
+        Assert.Equal("""{"steps":{"running":7}}""", StateOf(Assert.Single(_queue.Calls("extend"))));
+        Assert.Contains("own error", Assert.Single(_queue.Calls("nack")).GetRawText(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task AStepThatWasToldToStopIsNotStored(bool isAborted)
+    {
+        await RunAsync(run => run.StepAsync("partial", async () =>
+            {
+                JobCursor<int> cursor = run.Cursor("line", 0);
+                cursor.Advance(1);
+                await _stop.CancelAsync();
+                if (isAborted)
+                    await _abort.CancelAsync();
+                else
+                    Assert.Throws<JobInterruptedException>(() => cursor.Advance(1));
+            }));
+        Assert.Empty(_queue.Calls("extend"));
+        Assert.Equal("""{"cursors":{"line":1}}""", StateOf(Assert.Single(_queue.Calls("release"))));
+    }
+
+    [Fact]
     public async Task AdvancingSendsNothingUntilTheWorkerStops()
     {
         await RunAsync(async run =>
@@ -130,6 +163,7 @@ public sealed class ResumingWorkerTests : IDisposable
             throw new IOException("own error");
         });
         string? error = Assert.Single(_queue.Calls("nack")).GetProperty("error").GetString();
+        Assert.False(Assert.Single(_outcomes) is JobOutcome.Failure { Final: true });
         Assert.Contains(sender == "outcome" ? "own error" : "resume state was rejected", error, StringComparison.Ordinal);
     }
 

@@ -23,6 +23,7 @@ public sealed class StepTests : QueueFixture
             cursor.Advance(new string('中', 30_000));
             return Task.CompletedTask;
         },
+        ["resume state was rejected"] = context => context.StepAsync("a", () => Task.FromResult(JsonText.Parse("\"\\ud83d\""))),
         ["Step \"a\" adds a follow-up job"] = context => context.StepAsync("a", () => Task.Run(() => context.Then("next", 1))),
     };
 
@@ -109,6 +110,7 @@ public sealed class StepTests : QueueFixture
     [InlineData("""{"steps":[]}""", "not written by steps")]
     [InlineData("""{"waits":{"w":{"first":"0","count":1}}}""", "not written by steps")]
     [InlineData("""{"waits":{"w":{"first":0,"count":1}}}""", "not written by steps")]
+    [InlineData("""{"waits":{"w":{"first":0,"count":0,"failed":{"0":1}}}}""", "not written by steps")]
     [InlineData("""{"steps":{"a":"text"}}""", "cannot be read as System.Int32")]
     public async Task AStateOfAnotherFormatFailsTheJobUntilItIsCleared(string state, string error)
     {

@@ -97,6 +97,57 @@ public sealed class WaitTests : QueueFixture
     }
 
     [Fact]
+    public async Task EachExternalJobHasItsOwnKeyByDefault()
+    {
+        var ids = new List<string>();
+        await Client.PutQueueAsync("events", new QueueSettings { UniqueBy = ["/order"] });
+        await RunParentAsync(new NewJob(), async context =>
+        {
+            foreach (string name in new[] { "event", new('é', 200), new('é', 201) })
+                ids.Add(await context.CreateExternalAsync(name, timeout: null, new NewJob { Queue = "events" }));
+        });
+        Assert.Equal(3, ids.Distinct().Count());
+        Assert.Equal($"{Parent.Id}:0:event", (await Client.GetJobAsync(ids[0]))!.UniqueKey);
+    }
+
+    [Fact]
+    public async Task OnlyAnExternalJobMayAlreadyHoldTheKey()
+    {
+        var shared = new NewJob { Unique = new UniqueOptions("shared") };
+        var own = new NewJob { Unique = new UniqueOptions("own") };
+        EnqueuedJob holder = await Client.EnqueueAsync("work", shared with { External = true });
+        await RunParentAsync(own, async context =>
+        {
+            await Task.WhenAll(context.CreateExternalAsync("a", null, shared), context.CreateExternalAsync("b", null, shared));
+            await context.CreateExternalAsync("c", timeout: null, own);
+        });
+        Assert.Equal(JobState.Dead, Parent.State);
+        Assert.Contains("is not external", Parent.Error, StringComparison.Ordinal);
+        Assert.Equal(2, Parent.ResumeState?.Text.AsSpan().Count(holder.Id));
+        Assert.DoesNotContain("\"c\"", Parent.ResumeState?.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AFailedEventStaysFailedAfterItIsRetried()
+    {
+        var outcomes = new List<(JobState?, JsonText?)>();
+        string id = (await Client.EnqueueAsync("events", new NewJob { External = true })).Id;
+        await Client.CompleteWithErrorAsync(id, "declined");
+        await RunParentAsync(new NewJob { MaxAttempts = 1 }, async context =>
+        {
+            JobDependency outcome = await context.WaitForEventAsync("event", id);
+            outcomes.Add((outcome.State, outcome.Result));
+            throw new IOException();
+        });
+        await Client.RetryAsync(id);
+        await Client.CompleteAsync(id, JsonText.From(7));
+        await Client.RetryAsync(Parent.Id);
+        await Queue.RunDueJobsAsync();
+        Assert.Equal([(JobState.Dead, null), (JobState.Dead, null)], outcomes);
+        Assert.Equal("""{"waits":{"event":{"first":0,"count":1,"failed":{"0":"dead"}}}}""", Parent.ResumeState?.Text);
+    }
+
+    [Fact]
     public async Task ResultsThatALeaseOmitsAreFetched()
     {
         JsonText large = JsonText.FromString(new string('x', 1_000_000));

@@ -15,6 +15,10 @@ def stored(job_id):
     return api("GET", f"jobs/{job_id}").get("resumeState")
 
 
+async def fail_beside(work, job):
+    await asyncio.gather(work, job.step_async("bad", int, "not a number"))
+
+
 class StepTests(Case):
     async def test_a_retry_skips_the_finished_steps_and_continues_at_the_cursor(self):
         calls, seen = [], []
@@ -56,6 +60,28 @@ class StepTests(Case):
         self.start(handle, servers=proxy.url)
         self.assertEqual([2, [0, 1, 4, None, None, None]], await self.result(await self.enqueue(retry=AT_ONCE)))
         self.assertEqual(list(range(6)), sorted(calls))
+
+    async def test_a_step_in_progress_is_stored_and_none_begins_after_a_concurrent_one_fails(self):
+        calls = []
+
+        async def slow(job):
+            return [(await self.client.get_job(job.id)).state for _ in range(3)][-1]
+
+        async def both(job):
+            await job.step_async("slow", slow, job)
+            await job.step_async("next", calls.append, "next")
+
+        self.start(lambda job: fail_beside(both(job), job))
+        job = await self.death(await self.enqueue(max_attempts=1))
+        self.assertEqual(({"steps": {"slow": "leased"}}, []), (job.resume_state, calls))
+        self.assertIn("ValueError", job.error)
+
+    async def test_a_step_that_outlasts_a_failed_handler_ends_when_the_job_is_cancelled(self):
+        self.start(lambda job: fail_beside(job.step_async("endless", asyncio.Event().wait), job), lease=3)
+        job_id = await self.enqueue(max_attempts=1)
+        await self.job_where(job_id, lambda job: job["attempt"])
+        await self.client.cancel_job(job_id)
+        await self.job_where(job_id, lambda job: job["state"] == "cancelled")
 
     async def test_a_cursor_is_stored_in_the_background_and_not_for_each_position(self):
         async def handle(job):

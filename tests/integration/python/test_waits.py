@@ -144,6 +144,40 @@ class EventTests(Case):
         self.assertEqual([None, "external"], self.payloads())
         self.assertEqual(timedelta(days=14), timedelta(milliseconds=proxy.sent_to("/jobs")[0].body["keepMs"]))
 
+    async def test_each_external_job_has_its_own_key_by_default(self):
+        events, names = new_name(), ["event", "é" * 200, "é" * 201]
+        api("PUT", f"queues/{events}", {"uniqueBy": ["/order"]})
+        self.start(lambda job: [job.create_external(name, queue=events) for name in names])
+        ids = await self.enqueue_all([1, 2], max_attempts=1)
+        created = await self.result(ids[0]) + await self.result(ids[1])
+        self.assertEqual(6, len(set(created)))
+        self.assertEqual(f"{ids[0]}:0:event", (await self.client.get_job(created[0])).unique_key)
+
+    async def test_only_an_external_job_may_already_hold_the_key(self):
+        holder = await self.enqueue(external=True, unique="shared")
+        self.start(lambda job: job.create_external("event", unique=job.payload))
+        self.assertEqual(holder, await self.result(await self.enqueue("shared")))
+        job_id = await self.enqueue("own", unique="own", retry=NEVER_AGAIN)
+        job = await self.job_where(job_id, lambda job: job["attempt"] and job["state"] != "leased")
+        self.assertEqual(("dead", None), (job["state"], job.get("resumeState")))
+        self.assertIn("is not external", job["error"])
+
+    async def test_a_failed_event_stays_failed_after_it_is_retried(self):
+        def handle(job):
+            event = job.wait_for_event("event", event_id)
+            job.step("pay" if event.succeeded else "cancel", int)
+            raise raftqueue.PermanentError(f"{event.state} {event.result}")
+
+        event_id = await self.enqueue(external=True)
+        await self.client.complete_job(event_id, error="Denied.")
+        self.start(handle)
+        await self.death(job_id := await self.enqueue())
+        api("POST", f"jobs/{event_id}/retry")
+        await self.client.complete_job(event_id, "approved")
+        api("POST", f"jobs/{job_id}/retry")
+        job, wait = await self.death(job_id), {"first": 0, "count": 1, "failed": {"0": "dead"}}
+        self.assertEqual(("dead None", {"steps": {"cancel": 0}, "waits": {"event": wait}}), (job.error, job.resume_state))
+
     async def test_an_external_job_that_cannot_be_created_fails_the_attempt(self):
         self.start(lambda job: job.create_external("event", **job.payload))
         ids = await self.enqueue_all([{"priority": 10}, {"timeout": 60}], max_attempts=1)

@@ -101,6 +101,7 @@ describe("a step", { concurrency: true }, () => {
     ["it has no name", ({ step }) => step(() => 1), /must be a string/],
     ["its result is a BigInt", ({ step }) => step("a", () => 1n), /step "a" cannot be stored as JSON/],
     ["its result is a function", ({ step }) => step("a", () => () => {}), /step "a" cannot be stored as JSON/],
+    ["the cluster rejects its result", ({ step }) => step("a", () => "\ud83d"), /rejected the job's resume state/],
     ["a cursor is too large", (job) => job.cursor("c", "").advance("x".repeat(65_536)), /cursor "c", .* the limit/],
     [
       "it adds a follow-up",
@@ -116,7 +117,13 @@ describe("a step", { concurrency: true }, () => {
   }
 
   test("leaves a state of another shape alone until it is cleared", async (t) => {
-    for (const resumeState of [7, { offset: 7 }, { steps: [] }, { waits: { a: { first: 0 } } }]) {
+    for (const resumeState of [
+      7,
+      { offset: 7 },
+      { steps: [] },
+      { waits: { a: { first: 0 } } },
+      { waits: { a: { first: 0, count: 0, failed: { 0: 1 } } } },
+    ]) {
       const { id, result } = await runJob(t, ({ step }) => step("a", () => "ran"), { resumeState });
       await assert.rejects(result(), /Clear it/);
       assert.deepEqual(await stateOf(id), resumeState);
@@ -126,10 +133,11 @@ describe("a step", { concurrency: true }, () => {
     }
   });
 
-  test("fails the attempt with the reason if the cluster rejects the state", async (t) => {
+  test("fails the attempt with the reason if the cluster is not upgraded", async (t) => {
     const proxy = await startProxy(t, (request) => (hasState(request) ? problem(409, "upgrade_required") : undefined));
-    const { result } = await runJob(t, ({ step }) => step("a", () => 1), { proxy, job: { maxAttempts: 1 } });
-    await assert.rejects(result(), /rejected the job's resume state: upgrade_required/);
+    const job = { maxAttempts: 2, retry: { baseMs: 1 } };
+    const { result } = await runJob(t, ({ step }) => step("a", () => 1), { proxy, job });
+    await assert.rejects(result(), ({ job }) => /resume state: upgrade_required/.test(job.error) && job.attempt === 2);
   });
 });
 
@@ -212,6 +220,11 @@ describe("a shutdown", { concurrency: true }, () => {
       await stopping();
       for (const started of [step("a", () => 1), step("b", () => 2)]) await started;
     });
+  });
+
+  test("does not store a step that returns after the grace period", async (t) => {
+    const run = ({ step, signal }, stopping) => step("copy", () => stopping().then(() => aborted(signal).catch(() => "partial")));
+    assert.equal(await interrupt(t, run, { gracePeriodMs: 0 }), undefined);
   });
 
   test("keeps a cursor when the grace period ends", async (t) => {

@@ -135,6 +135,45 @@ describe("waitForEvent", { concurrency: true }, () => {
     assert.equal(await result(), "early");
   });
 
+  test("gives each external job its own key by default", async (t) => {
+    const queue = uniqueName();
+    await api("PUT", `queues/${queue}`, { uniqueBy: ["/order"] });
+    const run = (job) =>
+      Promise.all(["event", "é".repeat(200), "é".repeat(201)].map((name) => job.createExternal(name, { queue })));
+    const [first, second] = [await runJob(t, run), await runJob(t, run)];
+    const ids = [...(await first.result()), ...(await second.result())];
+    assert.deepEqual([new Set(ids).size, (await client.getJob(ids[0])).uniqueKey], [6, `${first.id}:0:event`]);
+  });
+
+  test("lets only an external job already hold the key", async (t) => {
+    const queue = uniqueName();
+    const holder = await client.enqueue(queue, { external: true, unique: { key: "key" } });
+    const shared = await runJob(t, (job) =>
+      Promise.all(["a", "b"].map((name) => job.createExternal(name, { queue, uniqueKey: "key" }))),
+    );
+    assert.deepEqual(await shared.result(), [holder.id, holder.id]);
+    const run = (job) => job.createExternal("event", { uniqueKey: "key" }).catch(() => "caught");
+    const { result } = await runJob(t, run, { job: { unique: { key: "key" } } });
+    await assert.rejects(result(), ({ job }) => /is not external/.test(job.error) && job.attempt === 1 && !job.resumeState);
+  });
+
+  test("still reports a failure after the event is retried", async (t) => {
+    const event = await client.enqueue(uniqueName(), { external: true });
+    await client.completeJob(event.id, { error: "no" });
+    const { id, result } = await runJob(t, async ({ step, waitForEvent }) => {
+      const { state, result } = await waitForEvent("event", event.id);
+      await step(state === "succeeded" ? "pay" : "cancel", () => {});
+      throw new PermanentError(`${state} ${result}`);
+    });
+    await assert.rejects(result(), /dead undefined/);
+    await api("POST", `jobs/${event.id}/retry`, {});
+    await client.completeJob(event.id, { result: "yes" });
+    await api("POST", `jobs/${id}/retry`, {});
+    await assert.rejects(result(), /dead undefined/);
+    const waits = { event: { first: 0, count: 1, failed: { 0: "dead" } } };
+    assert.deepEqual((await client.getJob(id)).resumeState, { steps: { cancel: null }, waits });
+  });
+
   for (const [what, options, trigger, state] of [
     ["fails", {}, (id) => client.completeJob(id, { error: "no" }), "dead"],
     ["times out", { timeoutMs: 1 }, undefined, "dead"],

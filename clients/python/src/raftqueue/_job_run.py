@@ -118,13 +118,15 @@ class JobRun:
             self._cancel_handler()
         return not self.lost
 
-    async def enqueue(self, queue: str, job: bytes) -> str:
+    async def enqueue(self, queue: str, job: bytes) -> Json:
         return await self._lease.enqueue(queue, job)
 
     def _cancel_handler(self) -> None:
         self.job._cancelled = True
         if self._call:
             self._call.cancel()
+        if self.job._resumption:
+            self.job._resumption.cancel_remaining_steps()
 
     async def _load_dependencies(self, job: RunningJob) -> None:
         pages = await read_pages(self._api.transport, f"/v1/jobs/{job.id}/dependencies", "dependencies")
@@ -133,7 +135,7 @@ class JobRun:
     def _end(self, ending: Ending) -> None:
         self.job._run = None
         if resumption := self.job._resumption:
-            if not self._aborted and resumption.defer(lambda: self._end(ending)):
+            if not self._aborted and resumption.defer(lambda: self._end(ending), has_failed=ending[1] is not None):
                 return
             resumption.close()
         call, keeper, self._call, self._keeper = self._call, self._keeper, None, None

@@ -125,12 +125,13 @@ class Lease:
             failures += 1
         return True
 
-    async def enqueue(self, queue: str, job: bytes) -> str:
+    async def enqueue(self, queue: str, job: bytes) -> Json:
         """Enqueues a job for the handler, and retries during an outage until the lease is abandoned."""
         path, key, failures = path_of("queues", queue) + "/jobs", new_key(), 0
         while True:
             try:
-                return str((await self._api.transport.request("POST", path, job, key=key))["id"])
+                response: Json = await self._api.transport.request("POST", path, job, key=key)
+                return response
             except RaftQueueError as error:
                 if is_rejection(error) or error.status in (429, 501) or self._is_abandoned:
                     raise

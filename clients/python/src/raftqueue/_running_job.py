@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import hashlib
 import json
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Sequence
@@ -23,6 +24,8 @@ _T = TypeVar("_T")
 
 # An event that arrives long before the handler waits for it must still be there.
 _KEEP_EXTERNAL = timedelta(days=14)
+
+_MAX_KEY_BYTES = 256
 
 _resumption_lock = threading.Lock()
 
@@ -173,9 +176,12 @@ class RunningJob(Job):
         Args:
             queue: The default is this job's queue.
             options: `expire_after` is the event's timeout, and `unique` lets the sender find the job with `find_job`.
-                `keep` defaults to 14 days.
+                `unique` defaults to `ID:RUNS:NAME` of this job and step, and `keep` to 14 days.
+
+        Raises:
+            PermanentError: A job that is not external holds the unique key.
         """
-        job, target = _external_job(payload, options), self.queue if queue is None else queue
+        job, target = _external_job(self, name, payload, options), self.queue if queue is None else queue
 
         def create() -> str:
             with enqueuing(self._middleware, target, [job]) as [outgoing]:
@@ -188,7 +194,7 @@ class RunningJob(Job):
         self, name: str, payload: Any = None, *, queue: str | None = None, **options: Unpack[JobOptions]
     ) -> str:
         """Like `create_external`, for an `async def` handler."""
-        job, target = _external_job(payload, options), self.queue if queue is None else queue
+        job, target = _external_job(self, name, payload, options), self.queue if queue is None else queue
 
         async def create() -> str:
             with enqueuing(self._middleware, target, [job]) as [outgoing]:
@@ -231,12 +237,17 @@ def result_error(value: object) -> PermanentError | None:
     return None
 
 
-def _external_job(payload: object, options: JobOptions) -> Json:
+def _external_job(parent: Job, name: str, payload: object, options: JobOptions) -> Json:
     if "external" in options:
         raise TypeError("The job is always external, so do not pass that option.")
     if options.get("timeout") is not None:
         raise TypeError("An external job has no attempts for timeout to limit. Its timeout is expire_after.")
     job: Json = _snapshot({"keepMs": milliseconds(_KEEP_EXTERNAL), **job_json(payload, options), "external": True})
+    if "unique" not in job:  # A queue's `uniqueBy` would otherwise derive the same key for the events of different jobs.
+        key = f"{parent.id}:{parent.runs}:{name}"
+        if len(key.encode()) > _MAX_KEY_BYTES:
+            key = f"{parent.id}:{parent.runs}:{hashlib.sha256(name.encode()).hexdigest()}"
+        job["unique"] = {"key": key}
     return job
 
 

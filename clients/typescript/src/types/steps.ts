@@ -67,7 +67,7 @@ export interface ExternalOptions extends Pick<JobOptions, "contentType" | "tags"
   payload?: unknown;
   /** How long after its creation the external job dies if it has not been completed. Default: no limit. */
   timeoutMs?: number;
-  /** The key by which the event's sender finds the job with `findJob`. */
+  /** The key by which the event's sender finds the job with `findJob`. Default: `ID:RUNS:NAME` of this job and step. */
   uniqueKey?: string;
   /** How long the completed job is retained, and therefore how much later the wait may begin. Default: 14 days. */
   keepMs?: number;

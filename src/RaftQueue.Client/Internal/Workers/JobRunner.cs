@@ -162,7 +162,7 @@ internal sealed class JobRunner(
         try
         {
             outcome = await handler(run, cancellationToken).ConfigureAwait(false);
-            if (run.Resumable?.Outcome is null)
+            if (run.Resumable is null || (run.Resumable.Outcome is null && outcome is not JobOutcome.Failure))
                 return await client.WithFollowUpsAsync(run, outcome).ConfigureAwait(false);
         }
         catch (OperationCanceledException exception)

@@ -6,7 +6,7 @@ import contextlib
 import contextvars
 import inspect
 import threading
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, NoReturn, Protocol, TypeVar
 
 from .._errors import JobSuspended, PermanentError
@@ -36,7 +36,7 @@ class Run(Protocol):
     async def store_state(self) -> bool:
         """Returns when the cluster has stored or rejected the latest state, or False if the lease is lost."""
 
-    async def enqueue(self, queue: str, job: bytes) -> str: ...
+    async def enqueue(self, queue: str, job: bytes) -> Json: ...
 
 
 class Resumption:
@@ -57,6 +57,7 @@ class Resumption:
         self._used: set[tuple[Kind, str]] = set()
         self._wait: tuple[str, Json] | None = None
         self._steps_in_progress = 0
+        self._step_tasks: set[asyncio.Task[Ending]] = set()
         self._interrupted_steps: set[str] = set()
         self._on_idle: Callable[[], None] | None = None
         self._calls: set[concurrent.futures.Future[Any]] = set()
@@ -78,6 +79,8 @@ class Resumption:
     async def step_async(self, name: str, function: Callable[[], Any]) -> Any:
         # A task group cancels its other tasks when one of them is suspended. A step has its own task in order to outlast that.
         task = asyncio.create_task(self._run_step(name, function))
+        self._step_tasks.add(task)
+        task.add_done_callback(self._step_tasks.discard)
         try:
             value, error = await asyncio.shield(task)
         except asyncio.CancelledError:
@@ -91,10 +94,10 @@ class Resumption:
         return value
 
     def enqueue(self, queue: str, job: bytes) -> str:
-        return self._call(self._run.enqueue(queue, job))
+        return self._external_id(self._call(self._run.enqueue(queue, job)))
 
     async def enqueue_async(self, queue: str, job: bytes) -> str:
-        return await asyncio.wrap_future(self._submit(self._run.enqueue(queue, job)))
+        return self._external_id(await asyncio.wrap_future(self._submit(self._run.enqueue(queue, job))))
 
     def cursor(self, name: str, initial: _T) -> Cursor[_T]:
         def record(value: _T) -> Any:
@@ -116,7 +119,7 @@ class Resumption:
                     f"The job no longer has the dependencies of the wait {name!r}, for example because it was moved. "
                     "Clear its resume state, and retry the job."
                 )
-            return list(found)
+            return self._with_recorded_failures(name, wait, found)
         fields = release_fields()
         if not fields["dependsOn"]:
             return []
@@ -142,11 +145,18 @@ class Resumption:
             return None
         return fields | state.fields
 
-    def defer(self, on_idle: Callable[[], None]) -> bool:
-        """Returns whether a suspended run still has steps in progress. If so, the loop calls `on_idle` when they have ended."""
+    def defer(self, on_idle: Callable[[], None], *, has_failed: bool) -> bool:
+        """Returns whether an unfinished run has steps in progress. If so, the loop calls `on_idle` when they have ended."""
         with self._lock:
-            self._on_idle = on_idle if self.is_suspended and self._steps_in_progress else None
+            is_unfinished = has_failed or self.is_suspended or self.failure is not None
+            self._on_idle = on_idle if is_unfinished and self._steps_in_progress else None
             return self._on_idle is not None
+
+    def cancel_remaining_steps(self) -> None:
+        """Cancels the steps that have outlived the handler, which its cancellation no longer reaches."""
+        if self._on_idle:
+            for task in list(self._step_tasks):
+                task.get_loop().call_soon_threadsafe(task.cancel)
 
     def close(self) -> None:
         """Freezes the state, and cancels the tasks and threads that have outlived the handler at their next call."""
@@ -154,6 +164,22 @@ class Resumption:
             self._is_closed, self._on_idle = True, None
             for call in list(self._calls):
                 call.cancel()
+
+    def _external_id(self, enqueued: Json) -> str:
+        if not enqueued.get("external"):
+            self._fail(
+                f"Job {enqueued['id']} holds the external job's unique key, but is not external. Use another key or queue."
+            )
+        return str(enqueued["id"])
+
+    def _with_recorded_failures(self, name: str, wait: Json, found: Sequence[Dependency]) -> list[Dependency]:
+        """Keeps a failure that the handler has acted on, because an operator may retry that job before the next run."""
+        recorded = wait.get("failed", {})
+        failed = {str(i): "cancelled" if job.state == "cancelled" else "dead" for i, job in enumerate(found) if not job.succeeded}
+        failed |= recorded
+        if failed != recorded:
+            self._record("wait", name, wait | {"failed": failed})
+        return [Dependency(job.id, failed[str(i)], None, False) if str(i) in failed else job for i, job in enumerate(found)]
 
     async def _run_step(self, name: str, function: Callable[[], Any]) -> Ending:
         try:
@@ -230,6 +256,8 @@ class Resumption:
             self._interrupt(self.failure)
         if self.is_suspended:
             self._suspend("The job is already suspended.")
+        if self._on_idle:  # The handler has failed, and the worker only waits for the steps in progress.
+            self._interrupt(asyncio.CancelledError())
 
     def _suspend_if_stopping(self) -> None:
         if self._run.is_stopping:

@@ -68,4 +68,9 @@ def parse_state(stored: object) -> State:
 
 
 def _is_wait(wait: object) -> bool:
-    return isinstance(wait, dict) and all(type(wait.get(name)) is int and wait[name] >= 0 for name in ("first", "count"))
+    return (
+        isinstance(wait, dict)
+        and all(type(wait.get(name)) is int and wait[name] >= 0 for name in ("first", "count"))
+        and isinstance(failed := wait.get("failed", {}), dict)
+        and all(state in ("dead", "cancelled") for state in failed.values())
+    )

@@ -1,8 +1,10 @@
 import { nextTurn } from "../../async.js";
+import type { SendOptions } from "../../enqueuer.js";
 import { JobInterruptedError, PermanentError } from "../../errors.js";
 import type { Dependency } from "../../types/jobs.js";
 import type { ChildJob, Cursor, ExternalOptions } from "../../types/steps.js";
 import type { RunningJob } from "../../types/worker.js";
+import { byteLength } from "../../wire.js";
 import type { WorkerContext } from "../context.js";
 import { encodeFollowUp, prepareFollowUp } from "../follow-ups.js";
 import type { LeaseKeeper } from "../lease-keeper.js";
@@ -12,6 +14,7 @@ import { describe, ResumeState, serialize, type Section, type WaitRange } from "
 import { StateWriter } from "./writer.js";
 
 const KEEP_EXTERNAL_MS = 14 * 86_400_000;
+const MAX_KEY_BYTES = 256;
 
 /** How long a loop may advance a cursor before the event loop gets a turn to extend leases and to receive signals. */
 const TIME_SLICE_MS = 10;
@@ -120,9 +123,20 @@ export class ResumableRun {
 
   createExternal(name: string, options: ExternalOptions = {}): Promise<string> {
     const { queue = this.#job.queue, timeoutMs, uniqueKey, keepMs = KEEP_EXTERNAL_MS, ...content } = options;
-    const unique = uniqueKey === undefined ? undefined : { key: uniqueKey };
-    const job = { expireAfterMs: timeoutMs, unique, keepMs, ...content, external: true };
-    return this.step(name, async () => (await this.#worker.client.enqueue(queue, job, { signal: this.#worker.deadline })).id);
+    return this.step(name, async () => {
+      const unique = { key: uniqueKey ?? (await defaultKey(this.#job, name)) };
+      const job = { expireAfterMs: timeoutMs, unique, keepMs, ...content, external: true };
+      let isOrdinary = false;
+      const sending: SendOptions = {
+        signal: this.#worker.deadline,
+        idempotencyKey: crypto.randomUUID(),
+        onResponse: ({ external }) => (isOrdinary = !external),
+      };
+      const { id } = await this.#worker.client.enqueue(queue, job, sending);
+      if (!isOrdinary) return id;
+      const problem = `Job ${id} holds the external job's unique key, but is not external.`;
+      throw this.#fail(new PermanentError(`${problem} Use another key or queue.`));
+    });
   }
 
   waitForJobs(parent: RunningJob, name: string, jobs: readonly ChildJob[], onFailure: "die" | "run" | undefined): Promise<any[]> {
@@ -152,6 +166,8 @@ export class ResumableRun {
     const step: RunningStep = { name };
     const result = await this.#running.run(step, action);
     if (step.interruption) throw step.interruption.error;
+    // The step may have returned early because it saw the signal.
+    if (this.#signal.aborted) this.#throwIfEnding();
     this.#orFail(() => writer.set("steps", name, result));
     await writer.save();
     if (this.#keeper.isLost || this.#isFinished || this.#hasFailed) this.#throwIfEnding();
@@ -172,7 +188,7 @@ export class ResumableRun {
     throw this.#interrupt(this.#reasonToEnd()!.error);
   }
 
-  async #outcomes(name: string, { first, count }: WaitRange): Promise<Dependency[]> {
+  async #outcomes(name: string, { first, count, failed: recorded = {} }: WaitRange): Promise<Dependency[]> {
     let dependencies = this.#job.dependencies ?? [];
     if (dependencies.slice(first, first + count).some(({ resultOmitted }) => resultOmitted)) {
       dependencies = [];
@@ -184,7 +200,16 @@ export class ResumableRun {
       const problem = `The job no longer has the dependencies of ${describe("waits", name)}, for example because it was moved.`;
       throw this.#fail(new PermanentError(`${problem} Clear its resume state, and retry it.`));
     }
-    return dependencies.slice(first, first + count).map(({ id, state, result }) => ({ id, state, result }));
+    // A failure that the handler acts on must stay one, although an operator may retry that job before the next run.
+    const failed = { ...recorded };
+    const outcomes = dependencies.slice(first, first + count).map(({ id, state, result }, index) => {
+      if (state !== "succeeded") failed[index] ??= state === "cancelled" ? state : "dead";
+      return { id, state: failed[index] ?? state, result: failed[index] ? undefined : result };
+    });
+    if (Object.keys(failed).length > Object.keys(recorded).length) {
+      this.#orFail(() => this.#opened!.writer.set("waits", name, { first, count, failed }));
+    }
+    return outcomes;
   }
 
   #claim(section: Section, name: string): { state: ResumeState; writer: StateWriter } {
@@ -242,4 +267,12 @@ export class ResumableRun {
     });
     return exposed;
   }
+}
+
+/** Without a key of their own, the external jobs of different jobs would share the one that a queue's `uniqueBy` derives. */
+async function defaultKey({ id, runs }: LeasedJob, name: string): Promise<string> {
+  const key = `${id}:${runs}:${name}`;
+  if (byteLength(key) <= MAX_KEY_BYTES) return key;
+  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(name)));
+  return `${id}:${runs}:${Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
 }

@@ -10,6 +10,8 @@ export type Section = (typeof SECTIONS)[number];
 export interface WaitRange {
   first: number;
   count: number;
+  /** The dependencies that had not succeeded when the wait returned, by their index within the wait. */
+  failed?: Record<number, "dead" | "cancelled">;
 }
 
 /**
@@ -85,7 +87,10 @@ function isState(value: unknown): value is Partial<Record<Section, object>> {
 }
 
 function isRange(value: unknown): boolean {
-  return isObject(value) && [value.first, value.count].every((number) => Number.isInteger(number) && Number(number) >= 0);
+  if (!isObject(value)) return false;
+  const { first, count, failed = {} } = value;
+  const hasFailedStates = isObject(failed) && Object.values(failed).every((state) => state === "dead" || state === "cancelled");
+  return hasFailedStates && [first, count].every((number) => Number.isInteger(number) && Number(number) >= 0);
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

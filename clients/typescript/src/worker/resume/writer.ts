@@ -1,4 +1,5 @@
 import { after } from "../../async.js";
+import { PermanentError } from "../../errors.js";
 import type { LeaseKeeper } from "../lease-keeper.js";
 import type { ResumeState, Section } from "./state.js";
 
@@ -60,7 +61,10 @@ export class StateWriter {
     if (!result) return;
     // A rejected state is not sent again, because it would make the cluster reject the job's outcome too.
     this.#savedSequence = unsaved.resumeSequence;
-    if (result.status === "invalid")
-      throw new Error(`The cluster rejected the job's resume state: ${result.detail ?? result.code}`);
+    if (result.status !== "invalid") return;
+    // A retry would repeat the step, only to have the same content rejected.
+    const isPermanent = result.code === "invalid_request" || result.code === "payload_too_large";
+    const message = `The cluster rejected the job's resume state: ${result.detail ?? result.code}`;
+    throw isPermanent ? new PermanentError(message) : new Error(message);
   }
 }

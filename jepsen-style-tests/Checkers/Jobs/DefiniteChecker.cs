@@ -43,7 +43,7 @@ public static class DefiniteChecker
             if (reported.Contains((grant.Job.Shard.Value, grant.Fence)) || grant.Call is not { } call)
                 continue;
             Require.That(
-                grant.EndedBy is null or "revoke" or "expiry" or "timeout" or "deletion",
+                grant.EndedBy is null or "revoke" or "expiry" or "timeout" or "deletion" or "force",
                 $"P2: {grant} was used, although it was never reported to a client: {call}"
             );
             if (!call.SpansShards)
@@ -51,7 +51,8 @@ public static class DefiniteChecker
             bool isAfterResponse =
                 call is { IdempotencyKey: not null, Grants.Count: > 0, Replayed: false } && grant.Index >= call.Index;
             Require.That(!isAfterResponse, $"P2: {grant} was granted to a keyed request after it received jobs: {call}");
-            bool isAccountedFor = call.IdempotencyKey is not null || grant.EndedBy is "revoke" or "deletion" || mayExpire(grant);
+            bool isAccountedFor =
+                call.IdempotencyKey is not null || grant.EndedBy is "revoke" or "deletion" or "force" || mayExpire(grant);
             Require.That(isAccountedFor, $"P2: {grant} was neither reported to its request nor revoked: {call}");
         }
     }

@@ -22,6 +22,7 @@ public sealed class DefiniteCheckerTests
 
     [Theory]
     [InlineData("revoke")]
+    [InlineData("force")]
     [InlineData("expiry")]
     [InlineData(null)]
     public void AnUnreportedLeaseMayExpireOnlyIfTheNodeCouldNotRevokeIt(string? endedBy)
@@ -29,7 +30,7 @@ public sealed class DefiniteCheckerTests
         Operation open = _history.Lease(1, (20, 30), null, 0);
         Granted(open, fence: 1, index: 2, endedBy);
         Check(mayExpire: true);
-        if (endedBy == "revoke")
+        if (endedBy is "revoke" or "force")
             Check();
         else
             Fails("nor revoked");

@@ -2,12 +2,16 @@
 // both, so an application never has two copies of a class, between which `instanceof` would fail.
 //
 // Usage: npm run build [-- DIRECTORY]. The default directory is dist.
-import { execSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 
 const dist = resolve(process.argv[2] ?? "dist");
-const tsc = (options) => execSync(`tsc --moduleResolution bundler ${options}`, { stdio: "inherit" });
+
+function tsc(options) {
+  const { status } = spawnSync(`tsc --moduleResolution bundler ${options}`, { shell: true, stdio: "inherit" });
+  if (status !== 0) process.exit(status ?? 1);
+}
 
 tsc(`--outDir "${dist}" --module commonjs --verbatimModuleSyntax false`);
 tsc(`--outDir "${dist}/esm" --module es2022 --declaration false`);

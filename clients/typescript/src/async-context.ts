@@ -10,8 +10,11 @@ export function currentScope(): Scope {
   return (action) => (resource ? resource.runInAsyncScope(action) : action());
 }
 
-/** Node.js cannot create an empty context, so the one in which the package was loaded takes its place. */
-const initialScope = currentScope();
+/**
+ * Node.js cannot create an empty context, so the one in which the package was loaded takes its place. The resource keeps that
+ * context after it is destroyed, and Jest would otherwise report it as an open handle.
+ */
+const initial = hooks && new hooks.AsyncResource("RaftQueue").emitDestroy();
 
 /** Runs an action outside the caller's async context. Each action gets a copy, so that `enterWith` does not affect later ones. */
-export const detached: Scope = (action) => initialScope(currentScope)(action);
+export const detached: Scope = (action) => (initial ? initial.runInAsyncScope(currentScope)(action) : action());

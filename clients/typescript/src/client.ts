@@ -2,6 +2,7 @@ import { detached } from "./async-context.js";
 import { withTimeout } from "./async.js";
 import { Enqueuer, toEnqueuedJob } from "./enqueuer.js";
 import { JobCancelledError, JobDeadError, RequestError, RequestFailedError, WaitTimeoutError } from "./errors.js";
+import { internals } from "./internals.js";
 import { Pipeline } from "./middleware.js";
 import { requireAtLeast } from "./settings.js";
 import { Transport, type ApiRequest } from "./transport.js";
@@ -49,7 +50,9 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     this.#transport = new Transport(options);
     this.#middleware = [...(options.middleware ?? [])];
     this.#validator = new Validator(options.schemas);
-    this.#enqueuer = new Enqueuer(this.#transport, new Pipeline([...this.#middleware, ...this.#validator.middleware()]));
+    const pipeline = new Pipeline([...this.#middleware, ...this.#validator.middleware()]);
+    this.#enqueuer = new Enqueuer(this.#transport, pipeline);
+    internals.set(this, { transport: this.#transport, pipeline, workerPipeline: (worker) => this.#workerPipeline(worker) });
   }
 
   /**
@@ -271,9 +274,12 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * was revoked (`unauthorized`) or lacks a role or queue (`forbidden`).
    */
   async work(options: WorkerOptions<Jobs>): Promise<void> {
-    const validation = this.#validator.middleware(Object.keys(options.handlers ?? {})[0]);
-    const pipeline = new Pipeline([...this.#middleware, ...(options.middleware ?? []), ...validation]);
+    const pipeline = this.#workerPipeline(options as WorkerOptions);
     await detached(() => new Worker(this as RaftQueue<any>, this.#transport, pipeline, options as WorkerOptions).run());
+  }
+
+  #workerPipeline({ handlers, middleware = [] }: WorkerOptions): Pipeline {
+    return new Pipeline([...this.#middleware, ...middleware, ...this.#validator.middleware(Object.keys(handlers ?? {})[0])]);
   }
 
   /** Returns `undefined` if the job is unfinished at the deadline. */

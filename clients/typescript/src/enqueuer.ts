@@ -106,7 +106,7 @@ export function toEnqueuedJob({ id, state, duplicate = false, replaced = false }
   return { id, state, duplicate, replaced };
 }
 
-function requireJob(job: UntypedJob): void {
+export function requireJob(job: UntypedJob): void {
   // The server would read an object with a `jobs` field as a batch.
   if (typeof job !== "object" || job === null || Array.isArray(job) || "jobs" in job) {
     throw new TypeError('A job is an object such as { type: "resize", payload: { file: "a.png" } }.');

@@ -43,14 +43,14 @@ export class Pipeline {
     return invoke(0, original);
   }
 
-  /** Returns a follow-up or child job as the middleware has changed it. */
+  /** Returns a follow-up, child or outbox job as the middleware has changed it. */
   async prepare(queue: string, job: NewJob, context: EnqueueContext): Promise<NewJob> {
     let prepared: NewJob | undefined;
     await this.enqueue(queue, [job], context, async (jobs) => {
       prepared = jobs[0];
       return [];
     });
-    if (!prepared) throw new TypeError("A middleware must call next for a follow-up or child job, or throw.");
+    if (!prepared) throw new TypeError("A middleware must call next for a follow-up, child or outbox job, or throw.");
     return prepared;
   }
 

@@ -46,6 +46,7 @@ class Telemetry implements Middleware {
     call: EnqueueContext,
   ): Promise<EnqueuedJob[]> {
     if (call.parent) return next(withHeaders(jobs, headersOf(trace.getActiveSpan() ?? this.#spans.get(call.parent))));
+    if (call.method === "outbox") return next(withHeaders(jobs, headersOf(trace.getActiveSpan())));
     const common = attributesOf("send", queue);
     const isSingle = call.method === "enqueue";
     const own = isSingle ? { "raftqueue.job.type": jobs[0]!.type } : { "messaging.batch.message_count": jobs.length };

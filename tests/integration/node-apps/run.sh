@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Tests the TypeScript client with the libraries in package.json, on a current Node.js. The *.test.mjs files run against one node,
-# and can import ./support.mjs of the typescript suite.
+# Tests the TypeScript client with the libraries in package.json, on a current Node.js. The *.test.mjs files run against one node
+# and PostgreSQL, and can import ./support.mjs of the typescript suite.
 #
-# Usage: run.sh [FILE…], where a FILE is the name of a test file. Needs micromamba and curl. Ends with "N passed, N failed".
+# Usage: run.sh [FILE…], where a FILE is the name of a test file. Needs micromamba, curl and postgresql.
+# Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/databases.sh
 suite="$PWD/tests/integration/node-apps"
 port="${RAFTQUEUE_NODE_APPS_PORT:-19541}"
 nodejs="$PWD/out/tools/nodejs-24"
@@ -13,9 +15,10 @@ app="$scratch/app"
 node_pid=""
 unset RAFTQUEUE_TOKEN_FILE
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN="admin-token-of-the-node-apps-suite"
+export DATABASE_URL="postgres://shop@127.0.0.1:$((port + 2))/postgres" REPOSITORY="$PWD"
 export PATH="$scratch/bin:$scratch/node_modules/.bin:$nodejs/bin:$PATH"
 
-clean_up() { [ -z "$node_pid" ] || stop_process "$node_pid"; }
+clean_up() { for pid in $node_pid $database_pid; do stop_process "$pid"; done; }
 
 quietly() { "$@" >"$scratch/output" 2>&1; }
 
@@ -38,6 +41,7 @@ node_pid=$!
 
 quietly tests/scripts/typescript-client.sh "$app" || abort "the package builds" "$scratch/output"
 cp -r "$suite"/* tests/integration/typescript/support.mjs docs/guides/typescript/{middleware,types}.md "$app"
+start_database postgres $((port + 2)) || abort "PostgreSQL starts" "$scratch/postgres.log"
 await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
 
 quietly env -C "$app" node --test --test-concurrency=2 --test-timeout=240000 --test-reporter=spec "${@:-*.test.mjs}"

@@ -1,5 +1,7 @@
 // Compiled but not run. The compiler fails if a line after @ts-expect-error is accepted.
-import { batchHandler, RaftQueue, type RunningJob } from "raftqueue";
+import { batchHandler, RaftQueue, type Handler, type JobType, type RunningJob } from "raftqueue";
+import { JobOutbox } from "raftqueue/outbox";
+import { testJob } from "raftqueue/testing";
 
 interface Jobs {
   resize: { file: string };
@@ -81,3 +83,17 @@ const untyped = new RaftQueue();
 await untyped.enqueue("q", { payload: [1] });
 await untyped.work({ queues: ["q"], handlers: { any: (job) => job.payload.anything } });
 await untyped.work({ queues: ["q"], handlers: { any: batchHandler((jobs) => jobs.map((job) => job.payload.anything)) } });
+
+interface Tested {
+  plain: { n: number };
+  typed: JobType<{ n: number }, string>;
+}
+declare const tested: { [Type in keyof Tested]: Handler<Tested[Type], Tested> };
+tested.plain(testJob({ payload: { n: 1 } }));
+tested.typed(testJob({ payload: { n: 1 } }));
+// @ts-expect-error The payload has the wrong type.
+tested.plain(testJob({ payload: { n: "1" } }));
+// @ts-expect-error The payload is missing.
+tested.plain(testJob());
+// @ts-expect-error The payload has the wrong type.
+new JobOutbox(new RaftQueue<Tested>()).enqueue({ query: async () => {} }, "q", { type: "plain", payload: 1 });

@@ -7,7 +7,7 @@ export interface Middleware {
    * Runs in the caller's async context, before concurrent calls are combined. To change the jobs, pass copies to `next`, in the
    * same number and order. To refuse them, throw.
    *
-   * For follow-up and child jobs, `next` resolves to an empty array, because they are sent later with the outcome of the run.
+   * For follow-up, child and outbox jobs, `next` resolves to an empty array, because they are sent later.
    */
   enqueue?(
     queue: string,
@@ -25,7 +25,7 @@ export interface Middleware {
 
 export interface EnqueueContext {
   /** The method that the application called. */
-  readonly method: "enqueue" | "enqueueMany" | "followUp" | "waitForJobs";
+  readonly method: "enqueue" | "enqueueMany" | "followUp" | "waitForJobs" | "outbox";
   /** The running job that adds a follow-up or child job. */
   readonly parent?: RunningJob;
   /** The caller's key. The cluster rejects a repeated call whose jobs differ, so add nothing to them that varies. */

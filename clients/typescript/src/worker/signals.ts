@@ -5,9 +5,15 @@ const DUPLICATE_WITHIN_MS = 500;
 
 const callbacks = new Set<() => void>();
 let receivedAt = -Infinity;
+let listenersAtLastSignal = 0;
 
 function listener(): void {
-  if (performance.now() - receivedAt < DUPLICATE_WITHIN_MS) return;
+  // A framework such as NestJS handles a signal, removes its listeners, and sends the signal again to end the process. Node.js
+  // does not report the sender of a signal, so only the missing listeners identify such a repetition.
+  const listeners = SIGNALS.reduce((sum, signal) => sum + process.listenerCount(signal), 0);
+  const isRepeated = listeners < listenersAtLastSignal;
+  listenersAtLastSignal = listeners;
+  if (isRepeated || performance.now() - receivedAt < DUPLICATE_WITHIN_MS) return;
   receivedAt = performance.now();
   for (const callback of callbacks) callback();
 }
@@ -19,6 +25,7 @@ function listener(): void {
 export function onTermination(callback: () => void): () => void {
   if (callbacks.size === 0) {
     receivedAt = -Infinity;
+    listenersAtLastSignal = 0;
     for (const signal of SIGNALS) globalThis.process?.on(signal, listener);
   }
   callbacks.add(callback);

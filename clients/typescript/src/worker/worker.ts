@@ -217,7 +217,7 @@ export class Worker {
 }
 
 /** Each job of a batch occupies a slot, so a batch could never fill with fewer slots than its size. */
-function resolveConcurrency(concurrency: number | undefined, maxBatchSize: number): number {
+export function resolveConcurrency(concurrency: number | undefined, maxBatchSize: number): number {
   concurrency = requireInteger("concurrency", concurrency ?? Math.max(10, maxBatchSize), 1);
   if (concurrency >= maxBatchSize) return concurrency;
   throw new RangeError(`concurrency counts jobs, so it must be at least the maxSize of ${maxBatchSize}, but is ${concurrency}.`);

@@ -7,17 +7,18 @@ import type { RunningJob } from "../../types/worker.js";
 import { byteLength } from "../../wire.js";
 import type { WorkerContext } from "../context.js";
 import { encodeFollowUp, prepareFollowUp } from "../follow-ups.js";
-import type { LeaseKeeper } from "../lease-keeper.js";
 import type { LeasedJob } from "../leases.js";
 import { RunningSteps, type RunningStep } from "./running-steps.js";
 import { describe, ResumeState, serialize, type Section, type WaitRange } from "./state.js";
-import { StateWriter } from "./writer.js";
+import { StateWriter, type StateKeeper } from "./writer.js";
 
 const KEEP_EXTERNAL_MS = 14 * 86_400_000;
 const MAX_KEY_BYTES = 256;
 
 /** How long a loop may advance a cursor before the event loop gets a turn to extend leases and to receive signals. */
 const TIME_SLICE_MS = 10;
+
+type RunContext = Pick<WorkerContext, "client" | "pipeline" | "stopping" | "deadline">;
 
 interface Wait {
   then?: unknown;
@@ -27,9 +28,9 @@ interface Wait {
 
 /** The steps, cursors and waits of one run. It records why the run must end, so that catching the error does not change that. */
 export class ResumableRun {
-  readonly #worker: WorkerContext;
+  readonly #worker: RunContext;
   readonly #job: LeasedJob;
-  readonly #keeper: LeaseKeeper;
+  readonly #keeper: StateKeeper;
   readonly #signal: AbortSignal;
   readonly #usedNames = new Set<string>();
   readonly #running = new RunningSteps();
@@ -42,7 +43,7 @@ export class ResumableRun {
   #isFinished = false;
   #yieldAt = 0;
 
-  constructor(worker: WorkerContext, job: LeasedJob, keeper: LeaseKeeper, signal: AbortSignal) {
+  constructor(worker: RunContext, job: LeasedJob, keeper: StateKeeper, signal: AbortSignal) {
     this.#worker = worker;
     this.#job = job;
     this.#keeper = keeper;

@@ -1,15 +1,23 @@
 import { after } from "../../async.js";
 import { PermanentError } from "../../errors.js";
-import type { LeaseKeeper } from "../lease-keeper.js";
+import type { LeaseResult } from "../leases.js";
 import type { ResumeState, Section } from "./state.js";
 
 /** How long a cursor's new value waits for the next one before it is sent. */
 const SAVE_DELAY_MS = 1_000;
 
+/** Where a run stores its state: the keeper of its lease, or a test job. */
+export interface StateKeeper {
+  readonly isLost: boolean;
+  /** Replaces `SAVE_DELAY_MS`. */
+  readonly saveDelayMs?: number;
+  store(fields: { resumeState: object; resumeSequence: number }): Promise<LeaseResult | undefined>;
+}
+
 /** Sends the changes of a resume state, one request at a time. Their sequence lets the cluster ignore a delayed request. */
 export class StateWriter {
   readonly #state: ResumeState;
-  readonly #keeper: LeaseKeeper;
+  readonly #keeper: StateKeeper;
   readonly #onError: (error: unknown) => void;
   #sequence = 0;
   #savedSequence = 0;
@@ -17,7 +25,7 @@ export class StateWriter {
   #cancelTimer: (() => void) | undefined;
 
   /** `onError` is called if the cluster rejects the state. */
-  constructor(state: ResumeState, keeper: LeaseKeeper, onError: (error: unknown) => void) {
+  constructor(state: ResumeState, keeper: StateKeeper, onError: (error: unknown) => void) {
     this.#state = state;
     this.#keeper = keeper;
     this.#onError = onError;
@@ -45,7 +53,7 @@ export class StateWriter {
   }
 
   saveSoon(): void {
-    this.#cancelTimer ??= after(SAVE_DELAY_MS, () => {
+    this.#cancelTimer ??= after(this.#keeper.saveDelayMs ?? SAVE_DELAY_MS, () => {
       this.#cancelTimer = undefined;
       void this.save();
     });

@@ -1,0 +1,83 @@
+import { Pipeline } from "../middleware.js";
+import type { Job, NewJob } from "../types/jobs.js";
+import type { NextRun, RunningJob } from "../types/worker.js";
+import { decodePayload, encodeJob, snapshot } from "../wire.js";
+import type { LeasedJob } from "../worker/leases.js";
+import { ResumableRun } from "../worker/resume/resumable-run.js";
+
+/** The fields of a test job. By default, it is the first of 25 attempts of a job without a payload in the queue `test`. */
+export type TestJobOptions<Payload> = Partial<Omit<Job<Payload>, "lease"> & Pick<RunningJob, "fence" | "signal">>;
+
+/** A running job that records what its handler does. All values have made a round trip through JSON, as in a cluster. */
+export interface TestJob<Payload = any> extends RunningJob {
+  payload: Payload;
+  /** The arguments of `followUp`, in the order of the calls. */
+  readonly followUps: readonly (NewJob & { queue: string })[];
+  readonly logs: readonly { level: string; message: string }[];
+  /** The latest argument of `setProgress`. */
+  readonly progress?: unknown;
+  /** The latest argument of `reschedule`. */
+  readonly nextRun?: NextRun;
+  /** The finished steps and the cursors. Pass it as the `resumeState` of another test job to run the next attempt. */
+  readonly savedState: unknown;
+}
+
+/**
+ * Creates a job with which a unit test calls a handler once. Steps and cursors work as in a worker. `waitForJobs`,
+ * `createExternal` and `waitForEvent` reject, because they need a node.
+ */
+export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): TestJob<NoInfer<Payload>> {
+  const { fence = 1, signal = new AbortController().signal, ...fields } = options;
+  const job = asStored({ ...defaults(), ...fields, payload: fields.payload ?? null }) as LeasedJob;
+  const followUps: (NewJob & { queue: string })[] = [];
+  const logs: { level: string; message: string }[] = [];
+  let storedState = job.resumeState;
+
+  const never = new AbortController().signal;
+  const worker = { client: NO_CLIENT, pipeline: new Pipeline([]), stopping: never, deadline: never };
+  const store = async ({ resumeState }: { resumeState: object }) => ((storedState = resumeState), { status: "ok" as const });
+  const steps = new ResumableRun(worker, job, { isLost: false, saveDelayMs: Infinity, store }, signal);
+
+  const recording: Omit<TestJob, keyof Job> = {
+    fence,
+    signal,
+    followUps,
+    logs,
+    get savedState() {
+      return steps.unsaved?.resumeState ?? storedState;
+    },
+    setProgress: (progress) => void Object.assign(recording, { progress: snapshot(progress) ?? null }),
+    log: (message, level = "info") => void logs.push({ level, message: String(message) }),
+    followUp: (queue, next) => {
+      steps.requireOutsideSteps("followUp");
+      followUps.push({ ...asStored(next), queue });
+    },
+    reschedule: (next) => {
+      steps.requireOutsideSteps("reschedule");
+      Object.assign(recording, { nextRun: asStored(next) });
+    },
+    step: (name, action) => steps.step(name, action),
+    cursor: (name, initial) => steps.cursor(name, initial),
+    waitForJobs: async () => needsNode("waitForJobs"),
+    createExternal: async () => needsNode("createExternal"),
+    waitForEvent: async () => needsNode("waitForEvent"),
+  };
+  return Object.assign(recording, job) as TestJob<Payload>;
+}
+
+const NO_CLIENT = { enqueue: () => needsNode("enqueue"), listDependencies: () => needsNode("listDependencies") };
+
+function needsNode(call: string): never {
+  throw new Error(`${call} needs a real node. Test this handler with startNode and runDueJobs from raftqueue/testing.`);
+}
+
+function defaults(): Omit<Job, "payload"> {
+  const now = new Date().toISOString();
+  const times = { createdAt: now, runAt: now, startedAt: now };
+  const counters = { attempt: 1, maxAttempts: 25, runs: 0, version: 1 };
+  return { id: crypto.randomUUID(), queue: "test", state: "leased", priority: 0, tags: [], headers: {}, ...counters, ...times };
+}
+
+function asStored<T extends { payload?: unknown }>(job: T): T {
+  return decodePayload(snapshot(encodeJob(job)) as T);
+}

@@ -1,0 +1,37 @@
+import type { INestApplication } from "@nestjs/common";
+import { Test } from "@nestjs/testing";
+import { startNode, type TestNode } from "raftqueue/testing";
+import request from "supertest";
+import { AppModule } from "../src/app.module.js";
+import { JobQueue } from "../src/job-queue.js";
+import { Mailer } from "../src/mailer.js";
+
+const sent: string[] = [];
+let node: TestNode;
+let app: INestApplication;
+
+beforeAll(async () => {
+  node = await startNode();
+  const module = await Test.createTestingModule({ imports: [AppModule] })
+    .overrideProvider(JobQueue)
+    .useValue(new JobQueue({ servers: node.url }))
+    .overrideProvider(Mailer)
+    .useValue({ send: async (to: string, subject: string) => void sent.push(`${to}: ${subject}`) })
+    .compile();
+  app = await module.createNestApplication().init();
+}, 120_000);
+
+afterAll(async () => {
+  await app.close();
+  await node.stop();
+}, 60_000);
+
+test("a signup sends a welcome mail", async () => {
+  const { body } = await request(app.getHttpServer()).post("/signups").send({ email: "ada@example.org" }).expect(202);
+
+  await app.get(JobQueue).waitForResult(body.jobId);
+
+  expect(sent).toEqual(["ada@example.org: Welcome"]);
+}, 60_000);
+
+test("a signup needs an address", () => request(app.getHttpServer()).post("/signups").send({ email: 7 }).expect(400));

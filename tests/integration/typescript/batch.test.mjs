@@ -101,7 +101,10 @@ describe("a batch handler", { concurrency: true }, () => {
     await joined(run.ids[0]);
     await client.cancelJob(run.ids[0]);
     await assert.rejects(client.waitForResult(run.ids[0]), JobCancelledError);
-    await until(() => run.messages.some((message) => message.includes(run.ids[1]) && message.includes("lost its lease")));
+    const losses = (id) => run.messages.filter((message) => message.includes(id) && message.includes("lost its lease")).length;
+    // On a busy machine, the cancelled job's lease can expire, and the worker learns of that only with its next extension.
+    const expiries = (await client.getJob(run.ids[0])).attempts.filter(({ error }) => error === "lease expired").length;
+    await until(() => losses(run.ids[0]) >= expiries && losses(run.ids[1]) > 0);
     await run.stop();
     assert.deepEqual([run.calls, (await client.getJob(run.ids[2])).state], [[[run.ids[2]]], "succeeded"]);
   });

@@ -46,6 +46,8 @@ public sealed partial class JobModel
         job.Version++;
         if (fields.HasFlag(ChangedFields.Payload) || fields.HasFlag(ChangedFields.ResumeState))
             ClearResumeState(job, fields.HasFlag(ChangedFields.Payload) ? "a new payload" : "a change");
+        if (fields.HasFlag(ChangedFields.ResumeState) && job.State.IsFinished())
+            DropWaits(job, "a change");
         if (fields.HasFlag(ChangedFields.Payload))
             ChangePayload(job, given);
         if (fields.HasFlag(ChangedFields.Tags))
@@ -58,7 +60,7 @@ public sealed partial class JobModel
         bool losesPosition = isTimed || (job.State == JobState.Ready && priority != job.Priority);
         if (losesPosition)
             RemoveFromLists(job);
-        if (isTimed && job.Attempt == 0)
+        if (isTimed && job.Attempt == 0 && job.Waits.Count == 0)
             LeaveGroup(job);
         job.Priority = priority;
         if (isTimed)

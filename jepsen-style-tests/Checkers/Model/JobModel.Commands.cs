@@ -372,7 +372,7 @@ public sealed partial class JobModel
             && Supports(ClusterVersions.ReplaceInPlace);
         if (!staysReady && (!keepsPosition || holder.HasGroupSlot))
             RemoveFromLists(holder);
-        if (holder.Attempt == 0 && !keepsPosition)
+        if (holder.Attempt == 0 && !keepsPosition && holder.Waits.Count == 0)
             LeaveGroup(holder);
         if (holder.EndedBy == Expiry)
             Coverage.Add("replaced after its lease expired");

@@ -54,7 +54,7 @@ public sealed partial class JobModel
         {
             EndAttempt(job, "reschedule", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Rescheduled, null);
             ClearResumeState(job, "a reschedule");
-            DropWaits(job);
+            DropWaits(job, "a reschedule");
             if (job.CancelRequested)
             {
                 job.Version--;

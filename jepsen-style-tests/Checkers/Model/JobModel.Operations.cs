@@ -260,7 +260,7 @@ public sealed partial class JobModel
         long runAt = job.EndedByDependency ? Math.Max(job.RunAt, Now) : Now;
         job.Reason = JobReason.None;
         job.CancelRequested = false;
-        job.StartedThisRun = false;
+        job.StartedThisRun = job.Waits.Count > 0;
         job.FinishedAt = null;
         job.Result = job.Progress = null;
         DependencyRetried(job);
@@ -273,7 +273,7 @@ public sealed partial class JobModel
         if (job.AwaitsDependencies)
             Coverage.Add("jobs blocked by dependencies again");
         WaitUntil(job, runAt, retry: false);
-        job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
+        job.DiesAt = job.StartedThisRun ? null : job.RunAt + job.Spec.ExpireAfterMs;
         OnJobChanged(job);
         return ResultCode.Ok;
     }

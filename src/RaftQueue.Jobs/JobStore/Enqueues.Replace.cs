@@ -55,7 +55,7 @@ internal sealed partial class Enqueues
             _operations.BeforeChange(slot, job);
         else
             states.Leave(queue, slot, ref job);
-        if (job.Attempt == 0 && !keepsPosition)
+        if (job.Attempt == 0 && !keepsPosition && !_jobs.HasWaits(job))
             states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);
         if (!staysReady)

@@ -89,7 +89,9 @@ internal sealed class JobCommands(
         // due time if that is still in the future.
         job.RunAt = job.EndedByDependency ? Math.Max(job.RunAt, _entry.Now) : _entry.Now;
         job.Reason = JobReason.None;
-        job.Clear(JobFlags.Started | JobFlags.CancelRequested);
+        // A job that has waited continues its run, and must not expire while its retried children are running.
+        bool continues = _jobs.HasWaits(job);
+        job.Clear(continues ? JobFlags.CancelRequested : JobFlags.Started | JobFlags.CancelRequested);
         _jobs.Run.Load(job.Run);
         _jobs.Run.FinishedAt = 0;
         _jobs.Run.SetResult(default);
@@ -97,7 +99,7 @@ internal sealed class JobCommands(
         lifecycle.SaveRun(ref job);
         rare = _jobs.Rare(job);
         bool isExternal = rare.IsExternal;
-        states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
+        states.ArmExpiry(slot, ref job, continues ? null : rare.ExpireAfterMs);
         _state.Dependencies.JobRetried(sequence, _entry.Now);
         dependents.Refresh(slot, job);
         if (isExternal || _state.Dependencies.Unmet.Worst(sequence, out _) != UnmetDependency.None)
@@ -133,6 +135,9 @@ internal sealed class JobCommands(
         ChangeContent(command.Slot, ref job, command.Fields, spec);
         if ((command.Fields & (ChangedFields.Payload | ChangedFields.ResumeState)) != ChangedFields.None)
             new ResumeStates(_state).Replace(ref job, default, _jobs.DistrictOf(command.Slot));
+        // Otherwise a job could never start again once a child that failed has been removed.
+        if (command.Fields.HasFlag(ChangedFields.ResumeState) && job.State.IsFinished())
+            dependents.DropWaits(command.Slot, ref job);
         job.Version++;
         if (command.Fields.HasFlag(ChangedFields.Priority))
             job.SetPrioritySource(spec.ProducerSettings);
@@ -187,7 +192,7 @@ internal sealed class JobCommands(
     private void ChangeSchedule(QueueState queue, long slot, ref JobRecord job, int priority, long runAt)
     {
         states.Leave(queue, slot, ref job);
-        if (job.Attempt == 0)
+        if (job.Attempt == 0 && !_jobs.HasWaits(job))
             states.Groups.LeaveGroup(queue, slot, ref job);
         states.DisarmExpiry(slot, ref job);
         job.Priority = (byte)priority;

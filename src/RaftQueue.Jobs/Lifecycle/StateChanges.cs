@@ -166,7 +166,7 @@ internal sealed class StateChanges : JobStorePart
     public void AwaitAgain(QueueState queue, long slot, ref JobRecord job)
     {
         Leave(queue, slot, ref job);
-        if (!new StoredDependencies(_jobs.Rare(job).DependsOn).HasWaits)
+        if (!_jobs.HasWaits(job))
             Groups.LeaveGroup(queue, slot, ref job);
         job.Version++;
         Await(queue, slot, ref job);

@@ -37,12 +37,12 @@ internal sealed partial class Dependents
     }
 
     /// <summary>
-    /// Removes the waits of a job that is rescheduled, so that they do not accumulate over its runs. The caller must save the
+    /// Removes the waits of a job that will start from the beginning. The caller must save the
     /// job.
     /// </summary>
     public void DropWaits(long slot, ref JobRecord job)
     {
-        if (_dependencies.IsEmpty || !new StoredDependencies(_jobs.Rare(job).DependsOn).HasWaits)
+        if (_dependencies.IsEmpty || !_jobs.HasWaits(job))
             return;
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn.ToArray());
         var kept = new StoredDependencies(stored.WithoutWaits());

@@ -59,13 +59,38 @@ public sealed class FanOutTests
     [Fact]
     public Task RetryingAFailedChildRevivesItsParent() => LongJobNode.RunAsync(1, node =>
         {
-            string id = node.Enqueue("$a");
+            string id = node.Enqueue("$a", "'expireAfterMs':1000");
             string child = node.Accepted("release", node.Lease("$a"), OneChild + ",'resumeState':1")[0];
             node.Accepted("nack", node.Lease("$a"), "'dead':true");
             Assert.Equal("dead/dependency", node.State(id));
             node.Ok($"POST /v1/jobs/{child}/retry");
+            node.Ok($"PATCH /v1/jobs/{id}", "{'delayMs':0}");
+            node.Advance(60_000);
             node.Accepted("ack", node.Lease("$a"));
-            Assert.Equal(1, (int?)node.Lease("$a")!["resumeState"]);
+            Assert.Equal(1, (int?)node.Lease("$a")?["resumeState"]);
+        });
+
+    [Fact]
+    public Task ClearingTheStateOfADeadJobLetsItStartAgainWithoutItsChildren() => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a");
+            node.Accepted("release", node.Lease("$a"), OneChild + ",'resumeState':1");
+            node.Accepted("nack", node.Lease("$a"), "'dead':true");
+            node.Ok($"PATCH /v1/jobs/{id}", "{'resumeState':null}");
+            node.Ok($"POST /v1/jobs/{id}/retry");
+            Assert.Equal(("ready", ""), (node.State(id), LongJobNode.Outcomes(node.Job(id))));
+        });
+
+    [Theory]
+    [InlineData("PATCH /v1/jobs/ID", "{'delayMs':0}")]
+    [InlineData("POST /v1/queues/$a/jobs", "{'delayMs':1000,'unique':{'key':'k','onConflict':'replace'}}")]
+    public Task ANewDueTimeDoesNotLetTheGroupOvertakeAWaitingJob(string request, string body) => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a", "'group':'g','unique':{'key':'k'}");
+            string behind = node.Enqueue("$a", "'group':'g'");
+            node.Accepted("release", node.Lease("$a"), OneChild);
+            node.Ok(request.Replace("ID", id, StringComparison.Ordinal), body);
+            Assert.Equal("blocked", node.State(behind));
         });
 
     [Theory]

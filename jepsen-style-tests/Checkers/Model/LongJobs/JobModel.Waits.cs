@@ -103,7 +103,7 @@ public sealed partial class JobModel
     }
 
     /// <summary>Removes the dependencies that releases have added, because the job starts a new run.</summary>
-    private void DropWaits(ModelJob job)
+    private void DropWaits(ModelJob job, string by)
     {
         if (job.Waits.Count == 0)
             return;
@@ -112,6 +112,6 @@ public sealed partial class JobModel
         job.Dependencies.Clear();
         job.Waits.Clear();
         kept.ForEach(dependency => Attach(job, dependency));
-        Coverage.Add("waits dropped by a reschedule");
+        Coverage.Add($"waits dropped by {by}");
     }
 }

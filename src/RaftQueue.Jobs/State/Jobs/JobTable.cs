@@ -221,6 +221,11 @@ internal sealed class JobTable : IDisposable
     /// <summary>Returns the job's optional fields. The spans are valid until the next call.</summary>
     public RareFields Rare(in JobRecord job) => ReadRare(job, _rare);
 
+    /// <summary>
+    /// Returns whether a release has added dependencies to the job. Invalidates the spans of <see cref="Rare"/>.
+    /// </summary>
+    public bool HasWaits(in JobRecord job) => job.Fence != 0 && new StoredDependencies(Rare(job).DependsOn).HasWaits;
+
     private RareFields ReadRare(scoped in JobRecord job, ScratchBuffer buffer)
     {
         if (job.Rare.IsNone)

@@ -65,6 +65,17 @@ public sealed partial class RunRecord
     internal bool MayHaveBeenAckedLate(JobId job) =>
         Truth is not { } truth || truth.GrantsByJob[job].Any(grant => grant is { HadExpired: true, EndedBy: "ack" });
 
+    /// <summary>
+    /// Returns whether the wait of a release may have been dropped by the given log index, because the job's resume state was
+    /// cleared while the job was finished.
+    /// </summary>
+    internal bool MayHaveDroppedWait(Operation release, LogIndex through) =>
+        CallsByJob[release.Job!.Value.Key()]
+            .Any(call =>
+                call is { Kind: OperationKind.Change, Resume: not null, Found: not { IsFinished: false } }
+                && ((Truth is null && call.IsOpen) || (call.IsOk && call.Index >= release.Index && call.Index <= through))
+            );
+
     /// <summary>Returns whether a call on the job has an unknown outcome that the log cannot resolve.</summary>
     internal bool HasUnknownCalls(JobId job) => Truth is null && CallsByJob[job].Any(call => call.IsOpen);
 

@@ -21,7 +21,10 @@ public static class DependencyChecker
             foreach ((Operation lease, Grant grant) in record.GrantsByJob[job.Key])
             {
                 foreach (DependencyEdge edge in job.Where(edge => edge.Precedes(lease, grant)))
-                    CheckLease(record, edge, lease, grant);
+                {
+                    if (!edge.IsWait || !record.MayHaveDroppedWait(edge.Call, lease.Index))
+                        CheckLease(record, edge, lease, grant);
+                }
             }
         }
 
@@ -96,6 +99,14 @@ public static class DependencyChecker
         if (UnknownEnqueues(record).Any(asked => asked.OnConflict == ConflictChoice.Replace))
             return;
         List<DependencyEdge> edges = CurrentEdges(record, id);
+        if (edges.Exists(edge => edge.IsWait && record.MayHaveDroppedWait(edge.Call, End)))
+        {
+            // A finished job without its waits needs a retry of its own, after which its original dependencies apply again.
+            if (job.IsFinished)
+                return;
+            edges.AddRange(record.Edges[id].Where(edge => !edge.IsWait));
+        }
+
         if (edges.Exists(edge => edge.Dependency is null))
             return;
         List<(DependencyEdge Edge, JobSnapshot? State)> dependencies =

@@ -121,12 +121,10 @@ public static class GroupChecker
         && !record.MayHaveBeenRevived(job, JobState.Dead, one.Call.Index, next.Call.Index);
 
     /// <summary>
-    /// Returns whether the lease continues the job after a release that waited, without the job having lost its slot by ending or
-    /// by getting a new due time.
+    /// Returns whether the lease continues the job after a release that waited, without the job having lost its slot by ending.
     /// </summary>
     private static bool EndsWait(RunRecord record, JobId job, Operation release, Operation lease) =>
-        !record.MayHaveBeenRevived(job, JobState.Dead, release.Index, lease.Index)
-        && !record.MayHaveNewDueTime(job, release.Index, lease.Index);
+        !record.MayHaveBeenRevived(job, JobState.Dead, release.Index, lease.Index);
 
     private static void CheckOrder(RunRecord record, IGrouping<(string Queue, string Group), JobId> group)
     {

@@ -5,8 +5,8 @@ namespace RaftQueue.Checkers;
 
 /// <summary>
 /// Checks property P22: the jobs that a handler fans out to are created exactly once, if and only if its call takes effect. A
-/// release that waits uses no attempt, and until a reschedule, every later lease lists the awaited jobs in the requested order,
-/// after the earlier dependencies, each with its outcome and result. O(n²) in the number of calls on a job.
+/// release that waits uses no attempt, and until its wait is dropped, every later lease lists the awaited jobs in the requested
+/// order, after the earlier dependencies, each with its outcome and result. O(n²) in the number of calls on a job.
 /// </summary>
 /// <remarks>
 /// <see cref="DependencyChecker"/> checks that the job runs neither too early nor never, and <see cref="GroupChecker"/> that it
@@ -84,7 +84,7 @@ public static class WaitChecker
         }
 
         List<DependencyEdge> edges = [.. record.Edges[job].Where(edge => edge.IsWait && edge.Call == release)];
-        foreach ((Operation call, Grant grant) in later)
+        foreach ((Operation call, Grant grant) in later.Where(pair => !record.MayHaveDroppedWait(release, pair.Call.Index)))
         {
             for (int i = 0; i < edges.Count; i++)
                 CheckOutcome(record, edges[i], call, grant.Dependencies.ElementAtOrDefault(released.Dependencies.Count + i));

@@ -145,6 +145,23 @@ public sealed class DashboardTests(Chromium chromium, LocalCluster cluster) : IC
         );
     }
 
+    [Fact]
+    public async Task AQueueThatBecomesBusyTakesTheRowOfAnIdleOne()
+    {
+        for (int queue = 1; queue <= 9; queue++)
+            await cluster.PutAsync($"v1/queues/idle-{queue}", "{}");
+        await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
+        {
+            ILocator rows = page.Locator(".bars > li > a");
+            await Expect(rows).ToHaveCountAsync(8);
+            string[] before = [.. await rows.AllInnerTextsAsync()];
+            Assert.DoesNotContain("idle-9", before);
+
+            await cluster.PostAsync("v1/queues/idle-9/jobs", "{}");
+            await Expect(rows).ToHaveTextAsync([.. before[..^1], "idle-9"]);
+        });
+    }
+
     [Theory]
     [InlineData("overview")]
     [InlineData("queues")]

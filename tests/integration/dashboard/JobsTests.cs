@@ -36,6 +36,46 @@ public sealed partial class JobsTests(Chromium chromium, LocalCluster cluster) :
     }
 
     [Fact]
+    public async Task AChainedPythonTracebackOpensOnTheFramesOfTheHandler()
+    {
+        const string Error = """
+            requests.exceptions.ConnectionError: Max retries exceeded
+            Traceback (most recent call last):
+              File "/venv/site-packages/urllib3/connection.py", line 198, in _new_conn
+                sock = connection.create_connection(
+            ConnectionRefusedError: [Errno 111] Connection refused
+
+            The above exception was the direct cause of the following exception:
+
+            Traceback (most recent call last):
+              File "/venv/site-packages/urllib3/util/retry.py", line 519, in increment
+                raise MaxRetryError(_pool, url, reason) from reason
+            urllib3.exceptions.MaxRetryError: Max retries exceeded
+
+            During handling of the above exception, another exception occurred:
+
+            Traceback (most recent call last):
+              File "/app/billing.py", line 12, in charge_card
+                requests.post(url)
+              File "/venv/site-packages/requests/adapters.py", line 700, in send
+                raise ConnectionError(e, request=request)
+            requests.exceptions.ConnectionError: Max retries exceeded
+            """;
+        await CreateDeadJobAsync(Error, "chained");
+        string id = (await cluster.JsonAsync("jobs", "chained")).GetProperty("id").GetString()!;
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{id}", async page =>
+        {
+            await Expect(page.GetByLabel("Failure reason", new() { Exact = true }))
+                .ToHaveTextAsync(Error[Error.LastIndexOf("Traceback", StringComparison.Ordinal)..]);
+            ILocator whole = page.GetByLabel("Failure reason with its causes");
+            await Expect(whole).ToBeHiddenAsync();
+            await page.GetByText("Full traceback, with 2 earlier exceptions").First.ClickAsync();
+            await Expect(whole).ToBeVisibleAsync();
+            await Expect(whole).ToHaveTextAsync(Error);
+        });
+    }
+
+    [Fact]
     public async Task DeadJobsWithTheSameReasonAreRetriedTogether()
     {
         foreach (string error in new[] { "GatewayTimeout after 30 s", "CardExpired", "GatewayTimeout after 31 s" })

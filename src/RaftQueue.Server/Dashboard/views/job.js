@@ -76,8 +76,26 @@ function LastFailure({ job }) {
     <section class="card">
       <h2>${title} ${!isDead && html`<small>attempt ${job.attempt} of ${job.maxAttempts}${next}</small>`}</h2>
       <strong class="error">${withShortId(headline(job.error))}</strong>
-      ${job.error.trim().includes('\n') && html`<pre tabindex="0" aria-label=${title}>${job.error.trim()}</pre>`}
+      ${job.error.trim().includes('\n') && html`<${ErrorText} error=${job.error} label=${title} />`}
     </section>`;
+}
+
+const pythonChainLink = /\n\n(?:The above exception was the direct cause|During handling of the above exception).*:\n\n/;
+
+/** Python prints the causes of an exception first. They are usually inside libraries, and would hide the handler's frames. */
+function ErrorText({ error, label }) {
+  const whole = error.trim();
+  const parts = whole.split(pythonChainLink);
+  const causes = parts.length - 1;
+  return html`
+    <pre tabindex="0" aria-label=${label}>${parts.at(-1)}</pre>
+    ${
+      causes > 0 &&
+      html`<details class="causes">
+        <summary>Full traceback, with ${causes} earlier ${causes === 1 ? 'exception' : 'exceptions'}</summary>
+        <pre tabindex="0" aria-label=${`${label} with its causes`}>${whole}</pre>
+      </details>`
+    }`;
 }
 
 function Buttons({ job, path, refresh }) {
@@ -239,7 +257,7 @@ const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, erro
     ${reason && html`<div class="quiet">${reason}</div>`}
     ${
       error &&
-      html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><pre tabindex="0"
-      aria-label="Error">${error.trim()}</pre></details>`
+      html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><${ErrorText}
+      error=${error} label="Error" /></details>`
     }
   </li>`;

@@ -1,5 +1,5 @@
 // The overview: job counts across the queues that the token may read, and the throughput of the cluster.
-import { html, useEffect, useMemo, useReducer } from '../lib/preact.js';
+import { html, useEffect, useReducer, useRef } from '../lib/preact.js';
 import { to } from '../address.js';
 import { get, useLive } from '../api.js';
 import { count, duration, rate } from '../format.js';
@@ -87,23 +87,31 @@ const Figure = ({ name, value, link, hint, bad }) => html`
 const shown = 8;
 const minScale = 10; // in jobs, so that a single job does not fill the bar
 
+const unfinished = ({ counts }) => counts.ready + counts.leased;
+const jobsPerSecond = ({ enqueued = 0, succeeded = 0, failed = 0 }) => enqueued + succeeded + failed;
+const isBusy = (queue) => unfinished(queue) > 0 || jobsPerSecond(queue) > 0;
+const busiestFirst = (one, other) =>
+  unfinished(other) - unfinished(one) || jobsPerSecond(other) - jobsPerSecond(one) || other.enqueuedTotal - one.enqueuedTotal;
+
 /**
- * The queues that were busiest when the view was opened. The selection stays fixed, so that rows do not move under the pointer.
+ * Returns the queues to show, given the names of the current rows. A queue keeps its position, so that rows do not move under the
+ * pointer, until it is idle and a busy queue needs the row.
  */
+function chooseRows(all, names) {
+  const rows = names.flatMap((name) => all.find((queue) => queue.name === name) ?? []);
+  for (const queue of all.filter((each) => !rows.includes(each)).sort(busiestFirst)) {
+    const position = rows.length < shown ? rows.length : rows.findLastIndex((row) => isBusy(queue) && !isBusy(row));
+    if (position < 0) break;
+    rows[position] = queue;
+  }
+  return rows;
+}
+
 function Busy() {
   const all = now.queues;
-  const unfinished = ({ counts }) => counts.ready + counts.leased;
-  const names = useMemo(
-    () =>
-      new Set(
-        [...all]
-          .sort((one, other) => unfinished(other) - unfinished(one) || other.enqueuedTotal - one.enqueuedTotal)
-          .slice(0, shown)
-          .map((queue) => queue.name),
-      ),
-    [all.length],
-  );
-  const queues = all.filter((queue) => names.has(queue.name));
+  const names = useRef([]);
+  const queues = chooseRows(all, names.current);
+  names.current = queues.map((queue) => queue.name);
   const max = Math.max(minScale, ...queues.map(unfinished));
   return html`
     <section class="card">

@@ -126,6 +126,30 @@ class OutcomeTests(Case):
         for text, job_id in zip(cases, ids, strict=True):
             self.assertIn(text, (await self.death(job_id)).error)
 
+    async def test_a_long_chained_traceback_keeps_the_frame_of_the_handler(self):
+        def library(depth, error):
+            return recurse(depth - 1, error) if depth else error()
+
+        def recurse(depth, error):
+            return library(depth, error)
+
+        def translate():
+            try:
+                library(50, lambda: 1 / 0)
+            except ZeroDivisionError as error:
+                raise ConnectionError("Unreachable.") from error
+
+        def charge_card(job):
+            library(job.payload, translate)
+
+        self.start(charge_card)
+        for depth in (0, 50):
+            error = (await self.death(await self.enqueue(depth, max_attempts=1))).error
+            self.assertRegex(
+                error,
+                r"(?s)^ConnectionError: Unreachable.\nTraceback.*ZeroDivisionError.*direct cause.*in charge_card.*Unreachable.$",
+            )
+
 
 class RunningTests(Case):
     async def test_a_blocked_thread_keeps_its_lease_and_reports_progress_until_it_is_cancelled(self):

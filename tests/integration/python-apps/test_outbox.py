@@ -89,6 +89,15 @@ def test_only_a_committed_transaction_enqueues_its_job(transact, django_database
     assert second.payload == b"\xff"
 
 
+def test_a_task_is_enqueued_with_its_queue_and_options():
+    @raftqueue.task(uuid.uuid4().hex, priority=3)
+    def ship(order: int) -> None: ...
+
+    with_psycopg(ship.bind(7), None, lambda: None, tags=["express"])
+    [job] = relayed(ship.queue)
+    assert (job.type, job.payload, job.priority, job.tags) == ("ship", {"order": 7}, 3, ["express"])
+
+
 def test_the_example_of_the_guide():
     guide = (Path(__file__).parents[3] / "docs/guides/outbox.md").read_text(encoding="utf-8")
     [code] = re.findall(r"^```python\n(.*?)^```", guide, re.MULTILINE | re.DOTALL)

@@ -6,7 +6,8 @@ from typing import Any, Protocol, Unpack
 
 from .._middleware.enqueuing import enqueuing
 from .._middleware.middleware import Middleware, checked
-from .._options import JobOptions, encode, job_json
+from .._options import JobOptions, encode
+from .._tasks.task_call import TaskCall, resolve
 
 _INSERT = "insert into raftqueue_outbox (queue, job) values (%s, %s)"
 
@@ -29,14 +30,16 @@ class JobOutbox:
     def __init__(self, *, middleware: Sequence[Middleware] = ()) -> None:
         self._middleware = checked(middleware)
 
-    def enqueue(self, connection: _Connection, queue: str, payload: Any = None, **options: Unpack[JobOptions]) -> None:
+    def enqueue(
+        self, connection: _Connection, queue: str | TaskCall[Any], payload: Any = None, **options: Unpack[JobOptions]
+    ) -> None:
         """Inserts a job in the connection's current transaction, and does not commit. The job has no id until it is relayed.
 
         The driver's exceptions pass through. The cluster validates the job only when it is relayed.
 
         Args:
             connection: A `psycopg.Connection`, or `django.db.connection`.
-            queue, payload, options: As for `Client.enqueue`.
+            queue, payload, options: As for `Client.enqueue`. The result of `Task.bind` replaces the queue and the payload.
 
         Raises:
             ValueError: The job has a `ref`, or a `#name` in `depends_on`. Nothing was written.
@@ -45,7 +48,7 @@ class JobOutbox:
             cursor.execute(_INSERT, row)
 
     async def enqueue_async(
-        self, connection: _AsyncConnection, queue: str, payload: Any = None, **options: Unpack[JobOptions]
+        self, connection: _AsyncConnection, queue: str | TaskCall[Any], payload: Any = None, **options: Unpack[JobOptions]
     ) -> None:
         """Like `enqueue`, for a `psycopg.AsyncConnection`."""
         with self._row(queue, payload, options) as row:
@@ -53,8 +56,8 @@ class JobOutbox:
                 await cursor.execute(_INSERT, row)
 
     @contextmanager
-    def _row(self, queue: str, payload: object, options: JobOptions) -> Iterator[tuple[str, str]]:
-        job = job_json(payload, options)
+    def _row(self, target: str | TaskCall[Any], payload: object, options: JobOptions) -> Iterator[tuple[str, str]]:
+        queue, job = resolve(target, payload, options)
         if "ref" in job or any(name.startswith("#") for name in job.get("dependsOn", ())):
             raise ValueError("The rows of an outbox are independent, so a job cannot have a ref or depend on one. Use job ids.")
         with enqueuing(self._middleware, queue, [job], deferred=True):

@@ -32,7 +32,7 @@ class JobDefaults(TypedDict, total=False):
 
 
 class QueueSettings(TypedDict, total=False):
-    """The keyword arguments that configure a queue. None stands for a setting's default."""
+    """The keyword arguments that configure a queue. None selects a setting's default."""
 
     defaults: JobDefaults | None
     """The options of the jobs that do not set their own."""

@@ -66,13 +66,17 @@ public sealed partial class RunRecord
         Truth is not { } truth || truth.GrantsByJob[job].Any(grant => grant is { HadExpired: true, EndedBy: "ack" });
 
     /// <summary>
-    /// Returns whether the wait of a release may have been dropped by the given log index, because the job's resume state was
-    /// cleared while the job was finished.
+    /// Returns whether the wait of a release may have been dropped before the job ran again, because its resume state was cleared
+    /// and it was retried by the given log index.
     /// </summary>
     internal bool MayHaveDroppedWait(Operation release, LogIndex through) =>
+        MayHaveClearedState(release, through)
+        && MayHaveBeenRevived(release.Job!.Value.Key(), JobState.Dead, release.Index, through);
+
+    internal bool MayHaveClearedState(Operation release, LogIndex through) =>
         CallsByJob[release.Job!.Value.Key()]
             .Any(call =>
-                call is { Kind: OperationKind.Change, Resume: not null, Found: not { IsFinished: false } }
+                call is { Kind: OperationKind.Change, Resume: not null }
                 && ((Truth is null && call.IsOpen) || (call.IsOk && call.Index >= release.Index && call.Index <= through))
             );
 

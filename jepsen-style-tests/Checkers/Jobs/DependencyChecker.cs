@@ -99,14 +99,11 @@ public static class DependencyChecker
         if (UnknownEnqueues(record).Any(asked => asked.OnConflict == ConflictChoice.Replace))
             return;
         List<DependencyEdge> edges = CurrentEdges(record, id);
+        // A finished job without its waits needs a retry of its own, after which its original dependencies apply again.
+        if (job.IsFinished && edges.Exists(edge => edge.IsWait && record.MayHaveClearedState(edge.Call, End)))
+            return;
         if (edges.Exists(edge => edge.IsWait && record.MayHaveDroppedWait(edge.Call, End)))
-        {
-            // A finished job without its waits needs a retry of its own, after which its original dependencies apply again.
-            if (job.IsFinished)
-                return;
             edges.AddRange(record.Edges[id].Where(edge => !edge.IsWait));
-        }
-
         if (edges.Exists(edge => edge.Dependency is null))
             return;
         List<(DependencyEdge Edge, JobSnapshot? State)> dependencies =

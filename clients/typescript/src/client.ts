@@ -248,6 +248,16 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     return this.#post(`${queuePath(name)}/resume`, options);
   }
 
+  /**
+   * Starts to retry all dead jobs of a queue, and returns the id of that operation, which continues in the background. It does
+   * not affect the jobs that have moved to a dead letter queue.
+   *
+   * @throws `RequestFailedError` with the code `queue_not_found`.
+   */
+  async redriveQueue(name: string, options: WriteOptions = {}): Promise<{ operation: string }> {
+    return this.#post(`${queuePath(name)}/redrive`, options);
+  }
+
   /** Creates or replaces a named limit. A name that ends in `*` applies separately to each name with that prefix. */
   async putLimit(name: string, settings: LimitSettings, { signal }: CallOptions = {}): Promise<Limit> {
     return this.#transport.send({ method: "PUT", path: limitPath(name), body: encodeSettings(settings), signal });
@@ -278,7 +288,8 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     await detached(() => new Worker(this as RaftQueue<any>, this.#transport, pipeline, options as WorkerOptions).run());
   }
 
-  #workerPipeline({ handlers, middleware = [] }: WorkerOptions): Pipeline {
+  #workerPipeline({ handlers, middleware = [], schemas }: WorkerOptions & { schemas?: unknown }): Pipeline {
+    if (schemas !== undefined) throw new TypeError("schemas is an option of the client. Pass it to new RaftQueue.");
     return new Pipeline([...this.#middleware, ...middleware, ...this.#validator.middleware(Object.keys(handlers ?? {})[0])]);
   }
 

@@ -43,11 +43,15 @@ export class Pipeline {
     return invoke(0, original);
   }
 
-  /** Returns a follow-up, child or outbox job as the middleware has changed it. */
-  async prepare(queue: string, job: NewJob, context: EnqueueContext): Promise<NewJob> {
+  /**
+   * Returns a follow-up, child or outbox job as the middleware has changed it. `onReady` receives it earlier: within this call,
+   * unless a middleware waits before it calls `next`.
+   */
+  async prepare(queue: string, job: NewJob, context: EnqueueContext, onReady?: (job: NewJob) => void): Promise<NewJob> {
     let prepared: NewJob | undefined;
     await this.enqueue(queue, [job], context, async (jobs) => {
-      prepared = jobs[0];
+      prepared = jobs[0]!;
+      onReady?.(prepared);
       return [];
     });
     if (!prepared) throw new TypeError("A middleware must call next for a follow-up, child or outbox job, or throw.");

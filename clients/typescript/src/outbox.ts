@@ -1,5 +1,6 @@
 import type { RaftQueue } from "./client.js";
 import { requireJob } from "./enqueuer.js";
+import { RaftQueueError } from "./errors.js";
 import { internalsOf } from "./internals.js";
 import type { Pipeline } from "./middleware.js";
 import type { AnyJobs, NewJob } from "./types/jobs.js";
@@ -7,8 +8,13 @@ import { encodeJob } from "./wire.js";
 
 /** A `Client` or `PoolClient` of node-postgres. */
 export interface OutboxConnection {
-  query(text: string, values: string[]): PromiseLike<unknown>;
+  query(text: string, values: string[]): PromiseLike<{ rows: unknown[] }>;
 }
+
+const INSERT = "insert into raftqueue_outbox (queue, job) values ($1, $2)";
+const TRANSACTION_ID = "select pg_current_xact_id()::text as id";
+const INSERT_IN_TRANSACTION =
+  "insert into raftqueue_outbox (queue, job) select $1, $2 where pg_current_xact_id()::text = $3 returning 1";
 
 /**
  * Enqueues jobs within transactions of the application's PostgreSQL database. It writes them to the table `raftqueue_outbox`,
@@ -26,18 +32,38 @@ export class JobOutbox<Jobs extends object = AnyJobs> {
    * Inserts a job on the connection that has the open transaction. Await the call before you commit. The job has no id until the
    * relay enqueues it.
    *
-   * @throws `TypeError` if `connection` is a pool, or the job has a `ref` or depends on one; `InvalidPayloadError`; the
-   * driver's error if the insert fails, after which the transaction must be rolled back.
+   * @throws `TypeError` if `connection` is a pool, or the job has a `ref` or depends on one; `InvalidPayloadError`;
+   * `RaftQueueError` if the transaction ended while asynchronous middleware or a schema delayed the insert; the error of the
+   * driver or of a middleware. Roll the transaction back after any of them.
    */
   async enqueue(connection: OutboxConnection, queue: string, job: NewJob<Jobs>): Promise<void> {
     // A pool would run the insert on any of its connections, so the job would survive a rollback.
     if ("idleCount" in connection) throw new TypeError("Pass the client that has the transaction, not its pool.");
     requireJob(job);
-    const prepared = await this.#pipeline.prepare(queue, job as NewJob, { method: "outbox" });
-    if (prepared.ref !== undefined || prepared.dependsOn?.some((id) => id.startsWith("#"))) {
-      throw new TypeError("The jobs of an outbox are independent, so they cannot have a ref or depend on one.");
+    let ready: NewJob | undefined;
+    const preparing = this.#pipeline.prepare(queue, job as NewJob, { method: "outbox" }, (changed) => (ready = changed));
+    // Nothing may be awaited before the first statement, because a concurrent failure can make the caller roll back meanwhile.
+    if (ready) return void (await Promise.all([preparing, insert(connection, queue, ready)]));
+    const [prepared, transaction] = await Promise.all([preparing, transactionId(connection)]);
+    const { rows } = await connection.query(INSERT_IN_TRANSACTION, [queue, encodeRow(prepared), transaction]);
+    if (rows.length === 0) {
+      throw new RaftQueueError("The job was not written, because its transaction ended first, or none had begun.");
     }
-    const values = [queue, JSON.stringify(encodeJob(prepared))];
-    await connection.query("insert into raftqueue_outbox (queue, job) values ($1, $2)", values);
   }
+}
+
+async function insert(connection: OutboxConnection, queue: string, job: NewJob): Promise<void> {
+  await connection.query(INSERT, [queue, encodeRow(job)]);
+}
+
+async function transactionId(connection: OutboxConnection): Promise<string> {
+  const { rows } = await connection.query(TRANSACTION_ID, []);
+  return (rows[0] as { id: string }).id;
+}
+
+function encodeRow(job: NewJob): string {
+  if (job.ref !== undefined || job.dependsOn?.some((id) => id.startsWith("#"))) {
+    throw new TypeError("The jobs of an outbox are independent, so they cannot have a ref or depend on one.");
+  }
+  return JSON.stringify(encodeJob(job));
 }

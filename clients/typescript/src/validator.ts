@@ -4,6 +4,8 @@ import type { NewJob } from "./types/jobs.js";
 import type { Middleware } from "./types/middleware.js";
 import { snapshot } from "./wire.js";
 
+type Validation = Awaited<ReturnType<Schema["~standard"]["validate"]>>;
+
 /** Checks payloads against the schemas of their job types. */
 export class Validator {
   readonly #schemas: Map<string | undefined, Schema>;
@@ -22,9 +24,16 @@ export class Validator {
   middleware(defaultType?: string): Middleware[] {
     if (this.#schemas.size === 0) return [];
     const validation: Middleware = {
-      enqueue: async (_queue, jobs, next) => next(await Promise.all(jobs.map((job) => this.check(job)))),
+      enqueue: async (_queue, jobs, next) => {
+        if (jobs.length > 1) return next(await Promise.all(jobs.map(async (job) => this.check(job))));
+        // If the schema is synchronous, so is the call of next, which lets the outbox insert its job at once.
+        const checked = this.check(jobs[0]!);
+        return next([isPending(checked) ? await checked : checked]);
+      },
       handle: async (job, _context, next) => {
-        job.payload = await this.#parse(job.type ?? defaultType, job.payload);
+        const type = job.type ?? defaultType;
+        const schema = this.#schemas.get(type);
+        if (schema) job.payload = valueOf(type!, await schema["~standard"].validate(job.payload));
         return next();
       },
     };
@@ -32,20 +41,24 @@ export class Validator {
   }
 
   /** Validates the payload in the form in which a worker receives it. The worker applies the schema's transformations. */
-  async check<T extends Pick<NewJob, "type" | "payload">>(job: T): Promise<T> {
-    if (!this.#schemas.has(job.type)) return job;
+  check<T extends Pick<NewJob, "type" | "payload">>(job: T): T | Promise<T> {
+    const schema = this.#schemas.get(job.type);
+    if (!schema) return job;
     const isBinary = job.payload instanceof Uint8Array;
     const checked = { ...job, payload: isBinary ? job.payload : snapshot(job.payload) };
     // Some schemas change their input, so they get another copy.
-    await this.#parse(job.type, isBinary ? job.payload : (snapshot(checked.payload) ?? null));
-    return checked;
+    const result = schema["~standard"].validate(isBinary ? job.payload : (snapshot(checked.payload) ?? null));
+    const accept = (validation: Validation) => (valueOf(job.type!, validation), checked);
+    return isPending(result) ? result.then(accept) : accept(result);
   }
+}
 
-  async #parse(type: string | undefined, payload: unknown): Promise<unknown> {
-    const schema = this.#schemas.get(type);
-    if (!schema) return payload;
-    const result = await schema["~standard"].validate(payload);
-    if (result.issues) throw new InvalidPayloadError(type!, result.issues);
-    return result.value;
-  }
+function valueOf(type: string, validation: Validation): unknown {
+  if (validation.issues) throw new InvalidPayloadError(type, validation.issues);
+  return validation.value;
+}
+
+/** `instanceof` would miss the promises of another realm. */
+function isPending<T extends object>(value: T | Promise<T>): value is Promise<T> {
+  return typeof (value as Promise<T>).then === "function";
 }

@@ -62,6 +62,20 @@ export function snapshot(value: unknown): unknown {
   return json === undefined ? undefined : JSON.parse(json);
 }
 
+/** Like `JSON.stringify`, but throws for a `Map` or a `Set`, whose content it would drop. */
+export function stringifyResult(value: unknown): string | undefined {
+  const json: string | undefined = JSON.stringify(value);
+  // Both become an empty object, so most values need no replacer, which is slow.
+  return json?.includes("{}") ? JSON.stringify(value, rejectCollection) : json;
+}
+
+function rejectCollection(_name: string, value: unknown): unknown {
+  // Unlike instanceof, the tag also identifies the collections of another realm.
+  const tag = typeof value === "object" && (value as Partial<Set<unknown>> | null)?.[Symbol.toStringTag];
+  if (tag === "Map" || tag === "Set") throw new TypeError(`JSON cannot represent a ${tag}. Convert it to an object or an array.`);
+  return value;
+}
+
 export function byteLength(text: string): number {
   return encoder.encode(text).length;
 }

@@ -10,7 +10,7 @@ import { openTelemetry } from "raftqueue/otel";
 import { JobOutbox } from "raftqueue/outbox";
 import { z } from "zod";
 import { compile, examplesOf } from "./guides.mjs";
-import { client, deadServer, jobsIn, uniqueName } from "./support.mjs";
+import { client, deadServer, gate, jobsIn, uniqueName } from "./support.mjs";
 
 const pool = new Pool({ connectionString: process.env.DATABASE_URL });
 const relay = (...args) => execFileSync("raftqueue", ["relay", ...args], { encoding: "utf8", stdio: "pipe" });
@@ -68,3 +68,41 @@ test("a pool, a ref and an invalid job are rejected without a row", async (t) =>
   await assert.rejects(validating.enqueue(connection, queue, { type: "ship", payload: "7" }), InvalidPayloadError);
   assert.equal((await pool.query("select from raftqueue_outbox where queue = $1", [queue])).rowCount, 0);
 });
+
+const rowsOf = async (queue) => (await pool.query("select from raftqueue_outbox where queue = $1", [queue])).rowCount;
+
+for (const [name, options] of Object.entries({
+  "no middleware": {},
+  "a schema and tracing": { schemas: { ship: z.number() }, middleware: [openTelemetry()] },
+})) {
+  test(`with ${name}, the insert precedes the rollback that a concurrent failure causes`, async (t) => {
+    const [outbox, connection, queue] = [new JobOutbox(new RaftQueue(options)), await connect(t), uniqueName()];
+    await connection.query("begin");
+    const query = t.mock.method(connection, "query");
+    const valid = outbox.enqueue(connection, queue, { type: "ship", payload: 7 });
+    const sent = query.mock.calls.map((call) => call.arguments[0].split(" ")[0]);
+    const failing = options.schemas ? outbox.enqueue(connection, queue, { type: "ship" }) : Promise.reject(new Error("sold out"));
+    await Promise.all([valid, failing]).catch(() => connection.query("rollback"));
+    await valid;
+    assert.deepEqual([await rowsOf(queue), sent], [0, ["insert"]]);
+  });
+}
+
+for (const [name, delayedBy] of Object.entries({
+  middleware: (opened) => ({ middleware: [{ enqueue: (_, jobs, next) => opened.then(() => next(jobs)) }] }),
+  "a schema": (opened) => ({ schemas: { ship: z.number().refine(() => opened.then(() => true)) } }),
+})) {
+  test(`an insert that is delayed by ${name} happens only in the transaction of its call`, async (t) => {
+    const connection = await connect(t);
+    for (const meanwhile of ["rollback", "rollback; begin", "commit", "select"]) {
+      const [{ opened, open }, queue] = [gate(), uniqueName()];
+      await connection.query("begin");
+      const call = new JobOutbox(new RaftQueue(delayedBy(opened))).enqueue(connection, queue, { type: "ship", payload: 7 });
+      await connection.query(meanwhile);
+      open();
+      await (meanwhile === "select" ? call : assert.rejects(call, /transaction ended/));
+      await connection.query("commit");
+      assert.equal(await rowsOf(queue), meanwhile === "select" ? 1 : 0);
+    }
+  });
+}

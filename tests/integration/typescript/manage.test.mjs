@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { PermanentError } from "raftqueue";
-import { client, runJob, uniqueName } from "./support.mjs";
+import { api, client, runJob, uniqueName, until } from "./support.mjs";
 
 async function collect(items, select) {
   const selected = [];
@@ -52,6 +52,15 @@ describe("the client manages", { concurrency: true }, () => {
     assert.equal((await client.retryJob(id)).id, id);
     assert.equal(await result(), 2);
     await assert.rejects(client.retryJob((await client.enqueue(uniqueName(), {})).id), { code: "wrong_state" });
+  });
+
+  test("the redrive of a queue", async () => {
+    const queue = uniqueName();
+    await assert.rejects(client.redriveQueue(queue), { code: "queue_not_found" });
+    const { id } = await client.enqueue(queue, { state: "dead", error: "no" });
+    const { operation } = await client.redriveQueue(queue);
+    await until(async () => (await api("GET", `operations/${operation}`)).state === "done");
+    assert.equal((await client.getJob(id)).state, "ready");
   });
 
   test("listings of jobs, with filters and across pages", async () => {

@@ -20,6 +20,17 @@ const swallowing = (seen) => ({
 });
 
 describe("middleware", { concurrency: true }, () => {
+  test("of a worker runs once around the enqueue of an external job, inside that of the client", async (t) => {
+    const [queue, events, seen] = [uniqueName(), uniqueName(), []];
+    const named = (name) => stamping(() => (seen.push(name), { [name]: "yes" }));
+    const { id } = await client.enqueue(queue, {});
+    const handlers = { run: (job) => job.createExternal("event", { queue: events }) };
+    startWorker(t, { queues: [queue], handlers, middleware: [named("worker")] }, clientWith({ middleware: [named("client")] }));
+    const { headers } = await client.getJob(await client.waitForResult(id));
+    assert.deepEqual(headers, { client: "yes", worker: "yes" });
+    assert.deepEqual(seen, ["client", "worker"]);
+  });
+
   test("runs around each enqueue in its caller's context", async () => {
     const storage = new AsyncLocalStorage();
     const producer = clientWith({ middleware: [stamping(({ method }) => ({ method, user: storage.getStore() }))] });
@@ -114,17 +125,52 @@ describe("middleware", { concurrency: true }, () => {
 describe("a result that is not JSON", { concurrency: true }, () => {
   const cycle = {};
   cycle.self = cycle;
-  for (const [name, value] of Object.entries({ BigInt: 1n, circular: cycle })) {
+  for (const [name, value] of Object.entries({
+    BigInt: 1n,
+    circular: cycle,
+    Map: new Map([[1, 2]]),
+    Set: [{ a: new Set([1]) }],
+  })) {
     test(`fails the job permanently: ${name}`, async (t) => {
       const { result } = await runJob(t, () => value, { job: { maxAttempts: 2, retry: { baseMs: 1 } } });
       await assert.rejects(result(), ({ job }) => job.error.includes(name) && job.attempt === 1);
     });
   }
 
+  test("is not confused with an empty object, or a Map that has toJSON", async (t) => {
+    const { result } = await runJob(t, () => [{}, "{}", Object.assign(new Map(), { toJSON: () => 1 })]);
+    assert.deepEqual(await result(), [{}, "{}", 1]);
+  });
+
   test("is a failure that middleware sees", async (t) => {
     const seen = [];
     await (await runJob(t, () => 1n, { worker: { middleware: [swallowing(seen)] } })).result();
     assert.deepEqual(seen, [["PermanentError", true]]);
+  });
+});
+
+describe("a rejected ack", { concurrency: true }, () => {
+  const job = { maxAttempts: 2, retry: { baseMs: 1 } };
+  const results = {
+    "exceeds 1 MiB": "x".repeat(1 << 20),
+    "exceeds the size of a request": "x".repeat(8 << 20),
+    "is nested too deeply": JSON.parse("[".repeat(200) + "]".repeat(200)),
+    "has a lone surrogate": "\ud800",
+  };
+  for (const [what, value] of Object.entries(results)) {
+    test(`fails the job permanently if the result ${what}`, async (t) => {
+      for (const run of [() => value, ({ followUp }) => (followUp(uniqueName(), {}), value)]) {
+        const { result } = await runJob(t, run, { job });
+        await assert.rejects(result(), ({ job }) => (assert.equal(job.attempt, 1, job.error), /rejected/.test(job.error)));
+      }
+    });
+  }
+
+  test("fails only the attempt if a follow-up job is the cause", async (t) => {
+    for (const next of [{ priority: 99 }, { result: 1 }, { payload: "x".repeat(1 << 20) }]) {
+      const { result } = await runJob(t, ({ followUp }) => (followUp(uniqueName(), next), "fine"), { job });
+      await assert.rejects(result(), ({ job }) => job.attempt === 2);
+    }
   });
 });
 

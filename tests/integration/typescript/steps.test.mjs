@@ -100,6 +100,7 @@ describe("a step", { concurrency: true }, () => {
     ["its name is used twice", ({ step }) => step("a", () => 1).then(() => step("a", () => 2)), /step "a" twice/],
     ["it has no name", ({ step }) => step(() => 1), /must be a string/],
     ["its result is a BigInt", ({ step }) => step("a", () => 1n), /step "a" cannot be stored as JSON/],
+    ["its result has a Map", ({ step }) => step("a", () => ({ b: new Map([[1, 2]]) })), /step "a" cannot be stored as JSON/],
     ["its result is a function", ({ step }) => step("a", () => () => {}), /step "a" cannot be stored as JSON/],
     ["the cluster rejects its result", ({ step }) => step("a", () => "\ud83d"), /rejected the job's resume state/],
     ["a cursor is too large", (job) => job.cursor("c", "").advance("x".repeat(65_536)), /cursor "c", .* the limit/],

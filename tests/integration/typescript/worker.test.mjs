@@ -145,6 +145,10 @@ describe("handlers", { concurrency: true }, () => {
 
   test("invalid options are rejected", async () => {
     const valid = { queues: ["q"], handlers: { run() {} } };
+    await assert.rejects(
+      client.work({ ...valid, schemas: {}, signal: AbortSignal.abort() }),
+      /schemas is an option of the client/,
+    );
     for (const invalid of [{ queues: [] }, { queues: "q" }, { handlers: {} }, { handlers: { a: 1 } }, { concurrency: 0 }]) {
       await assert.rejects(client.work({ ...valid, ...invalid }), /queues|handler|concurrency/);
     }

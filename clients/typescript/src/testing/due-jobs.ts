@@ -1,5 +1,6 @@
 import { onNextTurn } from "../async.js";
 import type { RaftQueue } from "../client.js";
+import { Enqueuer } from "../enqueuer.js";
 import { internalsOf } from "../internals.js";
 import { requireInteger } from "../settings.js";
 import type { AnyJobs } from "../types/jobs.js";
@@ -66,13 +67,15 @@ export async function runDueJobs<Jobs extends object>(
 
 function createContext(client: RaftQueue<any>, options: RunDueJobsOptions, fail: WorkerContext["fail"]): WorkerContext {
   const { transport, workerPipeline } = internalsOf(client);
+  const pipeline = workerPipeline(options);
   const { leaseMs, logger = consoleLogger } = options;
   const outbox: Outbox = new Outbox(() => onNextTurn(() => outbox.flush()));
   const never = new AbortController().signal;
   return {
     client,
+    enqueuer: new Enqueuer(transport, pipeline),
     transport,
-    pipeline: workerPipeline(options),
+    pipeline,
     leases: new LeaseOperations(transport),
     outbox,
     postponed: new PostponedJobs(logger, () => {}),

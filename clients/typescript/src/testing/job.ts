@@ -34,7 +34,7 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
   let storedState = job.resumeState;
 
   const never = new AbortController().signal;
-  const worker = { client: NO_CLIENT, pipeline: new Pipeline([]), stopping: never, deadline: never };
+  const worker = { ...NO_CLUSTER, pipeline: new Pipeline([]), stopping: never, deadline: never };
   const store = async ({ resumeState }: { resumeState: object }) => ((storedState = resumeState), { status: "ok" as const });
   const steps = new ResumableRun(worker, job, { isLost: false, saveDelayMs: Infinity, store }, signal);
 
@@ -65,7 +65,10 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
   return Object.assign(recording, job) as TestJob<Payload>;
 }
 
-const NO_CLIENT = { enqueue: () => needsNode("enqueue"), listDependencies: () => needsNode("listDependencies") };
+const NO_CLUSTER = {
+  client: { listDependencies: () => needsNode("listDependencies") },
+  enqueuer: { one: () => needsNode("enqueue") },
+};
 
 function needsNode(call: string): never {
   throw new Error(`${call} needs a real node. Test this handler with startNode and runDueJobs from raftqueue/testing.`);

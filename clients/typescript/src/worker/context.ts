@@ -1,4 +1,5 @@
 import type { RaftQueue } from "../client.js";
+import type { Enqueuer } from "../enqueuer.js";
 import type { Pipeline } from "../middleware.js";
 import type { Transport } from "../transport.js";
 import type { Logger } from "../types/worker.js";
@@ -8,7 +9,9 @@ import type { PostponedJobs } from "./postponed.js";
 
 /** What the jobs of a worker share. The signals are the stages of a shutdown, in their order. */
 export interface WorkerContext {
-  client: Pick<RaftQueue, "enqueue" | "listDependencies">;
+  client: Pick<RaftQueue, "listDependencies">;
+  /** Enqueues through the worker's middleware, which includes that of the client. */
+  enqueuer: Pick<Enqueuer, "one">;
   transport: Transport;
   pipeline: Pipeline;
   leases: LeaseOperations;

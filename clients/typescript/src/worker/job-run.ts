@@ -11,6 +11,7 @@ import { LeaseKeeper } from "./lease-keeper.js";
 import type { LeasedJob, LeaseResult, Verb } from "./leases.js";
 import { about, describeError } from "./logging.js";
 import { ResumableRun } from "./resume/resumable-run.js";
+import { isResultRejected, snapshotResult } from "./results.js";
 
 const MAX_ERROR_BYTES = 4 * 1024;
 
@@ -220,7 +221,8 @@ export class JobRun {
     const subject = outcome.fields.dependsOn ? "wait" : outcome.verb;
     if (result.status === "invalid" && result.code !== "unauthorized" && subject !== "release") {
       const error = new RaftQueueError(`The cluster rejected the job's ${subject}: ${result.detail ?? result.code}`);
-      result = await this.#sendWithState(this.#failure(error, error.message));
+      const dead = isResultRejected(outcome.fields, result) || undefined;
+      result = await this.#sendWithState(this.#failure(error, error.message, { dead }));
     }
     // A released job is meant to run again, so it does not matter if it has already been leased again.
     if (result.status === "ok" || (result.status === "lease_lost" && outcome.verb === "release")) return;
@@ -291,12 +293,4 @@ function isPostponed({ status, retryAfterMs }: LeaseResult): boolean {
 /** Whether repeating the call at once would be pointless. */
 function isDefinite(result: LeaseResult): boolean {
   return (result.status !== "unknown" && result.status !== "not_applied") || isPostponed(result);
-}
-
-function snapshotResult(result: unknown): unknown {
-  try {
-    return snapshot(result);
-  } catch (cause) {
-    throw new PermanentError("The handler succeeded, but its result cannot be stored as JSON.", { cause });
-  }
 }

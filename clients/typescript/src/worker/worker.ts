@@ -1,4 +1,5 @@
 import { after, deferred, onAbort, onNextTurn } from "../async.js";
+import { Enqueuer } from "../enqueuer.js";
 import type { Pipeline } from "../middleware.js";
 import { defaultWorkerName, requireAtLeast, requireInteger } from "../settings.js";
 import type { Transport } from "../transport.js";
@@ -68,6 +69,7 @@ export class Worker {
     this.#gracePeriodMs = requireAtLeast("gracePeriodMs", options.gracePeriodMs ?? 20_000, 0);
     this.#context = {
       client,
+      enqueuer: new Enqueuer(transport, pipeline),
       transport,
       pipeline,
       leases: new LeaseOperations(transport),

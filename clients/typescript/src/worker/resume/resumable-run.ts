@@ -18,7 +18,7 @@ const MAX_KEY_BYTES = 256;
 /** How long a loop may advance a cursor before the event loop gets a turn to extend leases and to receive signals. */
 const TIME_SLICE_MS = 10;
 
-type RunContext = Pick<WorkerContext, "client" | "pipeline" | "stopping" | "deadline">;
+type RunContext = Pick<WorkerContext, "client" | "enqueuer" | "pipeline" | "stopping" | "deadline">;
 
 interface Wait {
   then?: unknown;
@@ -133,7 +133,7 @@ export class ResumableRun {
         idempotencyKey: crypto.randomUUID(),
         onResponse: ({ external }) => (isOrdinary = !external),
       };
-      const { id } = await this.#worker.client.enqueue(queue, job, sending);
+      const { id } = await this.#worker.enqueuer.one(queue, job, sending);
       if (!isOrdinary) return id;
       const problem = `Job ${id} holds the external job's unique key, but is not external.`;
       throw this.#fail(new PermanentError(`${problem} Use another key or queue.`));

@@ -1,5 +1,5 @@
 import { PermanentError } from "../../errors.js";
-import { byteLength } from "../../wire.js";
+import { byteLength, stringifyResult } from "../../wire.js";
 
 const MAX_BYTES = 64 * 1024;
 const SECTIONS = ["steps", "cursors", "waits"] as const;
@@ -73,7 +73,7 @@ export function describe(section: Section, name: string): string {
 /** Throws a `PermanentError` if the value cannot be serialized. */
 export function serialize(section: Section, name: string, value: unknown): string {
   try {
-    const json = JSON.stringify(value ?? null);
+    const json = stringifyResult(value ?? null);
     if (json === undefined) throw new TypeError(`JSON cannot represent this ${typeof value}.`);
     return json;
   } catch (cause) {

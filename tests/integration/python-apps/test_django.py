@@ -10,6 +10,7 @@ import time
 import uuid
 from datetime import UTC, datetime
 from pathlib import Path
+from unittest.mock import patch
 
 import django
 import psycopg
@@ -127,6 +128,37 @@ def test_a_later_run_is_not_another_attempt(node, signals, task, how):
     result = finished(node, task.enqueue(how))
     assert (result.return_value, result.attempts, result.errors) == (1, 1, [])
     assert signals == ["READY", "RUNNING", "RUNNING", "SUCCESSFUL"]
+
+
+def test_a_nested_exception_class_is_found(node):
+    classes = []
+
+    def record(task_result, **_):
+        classes.append(task_result.errors[-1].exception_class)
+
+    task_finished.connect(record)
+    record(finished(node, tasks.ends.enqueue("nested")))
+    assert classes == [tasks.Gateway.DeclinedError] * 2
+
+
+def test_a_queues_priority_and_dead_letter_queue_apply(node):
+    node.client.put_queue("other", defaults={"priority": 5}, dead_letter_queue="other-dead")
+    try:
+        result = finished(node, tasks.ends.using(queue_name="other").enqueue("always"))
+        until(lambda: node.client.get_job(result.id).state == "cancelled")
+    finally:
+        node.client.put_queue("other")
+    result.refresh()
+    assert [error.exception_class for error in result.errors] == [KeyError, KeyError]
+    assert (result.status, node.client.get_job(result.id).priority) == ("FAILED", 5)
+
+
+def test_a_result_that_the_token_may_not_read_is_an_error(node):
+    result = finished(node, tasks.add.enqueue(1))
+    job = node.client.get_job(result.id)
+    job.payload, job.result, job.raw["payloadHidden"] = None, None, True  # A local node has no tokens.
+    with patch.object(raftqueue.Client, "get_job", return_value=job), pytest.raises(raftqueue.AccessDeniedError):
+        result.refresh()
 
 
 def test_attempts_are_counted_beyond_the_jobs_history(node, configure):

@@ -8,11 +8,13 @@ import sys
 import uuid
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Literal
 
 import pytest
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import AliasGenerator, BaseModel, ConfigDict, Field, RootModel, SecretStr
 
 import raftqueue
+from raftqueue.testing import FakeJob
 
 PATIENCE_SECONDS = 120
 ROOT = Path(__file__).parents[3]
@@ -49,6 +51,91 @@ def test_models_are_payloads_and_results_and_their_constraints_hold():
                 await running
 
     asyncio.run(main())
+
+
+class Aliased(BaseModel):
+    written: bool = Field(False, serialization_alias="Written")
+    read: bool = Field(False, validation_alias="Read")
+
+
+class Generated(BaseModel):
+    model_config = ConfigDict(alias_generator=AliasGenerator(serialization_alias=str.upper))
+
+    dry_run: bool = False
+
+
+class Email(BaseModel):
+    to: str
+
+
+class Sms(BaseModel):
+    to: str
+    phone: str
+
+
+class Patch(BaseModel):
+    kind: Literal["patch"] = "patch"
+    id: uuid.UUID = Field(default_factory=uuid.uuid4)
+    name: str | None = None
+    email: str | None = None
+
+
+class Patches(BaseModel):
+    by_user: RootModel[dict[str, list[Patch]]]
+
+
+class Letter(Email):
+    street: str
+
+
+class Outgoing(BaseModel):
+    message: Email | None = None
+    password: SecretStr | None = None
+
+
+def delivered(hint, value):
+    """Passes a value through a task's payload, a step and the task's result."""
+
+    def keep(value: hint) -> hint:
+        return value
+
+    @raftqueue.task("unused")
+    def echo(value: hint) -> hint:
+        return raftqueue.current_job().step("keep", keep, value)
+
+    return echo.parse_result(echo.handle(FakeJob(echo.bind(value).payload)))
+
+
+@pytest.mark.parametrize(
+    ("hint", "value"),
+    [
+        (Aliased, Aliased(written=True)),
+        (Aliased, Aliased(Read=True)),
+        (Generated, Generated(dry_run=True)),
+        (Email | Sms, Sms(to="ada", phone="1")),
+        (Email | Sms, Email(to="ada")),
+    ],
+)
+def test_a_model_arrives_unchanged(hint, value):
+    assert delivered(hint, value) == value
+
+
+def test_unset_fields_stay_unset_unless_their_value_is_needed():
+    patch = Patch(name=None)
+    [arrived] = delivered(Patches, Patches(by_user={"ada": [patch]})).by_user.root["ada"]
+    assert arrived.model_dump(exclude_unset=True) == {"kind": "patch", "id": patch.id, "name": None}
+
+
+@pytest.mark.parametrize(
+    ("value", "problem"),
+    [
+        (Outgoing(message=Letter(to="ada", street="Main")), "value.message: the Letter would arrive as Email"),
+        (Outgoing(password="secret"), "value.password: the SecretStr would change"),
+    ],
+)
+def test_a_model_that_would_change_is_rejected(value, problem):
+    with pytest.raises(TypeError, match=problem):
+        delivered(Outgoing, value)
 
 
 def test_an_annotation_can_be_a_recursive_alias_that_is_defined_later():

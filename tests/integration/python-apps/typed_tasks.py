@@ -32,6 +32,7 @@ def synchronous(client: raftqueue.Client, job: raftqueue.RunningJob, order: Orde
     assert_type(client.wait_for_result(client.enqueue(charge.bind(order, note="gift"), delay=5)), Receipt)
     assert_type(client.wait_for_result(client.enqueue(count.bind("a").with_options(priority=9))), int)
     assert_type(charge.parse_result(job.result), Receipt)
+    client.wait_for_result(client.enqueue_many(count.queue, [count.bind("a")])[0])
     client.put_schedule("count", count.bind("a"), every=60)
     job.then(count.bind("a"))
     job.wait_for_jobs("parts", [charge.bind(order), count.bind("a")])

@@ -10,11 +10,13 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from typing import Literal, NewType, NotRequired, TypedDict
-from uuid import UUID
+from uuid import UUID, uuid4
+from zoneinfo import ZoneInfo
 
 from support import PATIENCE_SECONDS, Case, new_name, until
 
 import raftqueue
+from raftqueue.testing import FakeJob
 
 NOON = datetime(2030, 1, 2, 12, tzinfo=UTC)
 
@@ -39,6 +41,20 @@ class SpecialPart(Part):
     discount: int = 0
 
 
+@dataclass(frozen=True)
+class Ticket:
+    id: UUID = field(init=False, default_factory=uuid4)
+    lock: object = field(init=False, default_factory=threading.Lock, compare=False)
+
+
+@dataclass
+class Price:
+    cents: int
+
+    def __post_init__(self):
+        self.cents *= 100
+
+
 @raftqueue.task("parts")
 def total(part: Part, *, count: int = 1) -> Decimal:
     return part.price * count
@@ -57,6 +73,9 @@ class ConversionTests(unittest.TestCase):
             (datetime, NOON, "2030-01-02T12:00:00+00:00"),
             (date | None, NOON.date(), "2030-01-02"),
             (date | None, None, None),
+            (datetime | date, NOON.date(), "2030-01-02"),
+            (datetime | date, NOON, "2030-01-02T12:00:00+00:00"),
+            (Ticket, ticket := Ticket(), {"id": str(ticket.id)}),
             (UUID, UUID(int=1), "00000000-0000-0000-0000-000000000001"),
             (Size, Size.SMALL, "s"),
             (Literal["a", Size.SMALL], Size.SMALL, "s"),
@@ -96,6 +115,47 @@ class ConversionTests(unittest.TestCase):
                 self.assertRaisesRegex(TypeError, "Invalid argument.*: value", identity(hint).bind, value)
                 self.assertRaisesRegex(ValueError, "Invalid result", identity(hint).parse_result, value)
 
+    def test_a_value_that_would_arrive_changed_is_rejected(self):
+        for hint, value in [(Price, Price(1)), (str | UUID, uuid4()), (list[Decimal | str], ["007"])]:
+            with self.subTest(hint):
+                self.assertRaisesRegex(TypeError, "value.*would", identity(hint).bind, value)
+
+                def produce(value=value) -> hint:
+                    return value
+
+                self.assertRaisesRegex(raftqueue.PermanentError, "would", raftqueue.task("q")(produce).handle, FakeJob())
+
+    def test_a_time_zone_becomes_an_offset_even_in_a_repeated_hour(self):
+        time = datetime(2030, 10, 27, 2, 30, fold=1, tzinfo=ZoneInfo("Europe/Berlin"))
+        self.assertEqual({"value": "2030-10-27T02:30:00+01:00"}, identity(datetime).bind(time).payload)
+
+    def test_delay_and_run_at_replace_each_other(self):
+        job, call = FakeJob(), total.bind(Part(Decimal(1)))
+        job.then(call.with_options(delay=60), run_at=NOON)
+        job.then(call.with_options(run_at=NOON), delay=0)
+        job.then(call.with_options(delay=60), run_at=None)
+        self.assertEqual([{"runAt"}, {"delayMs"}, {"delayMs"}], [{"runAt", "delayMs"} & set(each.raw) for each in job.follow_ups])
+
+    def test_a_step_converts_its_result_by_its_annotation(self):
+        async def parts() -> list[Part]:
+            return [Part(Decimal(2))]
+
+        def inexact() -> dict[str, str]:
+            return {"count": 1}
+
+        def wrong() -> Part:
+            return SpecialPart(Decimal(1))
+
+        def steps(job):
+            return job.step("a", total, Part(Decimal(3))), asyncio.run(job.step_async("b", parts)), job.step("c", inexact)
+
+        expected = Decimal(3), [Part(Decimal(2))], {"count": 1}
+        self.assertEqual(expected, steps(job := FakeJob()))
+        self.assertEqual(expected, steps(FakeJob(resume_state=job.stored_state)))
+        self.assertRaisesRegex(raftqueue.PermanentError, "step 'd'.*expected Part", job.step, "d", wrong)
+        outdated = FakeJob(resume_state={"steps": {"a": "much"}})
+        self.assertRaisesRegex(raftqueue.PermanentError, "step 'a'.*not a valid Decimal", steps, outdated)
+
     def test_a_set_cannot_hold_a_list(self):
         self.assertRaisesRegex(ValueError, "Invalid result", identity(set).parse_result, [[1]])
 
@@ -109,7 +169,9 @@ class ConversionTests(unittest.TestCase):
             "not a job option": lambda: raftqueue.task("q", dealy=1)(len),
             "is not a task": lambda: raftqueue.Worker(tasks=[len]),
             "already has a handler": lambda: raftqueue.Worker(tasks=[total, total]),
-            "not one of the worker's queues": lambda: raftqueue.Worker("other", tasks=[total]),
+            "'other' already has": lambda: raftqueue.Worker("other", tasks=[identity(int), identity(str)]),
+            "is a task": lambda: raftqueue.Worker("parts").handler("total")(total),
+            "Pass it to the worker": lambda: raftqueue.Worker("parts").batch_handler("total")(total),
             "bind method": lambda: raftqueue.Client().enqueue(total),
             "determines the payload": lambda: raftqueue.Client().enqueue(call, 1),
             "and the type": lambda: call.with_options(type="other"),
@@ -144,6 +206,27 @@ class TaskTests(Case):
             day = await asyncio.to_thread(lambda: client.wait_for_result(client.enqueue(day_of.bind()), PATIENCE_SECONDS))
         self.assertEqual(NOON.date(), day)
         self.assertEqual("2030-01-02", await self.result((await self.client.enqueue(day_of.queue, type="day")).id))
+
+    async def test_the_results_of_enqueue_many_can_be_awaited(self):
+        @raftqueue.task(self.queue)
+        def day() -> date:
+            return NOON.date()
+
+        self.run_worker(raftqueue.Worker(tasks=[day]))
+        calls = [day.bind(), raftqueue.NewJob(type="day")]
+        with raftqueue.Client(request_timeout=PATIENCE_SECONDS) as client:
+            jobs = await asyncio.to_thread(client.enqueue_many, self.queue, iter(calls))
+        jobs += await self.client.enqueue_many(self.queue, iter(calls))
+        self.assertEqual([NOON.date(), "2030-01-02"] * 2, [await self.result(job) for job in jobs])
+
+    async def test_a_task_runs_in_every_given_queue_that_has_no_task_of_its_type(self):
+        slow, other = new_name(), new_name()
+        own = raftqueue.task(self.queue, type="where")(lambda: raftqueue.current_job().queue)
+        namesake = raftqueue.task(other, type="where")(lambda: "namesake")
+        self.run_worker(raftqueue.Worker([slow], tasks=[own]))
+        self.run_worker(raftqueue.Worker([self.queue, other], tasks=[own, namesake]))
+        jobs = [await self.client.enqueue(queue, type="where") for queue in (self.queue, slow, other)]
+        self.assertEqual([self.queue, slow, "namesake"], [await self.result(job.id) for job in jobs])
 
     async def test_a_task_is_a_child_a_follow_up_and_a_scheduled_job(self):
         seen = []

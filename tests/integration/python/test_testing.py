@@ -130,6 +130,12 @@ class LocalNodeTests(unittest.TestCase):
         self.worker.handler()(print)
         self.assertRaisesRegex(TimeoutError, self.queue, self.node.drain, self.worker, 0)
 
+    def test_drain_reports_a_job_without_a_handler(self):
+        self.worker.handler("welcome")(print)
+        self.client.enqueue(self.queue, type="welcom")
+        with self.assertLogs("raftqueue"):
+            self.assertRaisesRegex(RuntimeError, "no handler.*'welcom'", self.node.drain, self.worker, PATIENCE_SECONDS)
+
     def test_a_program_that_is_missing_or_fails_is_reported(self):
         self.assertRaisesRegex(FileNotFoundError, "RAFTQUEUE_EXECUTABLE", LocalNode, "no-such-program")
         self.assertRaisesRegex(RuntimeError, "(?s)did not start.*--config", LocalNode("ls").__enter__)

@@ -118,13 +118,32 @@ class OutcomeTests(Case):
             "ValueError: \\ud800": lambda job: throw(ValueError("\ud800")),
             "delayMs": lambda job: throw(raftqueue.RetryError("Later.", timedelta(days=100_000))),
             "not valid JSON": lambda job: object(),
-            "were rejected": lambda job: "x" * 2_000_000,
             "priority": lambda job: job.then(self.queue, priority=10),
         }
         self.start(lambda job: cases[job.payload](job), lease=600)
         ids = await asyncio.gather(*(self.enqueue(text, max_attempts=1) for text in cases))
         for text, job_id in zip(cases, ids, strict=True):
             self.assertIn(text, (await self.death(job_id)).error)
+
+    async def test_a_rejected_result_is_not_retried_but_a_rejected_follow_up_is(self):
+        deep = []
+        for _ in range(300):
+            deep = [deep]
+        results = {"large": "x" * 2_000_000, "larger than a request": "x" * 9_000_000, "deep": deep, "valid": 1}
+
+        def handle(job):
+            name, priority = job.payload
+            if priority is not None:
+                job.then(self.queue + "-next", priority=priority)
+            return results[name]
+
+        self.start(handle, lease=600)
+        cases = [*((name, priority, 1) for name in list(results)[:-1] for priority in (None, 1)), ("valid", 10, 2)]
+        for name, priority, attempts in cases:
+            with self.subTest(name, priority=priority):
+                job = await self.death(await self.enqueue([name, priority], max_attempts=2, retry=raftqueue.Backoff("fixed", 0)))
+                self.assertEqual(attempts, job.attempt, job.error)
+                self.assertIn("rejected", job.error)
 
     async def test_a_long_chained_traceback_keeps_the_frame_of_the_handler(self):
         def library(depth, error):

@@ -150,14 +150,15 @@ class AsyncClient(Management):
         self, queue: str, jobs: Iterable[NewJob], *, idempotency_key: str | None = None, wait_if_full: Duration | None = None
     ) -> list[EnqueuedJob]:
         """Enqueues all of the jobs or none, and returns their results in order. The limits are 1,000 jobs and 8 MiB."""
+        jobs = list(jobs)
         encoded = [job._encoded_for(queue) for job in jobs]
         if not encoded or not self._middleware:
-            return await self._send_jobs(queue, encoded, idempotency_key, wait_if_full)
+            return list(map(typed, jobs, await self._send_jobs(queue, encoded, idempotency_key, wait_if_full)))
         decoded = [json.loads(job) for job in encoded]
         with sending(self._middleware, queue, decoded, idempotency_key) as call:
             encoded = [encode(job) for job in decoded]
             call.results = await self._send_jobs(queue, encoded, idempotency_key, wait_if_full, call.trace_parent)
-        return call.results
+        return list(map(typed, jobs, call.results))
 
     async def get_job(self, job_id: str) -> Job:
         """Returns a job. Raises `NotFoundError` if it does not exist or is no longer retained."""
@@ -198,15 +199,15 @@ class AsyncClient(Management):
         return Job(**job_fields(await self._request("DELETE", path)))
 
     @overload
-    async def wait_for_result(self, job_id: str, timeout: Duration | None = None) -> Any: ...
-
-    @overload
     async def wait_for_result(self, job_id: EnqueuedTask[_T], timeout: Duration | None = None) -> _T: ...
 
-    async def wait_for_result(self, job_id: str | EnqueuedTask[Any], timeout: Duration | None = None) -> Any:
+    @overload
+    async def wait_for_result(self, job_id: str | EnqueuedJob, timeout: Duration | None = None) -> Any: ...
+
+    async def wait_for_result(self, job_id: str | EnqueuedJob, timeout: Duration | None = None) -> Any:
         """Waits until a job has succeeded, and returns its result. Without `timeout`, there is no time limit.
 
-        Given an `EnqueuedTask` instead of an id, it converts the result as `Task.parse_result` does.
+        It also takes what an enqueue returned. Given an `EnqueuedTask`, it converts the result as `Task.parse_result` does.
 
         Raises:
             JobDeadError: The job failed permanently. It may have moved to a dead letter queue.
@@ -215,6 +216,8 @@ class AsyncClient(Management):
         """
         if isinstance(job_id, EnqueuedTask):
             return job_id._parse_result(await self.wait_for_result(job_id.id, timeout))
+        if isinstance(job_id, EnqueuedJob):
+            job_id = job_id.id
         deadline = math.inf if timeout is None else time.monotonic() + seconds(timeout)
         while True:
             wait_seconds = min(max(0, deadline - time.monotonic()), _RESULT_POLL_SECONDS)

@@ -43,7 +43,6 @@ class Dispatcher:
         self._handlers = handlers
         self._capture = capture
         self._concurrency = concurrency
-        self._unknown_types: set[tuple[str, str | None]] = set()
         self._runs: set[JobRun] = set()
         self._postponed: dict[str, set[JobRun]] = {}  # By queue. These runs occupy no slots, so other queues are not affected.
         self._running = 0
@@ -191,8 +190,8 @@ class Dispatcher:
             run.release({"reason": STOPPED_REASON})
         elif handler is None:
             kind = "without a type" if job.type is None else f"of type {job.type}"
-            if (job.queue, job.type) not in self._unknown_types:
-                self._unknown_types.add((job.queue, job.type))
+            if (job.queue, job.type) not in self._state.unhandled_types:
+                self._state.unhandled_types.add((job.queue, job.type))
                 logger.warning(
                     "Queue %s has jobs %s, which have no handler here and are left for other workers.", job.queue, kind
                 )

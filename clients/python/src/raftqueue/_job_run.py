@@ -16,6 +16,7 @@ from ._invocation import Ending, Invocation, Invoker
 from ._leases import Lease, LeaseApi
 from ._logs import logger, valid_text
 from ._models import Json, parse_dependency
+from ._options import encode
 from ._outbox import is_postponed
 from ._resuming.resumption import Resumption
 from ._running_job import Reschedule, RetryError, RunningJob, result_error
@@ -28,6 +29,8 @@ CLEANUP_SECONDS = 1.0
 STOPPED_REASON = "The worker stopped."
 
 _MAX_ERROR_BYTES = 4096
+_MAX_RESULT_BYTES = 1 << 20
+_MAX_RESULT_DEPTH = 64
 _MIN_POSTPONEMENT_SECONDS = 0.05
 
 
@@ -238,6 +241,8 @@ class JobRun:
                 return asyncio.CancelledError()
             await self._release({"reason": "The worker stopped while the job's follow-up jobs waited for a quota."})
         elif result["status"] == "invalid":
+            if _is_result_rejected(fields, result):
+                return PermanentError(f"The handler's result was rejected: {result.get('detail')}")
             return ValueError(f"{rejection}: {result.get('detail')}")
         else:
             self._check(result)
@@ -296,6 +301,22 @@ def release_delay_ms(job: RunningJob) -> int:
         starts.append(datetime.fromisoformat(attempt["startedAt"]))
     elapsed_seconds = (starts[0] - starts[-1]).total_seconds() if starts else 0
     return round(min(max(elapsed_seconds / 2, 1), 300) * 1000)
+
+
+def _is_result_rejected(fields: Json, rejection: Json) -> bool:
+    """Another attempt would repeat finished work in vain. An operator can remove the obstacle to a follow-up job, however."""
+    if "result" not in fields or rejection.get("code") == "upgrade_required":
+        return False
+    if "then" not in fields or rejection.get("detail", "").startswith("result: "):
+        return True
+    # The rejection of a request that is too large or too deep names no field.
+    return len(encode(fields["result"])) > _MAX_RESULT_BYTES or _is_deeper(fields["result"], _MAX_RESULT_DEPTH)
+
+
+def _is_deeper(value: object, levels: int) -> bool:
+    if not isinstance(value, dict | list | tuple):
+        return False
+    return levels == 0 or any(_is_deeper(item, levels - 1) for item in (value.values() if isinstance(value, dict) else value))
 
 
 def _describe(error: BaseException) -> str:

@@ -17,6 +17,7 @@ from ._models import Dependency, Job, Json, job_fields
 from ._options import Duration, JobOptions, NewJob, encode, job_json, milliseconds, payload_json, timestamp
 from ._resuming.cursor import Cursor
 from ._resuming.resumption import Resumption, Run
+from ._resuming.step_result import step_result
 from ._tasks.task_call import TaskCall, resolve
 
 _P = ParamSpec("_P")
@@ -118,7 +119,8 @@ class RunningJob(Job):
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
         """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.
 
-        The function runs at least once. Its result is always returned as JSON returns it, so a tuple becomes a list.
+        The function runs at least once. If its return annotation includes a dataclass, a model or another type that JSON
+        lacks, the result is converted as a task's is. Otherwise it is returned as JSON returns it, so a tuple becomes a list.
         In an `async def` handler, use `step_async`.
 
         Raises:
@@ -126,7 +128,7 @@ class RunningJob(Job):
             PermanentError: The name was already used in this run, the result is not JSON, or the job's state exceeds 64 KiB.
             asyncio.CancelledError: The handler is cancelled, for example because its lease is lost.
         """
-        result: _T = self._resume().step(name, lambda: function(*args, **kwargs))
+        result: _T = self._resume().step(name, lambda: function(*args, **kwargs), step_result(function))
         return result
 
     @overload
@@ -139,7 +141,7 @@ class RunningJob(Job):
 
     async def step_async(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Like `step`, but calls the function on the event loop, and awaits its result if that is awaitable."""
-        return await self._resume().step_async(name, lambda: function(*args, **kwargs))
+        return await self._resume().step_async(name, lambda: function(*args, **kwargs), step_result(function))
 
     def cursor(self, name: str, initial: _T) -> Cursor[_T]:
         """Returns the position of a long loop: the one that an earlier run has stored under this name, or else `initial`."""

@@ -11,6 +11,7 @@ class WorkerState:
 
     def __init__(self) -> None:
         self.stopping = False
+        self.unhandled_types: set[tuple[str, str | None]] = set()  # Each is paired with its queue.
         self.grace_is_over = False
         self.error: BaseException | None = None
         self._changed = asyncio.Event()

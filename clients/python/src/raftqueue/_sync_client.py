@@ -181,22 +181,23 @@ class Client:
     ) -> list[EnqueuedJob]:
         """Enqueues all of the jobs or none, and returns their results in order. The limits are 1,000 jobs and 8 MiB."""
         # A generator may block or use thread-local state, such as a database cursor, so it runs on the caller's thread.
+        jobs = list(jobs)
         encoded = [job._encoded_for(queue) for job in jobs]
         if not encoded or not self._middleware:
-            return _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full))
+            return list(map(typed, jobs, _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full))))
         decoded = [json.loads(job) for job in encoded]
         with sending(self._middleware, queue, decoded, idempotency_key) as call:
             encoded = [encode(job) for job in decoded]
             call.results = _run(self._client._send_jobs(queue, encoded, idempotency_key, wait_if_full, call.trace_parent))
-        return call.results
-
-    @overload
-    def wait_for_result(self, job_id: str, timeout: Duration | None = None) -> Any: ...
+        return list(map(typed, jobs, call.results))
 
     @overload
     def wait_for_result(self, job_id: EnqueuedTask[_T], timeout: Duration | None = None) -> _T: ...
 
-    def wait_for_result(self, job_id: str | EnqueuedTask[Any], timeout: Duration | None = None) -> Any:
+    @overload
+    def wait_for_result(self, job_id: str | EnqueuedJob, timeout: Duration | None = None) -> Any: ...
+
+    def wait_for_result(self, job_id: str | EnqueuedJob, timeout: Duration | None = None) -> Any:
         """Waits until a job has succeeded, and returns its result. See `AsyncClient.wait_for_result`."""
         return _run(self._client.wait_for_result(job_id, timeout))
 

@@ -40,7 +40,8 @@ class Worker:
     Args:
         queues: A queue, a list of queues in strict order of priority, or a mapping from queues to their weights. The
             default is the queues of `tasks`, with equal weights.
-        tasks: The tasks to run. Their queues must be among `queues`.
+        tasks: The tasks to run. If `queues` is given, each task runs in all of them, except where another task has declared
+            that queue and the same type.
         servers, token, ca_file: As for `AsyncClient`.
         concurrency: The maximum number of jobs that run at the same time. The default is 10, or the largest `max_size` of
             the batch handlers if that is more.
@@ -74,6 +75,7 @@ class Worker:
         tasks = list(tasks)
         if others := [task for task in tasks if not isinstance(task, Task)]:
             raise TypeError(f"{others[0]!r} is not a task. Decorate it with @raftqueue.task.")
+        has_chosen_queues = queues is not None
         if queues is None:
             equal_weights = {task.queue: 1 for task in tasks}
             queues = equal_weights if len(equal_weights) > 1 else list(equal_weights)
@@ -98,8 +100,11 @@ class Worker:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._state = WorkerState()
         self._was_signalled = False
+        declared = {(task.queue, task.type) for task in tasks}
         for task in tasks:
-            self.handler(task.type, queue=task.queue)(task._handler())
+            for queue in self._handlers:
+                if queue == task.queue or (has_chosen_queues and (queue, task.type) not in declared):
+                    self.handler(task.type, queue=queue)(task._handler())
 
     def handler(self, job_type: str | None = None, *, queue: str | None = None) -> Callable[[_H], _H]:
         """Returns a decorator that registers a function for the jobs of a type, in one queue or in all of the worker's.
@@ -112,6 +117,7 @@ class Worker:
         queues = self._queues_for(job_type, queue)
 
         def register(function: _H) -> _H:
+            _refuse_task(function)
             self._register(queues, job_type, wrap_handler(function, self._middleware))
             return function
 
@@ -133,6 +139,7 @@ class Worker:
             raise ValueError(f"Each job of a batch occupies a slot, so the concurrency must be at least max_size ({max_size}).")
 
         def register(function: _B) -> _B:
+            _refuse_task(function)
             if self._loop is not None:
                 raise RuntimeError("A batch handler must be registered before the worker runs.")
             batches = BatchHandler(wrap_batch_function(function, self._middleware), max_size, seconds(max_wait))
@@ -264,3 +271,8 @@ class Worker:
         except (RaftQueueError, TimeoutError) as error:
             leasing.cancel()
             logger.warning("If the last lease request was granted jobs, they return when their leases expire: %r", error)
+
+
+def _refuse_task(function: object) -> None:
+    if isinstance(function, Task):  # It would receive the job as its first argument.
+        raise TypeError(f"{function!r} is a task, and not a handler. Pass it to the worker: Worker(tasks=[…]).")

@@ -31,7 +31,14 @@ def declared_elsewhere():
     return "ran"
 
 
+class Gateway:
+    class DeclinedError(Exception):
+        pass
+
+
 def end(context, how):
+    if how == "nested":
+        raise Gateway.DeclinedError
     if how == "always" or (how == "once" and context.attempt == 1):
         raise KeyError("missing")
     if how == "permanently":

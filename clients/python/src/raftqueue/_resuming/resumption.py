@@ -13,8 +13,10 @@ from .._errors import JobSuspended, PermanentError
 from .._invocation import Ending
 from .._models import Dependency, Json
 from .._options import encode
+from .._tasks.conversion import Convert, MismatchError
 from .cursor import Cursor
 from .state import Kind, State, StateError, parse_state
+from .step_result import StepResult
 
 _T = TypeVar("_T")
 
@@ -67,18 +69,18 @@ class Resumption:
         except StateError as error:
             self.failure = PermanentError(str(error))
 
-    def step(self, name: str, function: Callable[[], Any]) -> Any:
+    def step(self, name: str, function: Callable[[], Any], result: StepResult) -> Any:
         if _running_loop() is self._run.loop:
             self._fail(f"The step {name!r} would block the worker's event loop. Await the method whose name ends in _async.")
         if self._begin_step(name):
             with self._in_step(name):
-                self._record_step(name, function())
+                self._record_step(name, function(), result)
                 self._check_stored(self._call(self._run.store_state()))
-        return self.state.get("step", name)
+        return self._convert(name, result.load, self.state.get("step", name))
 
-    async def step_async(self, name: str, function: Callable[[], Any]) -> Any:
+    async def step_async(self, name: str, function: Callable[[], Any], result: StepResult) -> Any:
         # A task group cancels its other tasks when one of them is suspended. A step has its own task in order to outlast that.
-        task = asyncio.create_task(self._run_step(name, function))
+        task = asyncio.create_task(self._run_step(name, function, result))
         self._step_tasks.add(task)
         task.add_done_callback(self._step_tasks.discard)
         try:
@@ -181,14 +183,14 @@ class Resumption:
             self._record("wait", name, wait | {"failed": failed})
         return [Dependency(job.id, failed[str(i)], None, False) if str(i) in failed else job for i, job in enumerate(found)]
 
-    async def _run_step(self, name: str, function: Callable[[], Any]) -> Ending:
+    async def _run_step(self, name: str, function: Callable[[], Any], result: StepResult) -> Ending:
         try:
             if self._begin_step(name):
                 with self._in_step(name):
                     value = function()
-                    self._record_step(name, await value if inspect.isawaitable(value) else value)
+                    self._record_step(name, await value if inspect.isawaitable(value) else value, result)
                     self._check_stored(await asyncio.wrap_future(self._submit(self._run.store_state())))
-            return self.state.get("step", name), None
+            return self._convert(name, result.load, self.state.get("step", name)), None
         except BaseException as error:  # SystemExit would stop the event loop if it left the task.
             return None, error
 
@@ -213,13 +215,20 @@ class Resumption:
                 if self._on_idle and not self._steps_in_progress:
                     self._run.loop.call_soon_threadsafe(self._on_idle, context=contextvars.Context())
 
-    def _record_step(self, name: str, result: object) -> None:
+    def _record_step(self, name: str, value: object, result: StepResult) -> None:
         # A step may return early because it saw `job.cancelled` or caught the error that ends the run.
         if self._run.is_cancelled:
             raise asyncio.CancelledError
         if name in self._interrupted_steps:
             self._raise_if_ended()
-        self._record("step", name, result)
+        self._record("step", name, self._convert(name, result.dump, value))
+
+    def _convert(self, name: str, convert: Convert, value: object) -> Any:
+        try:
+            return convert(value)
+        except (MismatchError, RecursionError) as error:
+            message = f"The result of the step {name!r} does not match its function's return annotation: {error}"
+        self._fail(message)
 
     def _check_stored(self, is_held: bool) -> None:
         if not is_held:

@@ -40,7 +40,8 @@ class State:
         try:
             encoded = encode(value)
         except _ENCODING_ERRORS as error:
-            raise StateError(f"The value of the {kind} {name!r} is not valid JSON ({error}). Use a JSON value.") from None
+            advice = "Use a JSON value" + (", or a function with a supported return annotation" if kind == "step" else "")
+            raise StateError(f"The value of the {kind} {name!r} is not valid JSON ({error}). {advice}.") from None
         entries = self.members.get(kind + "s", {})
         members = {**self.members, kind + "s": {**entries, name: json.loads(encoded)}}
         # A cursor is advanced often but rarely grows, so the whole state is measured only if it does.

@@ -6,7 +6,7 @@ from types import NoneType, UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
 from .._running_job import Reschedule
-from .conversion import Converters
+from .conversion import Converters, lossless
 
 
 class Contract:
@@ -25,10 +25,10 @@ class Contract:
         cases = get_args(returned) if get_origin(returned) in (Union, UnionType) else [returned]
         results = [case for case in cases if case is not Reschedule] or [NoneType]
         dumping, loading = Converters(dumps=True), Converters(dumps=False)
-        self._dump_arguments = dumping.fields(arguments, required)
         self.load_arguments = loading.fields(arguments, required)
-        self.dump_result = dumping.any_of(results)
         self.load_result = loading.any_of(results)
+        self._dump_arguments = lossless(dumping.fields(arguments, required), self.load_arguments)
+        self.dump_result = lossless(dumping.any_of(results), self.load_result)
 
     def dump_arguments(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Any:
         return self._dump_arguments(self._signature.bind(*args, **kwargs).arguments)

@@ -10,7 +10,8 @@ from types import NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
 
-from .._options import encode
+from .models import dump_model, model_loader
+from .round_trip import find_difference, is_model
 
 Convert = Callable[[Any], Any]
 """Raises `MismatchError` if the value does not have the annotated type."""
@@ -34,9 +35,14 @@ class MismatchError(ValueError):
 
 
 class Converters:
-    """Builds the functions that convert to JSON values if `dumps` is true, and otherwise from them."""
+    """Builds the functions that convert to JSON values if `dumps` is true, and otherwise from them.
+
+    Attributes:
+        converts_objects: Whether an annotation so far has included a type that `json.dumps` does not handle.
+    """
 
     def __init__(self, *, dumps: bool) -> None:
+        self.converts_objects = False
         self._dumps = dumps
         self._records: dict[object, Convert] = {}
 
@@ -65,7 +71,14 @@ class Converters:
 
     def any_of(self, hints: Sequence[Any]) -> Convert:
         # A float also accepts an integer, which must stay one if the union allows that.
-        converters = [self.of(hint) for hint in sorted(hints, key=lambda hint: hint is float)]
+        hints = sorted(hints, key=lambda hint: hint is float)
+        if datetime in hints and date in hints[hints.index(datetime) :]:  # A datetime also accepts the text of a date.
+            hints.remove(date)
+            hints.insert(hints.index(datetime), date)
+        converters = [self.of(hint) for hint in hints]
+        models = [] if self._dumps else [each for hint, each in zip(hints, converters, strict=True) if is_model(hint)]
+        if len(models) > 1:  # A model ignores unknown fields, so the first one that fits may not be the right one.
+            converters = [_best_model(models) if each is models[0] else each for each in converters if each not in models[1:]]
 
         def convert(value: object) -> Any:
             problems = []
@@ -99,12 +112,9 @@ class Converters:
             return self._object(cls, lambda value: _to_text(cls, value), lambda value: _PARSERS[cls](_scalar(str)(value)))
         if issubclass(cls, enum.Enum):
             return self._object(cls, lambda member: member.value, cls)
-        if hasattr(cls, "model_validate_json"):  # A strict Pydantic model accepts a date as text only in JSON mode.
-            return self._object(
-                cls,
-                lambda model: model.model_dump(mode="json", by_alias=True, round_trip=True),
-                lambda value: cls.model_validate_json(encode(value)),
-            )
+        if is_model(cls):
+            load = model_loader(cls)
+            return self._object(cls, lambda model: dump_model(model, load), load)
         if typing.is_typeddict(cls):
             return self._recursive(cls, lambda: self.fields(get_type_hints(cls), _required_keys(cls)))
         if dataclasses.is_dataclass(cls):
@@ -119,16 +129,25 @@ class Converters:
 
     def _dataclass(self, cls: Any) -> Convert:
         hints, missing = get_type_hints(cls), dataclasses.MISSING
-        fields = [field for field in dataclasses.fields(cls) if field.init]
+        fields = [
+            field for field in dataclasses.fields(cls) if field.init or (field.compare and field.default_factory is not missing)
+        ]
         required = [field.name for field in fields if field.default is missing and field.default_factory is missing]
         convert = self.fields({field.name: hints[field.name] for field in fields}, required)
-        return self._object(
-            cls,
-            lambda value: convert({field.name: getattr(value, field.name) for field in fields}),
-            lambda value: cls(**convert(value)),
-        )
+        generated = {field.name for field in fields if not field.init}
+
+        def load(value: object) -> Any:
+            members = convert(value)
+            instance = cls(**{name: member for name, member in members.items() if name not in generated})
+            for name in generated & members.keys():
+                object.__setattr__(instance, name, members[name])  # The class may be frozen.
+            return instance
+
+        return self._object(cls, lambda value: convert({field.name: getattr(value, field.name) for field in fields}), load)
 
     def _object(self, cls: Any, dump: Convert, load: Convert) -> Convert:
+        self.converts_objects = True
+
         def convert(value: object) -> Any:
             if self._dumps:
                 # The fields of a subclass would be lost. A datetime's subclass, as from a frozen clock, has none.
@@ -164,6 +183,8 @@ class Converters:
         return convert
 
     def _collection(self, cls: Any, convert_item: Convert) -> Convert:
+        self.converts_objects |= cls in (set, frozenset)
+
         def convert(value: Any) -> Any:
             _expect(isinstance(value, list | tuple | set | frozenset), "a list", value)
             items = [_at(index, convert_item, item) for index, item in enumerate(value)]
@@ -175,6 +196,33 @@ class Converters:
                 raise MismatchError(str(error)) from error
 
         return convert
+
+
+def lossless(dump: Convert, load: Convert) -> Convert:
+    """Returns a function like `dump` that also raises `MismatchError` if `load` would not restore the value."""
+
+    def convert(value: object) -> Any:
+        dumped = dump(value)
+        if difference := find_difference(value, load(dumped)):
+            raise MismatchError(*difference)
+        return dumped
+
+    return convert
+
+
+def _best_model(loaders: Sequence[Convert]) -> Convert:
+    def convert(value: object) -> Any:
+        models, problems = [], []
+        for load in loaders:
+            try:
+                models.append(load(value))
+            except MismatchError as error:
+                problems.append(str(error))
+        if not models:
+            raise MismatchError("; or ".join(problems))
+        return max(models, key=lambda model: len(model.model_fields_set.intersection(type(model).model_fields)))
+
+    return convert
 
 
 def _scalar(cls: type) -> Convert:

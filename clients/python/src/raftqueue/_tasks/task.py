@@ -52,7 +52,8 @@ class Task(Generic[_P, _Returned, _Result]):
         """Serializes the arguments for `enqueue`, `then`, `put_schedule`, `enqueue_many` or `wait_for_jobs`.
 
         Raises:
-            TypeError: The arguments do not match the function's parameters, or an annotation has no JSON form.
+            TypeError: The arguments do not match the function's parameters or would arrive changed, or an annotation has no
+                JSON form.
         """
         try:
             payload = self._contract.dump_arguments(args, kwargs)

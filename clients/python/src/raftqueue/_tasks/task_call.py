@@ -42,11 +42,15 @@ def resolve(target: str | TaskCall[Any], payload: object, options: Mapping[str, 
         raise TypeError(f"Expected the name of a queue or the result of a task's bind method, but got {target!r}.")
     if payload is not None or options.get("type") is not None:
         raise TypeError("A task determines the payload and the type of its jobs.")
-    return target.queue, json.loads(target._encoded) | job_json(None, options)
+    job, overrides = json.loads(target._encoded), job_json(None, options)
+    if "delayMs" in overrides or "runAt" in overrides:  # They are two forms of one option.
+        job.pop("delayMs", None)
+        job.pop("runAt", None)
+    return target.queue, job | overrides
 
 
-def typed(target: str | TaskCall[Any], job: EnqueuedJob) -> EnqueuedJob:
+def typed(target: str | NewJob, job: EnqueuedJob) -> EnqueuedJob:
     """Adds the type of the task's result to the result of an enqueue."""
-    if isinstance(target, str):
+    if not isinstance(target, TaskCall):
         return job
     return EnqueuedTask(job.id, job.state, job.duplicate, job.replaced, target._parse_result)

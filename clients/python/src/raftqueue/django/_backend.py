@@ -12,7 +12,7 @@ from django.tasks.signals import task_enqueued
 from django.utils import timezone
 from django.utils.json import normalize_json
 
-from .._errors import NotFoundError
+from .._errors import AccessDeniedError, NotFoundError
 from .._models import Json
 from .._sync_client import Client
 from ..outbox import JobOutbox
@@ -73,20 +73,27 @@ class TaskBackend(BaseTaskBackend):
         return result
 
     def get_result(self, result_id: str) -> TaskResult:
-        """Raises `TaskResultDoesNotExist` if the job is no longer retained, or is not a task in one of the backend's queues."""
+        """Raises `TaskResultDoesNotExist` if the job is no longer retained, or is not a task in one of the backend's queues.
+
+        Raises `AccessDeniedError` if the token may not read the job's payload and result.
+        """
         try:
             job = self.client.get_job(result_id)
         except (NotFoundError, ValueError) as error:
             raise TaskResultDoesNotExist(result_id) from error
         if (self.queues and job.queue not in self.queues) or job.type is None or (task := find_task(job.type)) is None:
             raise TaskResultDoesNotExist(f"Job {result_id} is not a task of the backend {self.alias!r}.")
+        if job.raw.get("payloadHidden"):
+            message = f"The token may not read the arguments and the result of job {job.id}."
+            raise AccessDeniedError(message, code="forbidden", job_id=job.id)
         return task_result(task, self.alias, job)
 
     def _job(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[Json, dict[str, Any]]:
         self.validate_task(task)
         if (run_at := task.run_after) is not None and timezone.is_naive(run_at):  # Django allows this if USE_TZ is false.
             run_at = timezone.make_aware(run_at, timezone.get_default_timezone())
-        options = {**self._settings.job_options, "type": task.module_path, "priority": int(task.priority), "run_at": run_at}
+        priority = int(task.priority) or None  # 0 is Django's default, which must not override the queue's.
+        options = {**self._settings.job_options, "type": task.module_path, "priority": priority, "run_at": run_at}
         return normalize_json({"args": args, "kwargs": kwargs}), options
 
 

@@ -1,5 +1,6 @@
 """Presents a job as a `TaskResult`."""
 
+import pkgutil
 import re
 from dataclasses import replace
 from datetime import datetime
@@ -21,6 +22,19 @@ _STATUSES = {
 
 # A worker reports an exception as "module.Class: message", followed by the traceback.
 _EXCEPTION_CLASS = re.compile(r"([\w.]+)(?=[:\n].*Traceback \(most recent call last\):)", re.DOTALL)
+
+
+class AttemptError(TaskError):
+    """Unlike its base class, it also finds an exception class that is nested in another class."""
+
+    __slots__ = ()
+
+    @property
+    def exception_class(self) -> type[BaseException]:
+        found = pkgutil.resolve_name(self.exception_class_path)
+        if not isinstance(found, type) or not issubclass(found, BaseException):
+            raise ValueError(f"{self.exception_class_path!r} is not an exception class.")
+        return found
 
 
 def task_arguments(job: Job) -> tuple[list[Any], Json] | None:
@@ -66,9 +80,11 @@ def _django_time(time: datetime | None) -> datetime | None:
 
 def _errors(job: Job, attempts: list[Json]) -> list[TaskError]:
     errors = [_attempt_error(attempt) for attempt in attempts if attempt.get("outcome") in ("failed", "expired")]
-    if job.state == "cancelled":
+    # A job that moves to a dead letter queue leaves a cancelled original, which keeps the reason for its death.
+    has_died = job.state == "dead" or (job.state == "cancelled" and job.raw.get("movedTo") and job.reason)
+    if job.state == "cancelled" and not has_died:
         errors.append(TaskError(exception_class_path="raftqueue.JobCancelledError", traceback="The job was cancelled."))
-    elif job.state == "dead" and not errors:
+    elif has_died and not errors:
         errors.append(TaskError(exception_class_path="raftqueue.JobDeadError", traceback=job.error or str(job.reason)))
     return errors
 
@@ -79,4 +95,4 @@ def _attempt_error(attempt: Json) -> TaskError:
         path = match[1] if "." in match[1] else f"builtins.{match[1]}"
     else:
         path = "builtins.TimeoutError" if attempt["outcome"] == "expired" else "builtins.Exception"
-    return TaskError(exception_class_path=path, traceback=text)
+    return AttemptError(exception_class_path=path, traceback=text)

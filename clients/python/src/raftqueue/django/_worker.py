@@ -8,7 +8,6 @@ from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
 from django.tasks import DEFAULT_TASK_BACKEND_ALIAS, Task, TaskContext, TaskResult, TaskResultStatus, task_backends
-from django.tasks.base import TaskError
 from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
@@ -20,7 +19,7 @@ from .._worker import Worker
 from ._backend import TaskBackend, checked_backend
 from ._database import DatabaseMiddleware
 from ._discovery import discover_tasks
-from ._results import task_arguments, task_result, with_return_value
+from ._results import AttemptError, task_arguments, task_result, with_return_value
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -111,7 +110,10 @@ class _Attempt:
         if not isinstance(error, PermanentError) and self._job.attempt < self._job.max_attempts:
             return None
         path = f"{type(error).__module__}.{type(error).__qualname__}"
-        errors = [*self.result.errors, TaskError(exception_class_path=path, traceback="".join(traceback.format_exception(error)))]
+        if "<locals>" in path:  # A class that a function defines cannot be imported.
+            path = "builtins.Exception"
+        text = "".join(traceback.format_exception(error))
+        errors = [*self.result.errors, AttemptError(exception_class_path=path, traceback=text)]
         return replace(self.result, status=TaskResultStatus.FAILED, finished_at=timezone.now(), errors=errors)
 
 

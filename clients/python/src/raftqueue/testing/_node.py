@@ -78,6 +78,7 @@ class LocalNode:
 
         Raises:
             TimeoutError: Jobs were still due or running after `timeout`.
+            RuntimeError: A job was due, but the worker has no handler for its type.
         """
         asyncio.run(self.drain_async(worker, timeout))
 
@@ -87,10 +88,11 @@ class LocalNode:
         # A worker can be run only once, but an application usually has one for all of its tests.
         worker = copy.copy(worker)
         worker._loop, worker._state = None, WorkerState()
+        unhandled = worker._state.unhandled_types
         running = asyncio.create_task(worker.run_async())
         try:
             async with AsyncClient(self.url) as client:
-                while not running.done() and (busy := await _busy_queues(client, worker._queues)):
+                while not (running.done() or unhandled) and (busy := await _busy_queues(client, worker._queues)):
                     if time.monotonic() >= deadline:
                         raise TimeoutError(f"Jobs are still due or running in {', '.join(busy)} after {seconds(timeout):g} s.")
                     await asyncio.sleep(_POLL_SECONDS)
@@ -100,6 +102,9 @@ class LocalNode:
             raise
         finally:
             await running
+        if unhandled:
+            queue, job_type = unhandled.pop()
+            raise RuntimeError(f"The worker has no handler for the jobs of type {job_type!r} in the queue {queue!r}.")
 
     def _start(self, cleanup: contextlib.ExitStack) -> str:
         for _ in range(_START_ATTEMPTS):  # Another process can take a free port before the node binds it.

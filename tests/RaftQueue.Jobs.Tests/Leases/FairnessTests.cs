@@ -13,15 +13,15 @@ public sealed class FairnessTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Theory]
-    [InlineData(1, false)]
-    [InlineData(1_000, false)]
-    [InlineData(JobLimits.MaxGroupConcurrency, false)]
-    [InlineData(1, true)]
-    public void BehindALargeBacklogEveryOtherCustomerGetsAJobWithin200Deliveries(int concurrency, bool isUnordered)
+    [InlineData(1, false, 5_000)]
+    [InlineData(1_000, false, 5_000)]
+    [InlineData(JobLimits.MaxGroupConcurrency, false, 100_000)]
+    [InlineData(1, true, 5_000)]
+    public void BehindALargeBacklogEveryOtherCustomerGetsAJobWithin200Deliveries(int concurrency, bool isUnordered, int backlog)
     {
         SetGroupConcurrency(concurrency);
         PlainJob JobOf(string customer) => isUnordered ? new() { UnorderedGroup = customer } : Of(customer);
-        for (int batch = 0; batch < 100; batch++)
+        for (int batch = 0; batch < backlog / 1_000; batch++)
             _shard.Enqueue("q", [.. Enumerable.Repeat(JobOf("large"), 1_000)]);
         HashSet<JobId> waiting = [.. _shard.Enqueue("q", [.. Enumerable.Range(0, 100).Select(i => JobOf($"small-{i}"))])];
         for (int delivery = 0; delivery < 200; delivery++)

@@ -50,7 +50,7 @@ public sealed partial class RunRecord
         call.FollowUpIds.ElementAtOrDefault(position)?.Key() ?? CreatedBy(call, position);
 
     /// <summary>Returns the job that the log created for one of a call's follow-ups, or null for a duplicate.</summary>
-    private JobId? CreatedBy(Operation call, int position) =>
+    internal JobId? CreatedBy(Operation call, int position) =>
         FollowUpsByPayload[(call.Job!.Value.Key(), call.FollowUps[position].PayloadText)].Cast<JobId?>().FirstOrDefault();
 
     /// <summary>

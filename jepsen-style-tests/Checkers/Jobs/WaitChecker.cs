@@ -87,11 +87,21 @@ public static class WaitChecker
         foreach ((Operation call, Grant grant) in later.Where(pair => !record.MayHaveDroppedWait(release, pair.Call.Index)))
         {
             for (int i = 0; i < edges.Count; i++)
-                CheckOutcome(record, edges[i], call, grant.Dependencies.ElementAtOrDefault(released.Dependencies.Count + i));
+            {
+                bool isDuplicate = release.DependsOn[i] is { Slot: 0 } one && record.CreatedBy(release, one.EarlierJob) is null;
+                SeenDependency? seen = grant.Dependencies.ElementAtOrDefault(released.Dependencies.Count + i);
+                CheckOutcome(record, edges[i], call, seen, isDuplicate);
+            }
         }
     }
 
-    private static void CheckOutcome(RunRecord record, DependencyEdge edge, Operation lease, SeenDependency? seen)
+    private static void CheckOutcome(
+        RunRecord record,
+        DependencyEdge edge,
+        Operation lease,
+        SeenDependency? seen,
+        bool isDuplicate
+    )
     {
         Require.That(
             seen is not null && (edge.Dependency is null || edge.Dependency == seen.Id.Key()),
@@ -101,8 +111,10 @@ public static class WaitChecker
         List<Operation> successes = [.. record.SuccessesOf(id).Where(call => !call.IsAfter(lease))];
         if (seen.State == JobState.Succeeded)
         {
+            // A removed job can still hold its unique key for a window. Its success is then known, but not its result.
+            bool mayLackResult = isDuplicate && seen.Result is null;
             Require.That(
-                record.HasUnknownCalls(id) || successes.Exists(call => call.Result == seen.Result),
+                record.HasUnknownCalls(id) || successes.Exists(call => mayLackResult || call.Result == seen.Result),
                 $"P22: {lease} lists {seen}, but no call reported that result; awaited by {edge.Call}"
             );
             return;

@@ -461,7 +461,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void WaitUntil(ModelJob job, long runAt, bool retry)
     {
         job.RunAt = runAt;
-        job.IsReleasedHead = job.HasJoinedGroupEarly = false;
+        job.IsReleasedHead = job.Waits.Count > 0 && job.HasGroupSlot;
+        job.HasJoinedGroupEarly = false;
         job.DueBeforeReplacement = null;
         if (job.IsExternal)
             job.Reason = JobReason.External;

@@ -62,7 +62,8 @@ suite typescript  program  $integration/typescript/run.sh    clients/typescript 
 suite upgrade     program  $faults/upgrade/run.sh            "${core[@]}"
 suite simulation  -        "jepsen-style-tests/Simulation/run.sh $minutes" "${core[@]}"
 suite compose     program  $faults/compose/run.sh            Dockerfile .dockerignore docker-compose.cluster.yml \
-                                                             cluster-config/*-nodes "${deployment[@]}"
+                                                             cluster-config/compose "${deployment[@]}" README.md \
+                                                             docs/operations/docker-compose.md
 suite failover    program  $faults/failover/run.sh           "${core[@]}"
 suite fsync-error -        $faults/fsync-error/run.sh        "${core[@]}"
 suite full-disk   program  $faults/full-disk/run.sh          "${core[@]}"
@@ -82,3 +83,8 @@ suite memory            program $faults/memory/run.sh                   soak
 suite scale             program tests/benchmarks/scale/run.sh           soak
 suite partition-mutants -       jepsen-style-tests/mutants/partition.sh soak
 suite release-full      -       $integration/release/full.sh            soak
+suite dockerfile        -       $faults/compose/dockerfile.sh           soak
+
+suite partition-5         program "$faults/partition/run.sh --nodes 5"           soak
+suite partition-compose   program "$faults/partition/run.sh --compose"           soak
+suite partition-compose-5 program "$faults/partition/run.sh --compose --nodes 5" soak

@@ -1,152 +1,163 @@
 #!/usr/bin/env bash
-# Starts docker-compose.cluster.yml with three nodes and then with five. Enqueues jobs, kills and restarts nodes, partitions the
-# leader from its peers, and checks the job counts. Removes the containers, networks, volumes and image that it created, but keeps
-# the base image for the next run. Needs root, docker, docker-compose and, if there is no base image, debootstrap.
+# Runs the Docker Compose commands of README.md, docs/operations/docker-compose.md and the header of docker-compose.cluster.yml,
+# and checks the jobs and members after each step. Also checks the isolation of the containers. Removes the containers, networks,
+# volumes and image that it created, but keeps the base image for the next run.
+#
+# Needs root, docker, curl, jq, openssl, the Compose plugin or micromamba, and debootstrap if there is no base image.
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 publish="$scratch/program"
 . jepsen-style-tests/faults/compose/docker.sh
+root="$PWD"
+guide="$root/docs/operations/docker-compose.md"
+output="$scratch/output"
+blocks_run=0
 
-clean_up() { remove_containers; }
+clean_up() { COMPOSE_FILE="$root/docker-compose.cluster.yml" remove_containers; }
 
-on_failure() { compose logs --tail=20 2>/dev/null | tail -60; }
+on_failure() { { tail -20 "$output" && docker compose --profile five logs --tail=5; } 2>&1 | sed 's/^/        /'; }
 
-rq() { "$publish/raftqueue" "$@"; }
+block() { # block FILE NUMBER: prints that ```sh block of the file, and fails if there is none
+  awk -v wanted="$2" '/^```/ { inside = ($0 == "```sh" && ++count == wanted); next } inside' "$1" | grep .
+}
+
+# run COMMANDS: runs them in this shell, so that variables and functions persist, and fails if any of them fails. The project name
+# and the ports are replaced so that a developer's own cluster is not affected.
+run() {
+  local commands="${1//127.0.0.1:800/127.0.0.1:$RAFTQUEUE_PORTS}" errors=0
+  commands="${commands//raftqueue_raft/${COMPOSE_PROJECT_NAME}_raft}"
+  commands="${commands//raftqueue-node/$COMPOSE_PROJECT_NAME-node}"
+  trap 'errors=$((errors + 1))' ERR
+  eval "$commands" </dev/null >"$output" 2>&1
+  trap - ERR
+  [ -n "$commands" ] && [ "$errors" -eq 0 ]
+}
+
+# The next two functions must not be called through `check`, because Bash does not run the ERR trap inside a condition.
+step() { # step NAME COMMANDS: ends the suite if the commands fail, because the later steps depend on them
+  run "$2"
+  check "$1" test $? -eq 0
+  [ "$failed" -eq 0 ] || finish
+}
+
+follow() { # follow NAME: runs the guide's next block
+  blocks_run=$((blocks_run + 1))
+  step "guide: $1" "$(block "$guide" "$blocks_run")"
+}
+
+header_command() { sed -n 's/^#   \(docker compose .*\)/\1/p' docker-compose.cluster.yml | sed -n "$1p"; } # header_command NUMBER
+
+printed() { grep -qE "$1" "$output"; } # printed PATTERN
 
 url() { echo "http://127.0.0.1:${RAFTQUEUE_PORTS}$1"; }
 
-all_urls() { # all_urls N
-  local list="" i
-  for i in $(seq "$1"); do list="$list,$(url "$i")"; done
-  echo "${list#,}"
+container() { echo "$COMPOSE_PROJECT_NAME-node$1-1"; }
+
+at() { # at NODE ARGUMENT…: runs the client against only that node
+  RAFTQUEUE_TOKEN="${RaftQueue__AdminToken:-}" RAFTQUEUE_SERVER="$(url "$1")" "$publish/raftqueue" "${@:2}" >"$output" 2>&1
 }
 
-is_ready() { rq health "$(url "$1")" >/dev/null; }
+output_is() { [ "$(jq -c "$1" "$output" 2>&1)" = "$2" ]; } # output_is FILTER VALUE
 
-ready() { # ready SECONDS NODE…: waits up to SECONDS for each node to report that it is ready
+has_voters() { at 3 cluster --json && output_is '[.shards[0].members[] | select(.role == "voter").id] | sort' "$1"; }
+
+leader_is_not() { at 3 cluster --json && output_is ".shards[0].leader | . > 0 and . != $1" true; } # leader_is_not NODE
+
+reports() { at "$3" queues --json && output_is "select(.name == \"mail\").counts.$1" "$2"; } # reports STATE COUNT NODE
+
+has_jobs() { # has_jobs STATE COUNT NODE…
   local node
-  for node in "${@:2}"; do await "$1" is_ready "$node" || return 1; done
+  for node in "${@:3}"; do await 60 reports "$1" "$2" "$node" || return 1; done
 }
 
-is_healthy() { [ "$(docker inspect -f '{{.State.Health.Status}}' "$(container "$1")")" = healthy ]; }
+has_volumes() { [ "$(docker volume ls -qf "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME" | wc -l)" -eq "$1" ]; }
 
-healthy() { # healthy SECONDS NODE…: waits for the containers' own health checks
-  local node
-  for node in "${@:2}"; do await "$1" is_healthy "$node" || return 1; done
-}
-
-container() {
-  docker ps -aq --filter "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME" \
-    --filter "label=com.docker.compose.service=node$1"
-}
-
-leader() { # leader NODE: the leader as that node sees it
-  rq cluster --json --server "$(url "$1")" | grep -o '"leader":[0-9]*' | head -1 | cut -d: -f2
-}
-
-has_count() { # has_count STATE NUMBER NODE: succeeds if the node reports NUMBER jobs in STATE
-  local found
-  found="$(rq queues --json --server "$(url "$3")" | grep '"name":"compose"' | grep -o "\"$1\":[0-9]*" | head -1 | cut -d: -f2)"
-  [ "$found" = "$2" ] || { echo "        $1: $found instead of $2 at node $3"; return 1; }
-}
-
-enqueue() { # enqueue FROM TO
-  seq "$1" "$2" | rq enqueue compose - --server "$(all_urls "$nodes")" 2>"$scratch/enqueue.log" ||
-    { cat "$scratch/enqueue.log"; return 1; }
-}
-
-has_new_leader() { local now; now="$(leader "$2")"; [ -n "$now" ] && [ "$now" != "$1" ]; }
-
-leader_changes() { await 10 has_new_leader "$1" "$2"; } # leader_changes OLD NODE: NODE reports a new leader within 10 s
-
-other() { echo $(($1 % nodes + 1)); }
-
-# impostor NETWORK COMMAND: runs the command on that network in a container that has node 3's settings but is not a member
-impostor() {
-  docker run --rm --network "${COMPOSE_PROJECT_NAME}_$1" --network-alias node3.raft --entrypoint sh \
-    -v "$PWD/cluster-config/3-nodes/node3.json:/etc/raftqueue/node.json:ro" "$RAFTQUEUE_IMAGE" -c "$2" \
-    >"$scratch/impostor.log" 2>&1
+is_unprivileged() { # the node is not root, only the volumes are writable, and no process can gain privileges
+  docker exec "$(container 1)" sh -c '[ "$(id -u)" != 0 ] && grep -q "^[^ ]* / [^ ]* ro," /proc/mounts &&
+    grep -q "^CapBnd:.*0000000000000000" /proc/1/status && grep -q "^NoNewPrivs:.*1" /proc/1/status' >"$output" 2>&1
 }
 
 peer_port_is_private() {
-  impostor clients "bash -c 'exec 3<>/dev/tcp/node1/8080'" && ! impostor clients "bash -c 'exec 3<>/dev/tcp/node1/9090'" &&
-    grep -q refused "$scratch/impostor.log"
+  ! docker compose run --rm -T --entrypoint bash cli -c ': </dev/tcp/node1/8080 && echo open && : </dev/tcp/node1/9090' \
+    </dev/null >"$output" 2>&1 && printed '^open$' && printed refused
 }
 
-impostor_is_rejected() { # the impostor claims to be node 3 but has a different cluster secret
-  impostor raft \
-    "RaftQueue__ClusterSecret=0123456789abcdef timeout 15 /opt/raftqueue/raftqueue serve --config /etc/raftqueue/node.json"
-  grep -q 'another ClusterSecret' "$scratch/impostor.log" && ! grep -q 'is connected' "$scratch/impostor.log"
+impostor_is_rejected() { # the impostor has the name and settings of node 1, which must be down, but a different cluster secret
+  docker run --rm --network "${COMPOSE_PROJECT_NAME}_raft" --network-alias node1.raft --entrypoint sh \
+    -e RaftQueue__NodeId=1 -e RaftQueue__Peer=node1.raft:9090 -e RaftQueue__ClusterSecret=0123456789abcdef \
+    -v "$PWD/cluster-config/compose/node.json:/etc/raftqueue/node.json:ro" "$RAFTQUEUE_IMAGE" -c '
+      timeout 60 /opt/raftqueue/raftqueue serve --config /etc/raftqueue/node.json >/tmp/log 2>&1 &
+      while kill -0 $! && ! grep -qs "another ClusterSecret" /tmp/log; do sleep 0.2; done
+      cat /tmp/log' >"$output" 2>&1
+  printed 'another ClusterSecret' && ! printed 'is connected'
 }
 
-is_unprivileged() { # only the volumes are writable, and no process can gain privileges
-  ! docker exec "$(container 1)" sh -c 'echo 1 >/opt/raftqueue/file' 2>/dev/null \
-    && docker exec "$(container 1)" grep -q '^CapBnd:.*0000000000000000' /proc/1/status \
-    && docker exec "$(container 1)" grep -q '^NoNewPrivs:.*1' /proc/1/status
-}
-
-drain() { rq work compose --drain --concurrency 8 --server "$(all_urls 3)" -- cat >"$scratch/work.log"; }
-
-run_as_non_root() { [ "$(docker exec "$(container 1)" id -u)" != 0 ]; }
+containers() { docker ps -q --no-trunc -f "name=$COMPOSE_PROJECT_NAME-node[123]-1" | sort; }
 
 publish "$publish"
-build_image
+prepare_docker
+build_published
+# The guide writes a backup to the current directory. The build needs no sources, because the SDK image contains the program.
+mkdir "$scratch/work" && cp -r Dockerfile .dockerignore docker-compose.cluster.yml cluster-config "$scratch/work" &&
+  cd "$scratch/work" || abort "the Compose file is copied"
+unset COMPOSE_FILE COMPOSE_PROFILES RaftQueue__AdminToken
+umask 022
 
-echo "== three nodes"
-nodes=3
-compose up -d --no-build >"$scratch/up.log" 2>&1 || abort "three nodes start" "$scratch/up.log"
-check "three nodes become ready" ready 60 1 2 3
-check "the containers' health checks pass" healthy 60 1 2 3
-check "the node does not run as root" run_as_non_root
+sed -n '/^## Run it with Docker Compose$/,/^## /p' "$root/README.md" >"$scratch/readme.md"
+step "README: start, kill a node, enqueue and reset" "$(block "$scratch/readme.md" 1)"
+check "the job was accepted" printed '"state":"ready"'
+check "no volume remains" has_volumes 0
+
+follow "start three nodes"
+check "three nodes are voters" has_voters '[1,2,3]'
 check "the node has no unnecessary privileges" is_unprivileged
 check "clients cannot reach the peer port" peer_port_is_private
-docker stop "$(container 3)" >/dev/null
-check "an impostor of node 3 is rejected" impostor_is_rejected
-docker start "$(container 3)" >/dev/null
-check "the real node 3 is admitted" ready 60 3
-check "300 jobs are enqueued" enqueue 1 300
-old="$(leader 1)"
-docker kill "$(container "$old")" >/dev/null
-check "another node leads after docker kill of the leader" leader_changes "$old" "$(other "$old")"
-check "100 more jobs are enqueued without the old leader" enqueue 301 400
-check "all 400 jobs are present" has_count ready 400 "$(other "$old")"
-docker start "$(container "$old")" >/dev/null
-check "the killed node rejoins" ready 60 "$old"
-check "the restarted node reports all 400 jobs" has_count ready 400 "$old"
+follow "enqueue with curl"
+follow "use the command-line client"
+check "the first job succeeded" has_jobs succeeded 1 1
+check "100 jobs are ready" has_jobs ready 100 1
 
-cut="$(leader "$(other "$old")")"
-docker network disconnect "${COMPOSE_PROJECT_NAME}_raft" "$(container "$cut")"
-check "another node leads when the leader is partitioned from its peers" leader_changes "$cut" "$(other "$cut")"
-check "50 jobs are enqueued during the partition" enqueue 401 450
-docker network connect --alias "node$cut.raft" "${COMPOSE_PROJECT_NAME}_raft" "$(container "$cut")"
-check "the partitioned node rejoins" ready 60 "$cut"
-check "the reconnected node reports all 450 jobs" has_count ready 450 "$cut"
+follow "kill the leader"
+check "another node leads" leader_is_not 1
+check "an impostor of the killed node is rejected" impostor_is_rejected
+follow "start the killed node"
+check "it reports all 101 jobs" has_jobs ready 101 1
 
-for node in 1 2 3; do docker kill "$(container "$node")" >/dev/null; done
-for node in 1 2 3; do docker start "$(container "$node")" >/dev/null; done
-check "the cluster recovers after all nodes were killed" ready 60 1 2 3
-check "no job is lost" has_count ready 450 1
-check "a worker drains the queue" drain
-check "every job succeeded once" has_count succeeded 450 2
-compose down -v -t 20 >"$scratch/down3.log" 2>&1
-check "three nodes stop and are removed" \
-  test -z "$(docker ps -aq --filter "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME")"
+follow "partition the leader"
+check "the isolated node did not confirm the job" printed '"code":"(no_leader|outcome_unknown)"'
+check "another node leads" leader_is_not 2
+follow "heal the partition"
+check "the reconnected node reports all 102 jobs" has_jobs ready 102 2
 
-echo "== five nodes"
-nodes=5
-export RAFTQUEUE_SET=5-nodes
-compose --profile five up -d --no-build >"$scratch/up5.log" 2>&1 || abort "five nodes start" "$scratch/up5.log"
-check "five nodes become ready" ready 90 1 2 3 4 5
-check "200 jobs are enqueued" enqueue 1 200
-old="$(leader 1)"
-second="$(other "$old")"
-docker kill "$(container "$old")" "$(container "$second")" >/dev/null
-third="$(other "$second")"
-check "another node leads after two of five were killed" leader_changes "$old" "$third"
-check "100 more jobs are enqueued" enqueue 201 300
-docker start "$(container "$old")" "$(container "$second")" >/dev/null
-check "both killed nodes rejoin" ready 60 "$old" "$second"
-check "the old leader reports all 300 jobs" has_count ready 300 "$old"
-check "the other restarted node reports all 300 jobs" has_count ready 300 "$second"
+before="$(containers)"
+follow "grow to five nodes"
+check "five nodes are voters" has_voters '[1,2,3,4,5]'
+check "the new nodes report all 102 jobs" has_jobs ready 102 4 5
+check "the first three containers were not replaced" test -n "$before" -a "$(containers)" = "$before"
+follow "kill two of five nodes, and start them"
+check "they report all 103 jobs" has_jobs ready 103 1 2
+
+follow "back up"
+check "a job is enqueued after the backup" at 3 enqueue mail 0
+follow "restore"
+check "three nodes are voters" has_voters '[1,2,3]'
+check "the cluster has the 103 jobs of the backup" has_jobs ready 103 1 2 3
+step "header: the five-node command works after three nodes" "$(header_command 2)"
+check "five nodes are voters" has_voters '[1,2,3,4,5]'
+step "all nodes are killed" "docker compose --profile five kill"
+follow "stop the cluster"
+step "header: the three-node command works after five nodes" "$(header_command 1)"
+check "no job is lost" has_jobs ready 103 1
+check "a worker drains the queue" at 1 work mail --drain --concurrency 8 -- cat
+check "every job succeeded once" has_jobs succeeded 104 2
+follow "reset the cluster"
+check "no volume remains" has_volumes 0
+
+follow "start five new nodes that require a token"
+check "the token is accepted" printed '":\[\]'
+check "five nodes are voters" has_voters '[1,2,3,4,5]'
+check "a request without the token is rejected" test "$(curl -so /dev/null -w '%{http_code}' "$(url 1)/v1/queues")" = 401
+step "the command-line client sends the token" "raftqueue queues"
+check "every block of the guide was run" test "$(grep -c '^```.' "$guide")" -eq "$blocks_run"
 finish

@@ -17,7 +17,7 @@ internal sealed class ContainerNode : ClusterNode
         JsonElement volume = details
             .GetProperty("Mounts")
             .EnumerateArray()
-            .Single(mount => mount.GetProperty("Type").ValueEquals("volume"));
+            .Single(mount => mount.GetProperty("Destination").ValueEquals("/var/lib/raftqueue"));
         DataDirectory = $"{volume.GetProperty("Source")}/data";
     }
 

@@ -30,11 +30,11 @@ internal static class NewCluster
 
     /// <summary>
     /// Creates the containers of docker-compose.cluster.yml; run.sh sets the images and ports in the environment. Compose must
-    /// start the containers, or they would have no network.
+    /// start the containers, or they would have no network. Nodes 4 and 5 are healthy only when they have become voters.
     /// </summary>
     private static Cluster OfContainers(Options options)
     {
-        Tool.Run("/bin/sh", ["-c", $"({options.Compose} down -v -t 0 && {options.Compose} up -d --no-build) 2>&1"]);
+        Tool.Run("/bin/sh", ["-c", $"({options.Compose} down -v -t 0 && {options.Compose} up -d --no-build --wait) 2>&1"]);
         return new Cluster([.. Enumerable.Range(1, options.Nodes).Select(ContainerNode.Of)]);
     }
 }

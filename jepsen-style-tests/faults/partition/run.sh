@@ -96,10 +96,10 @@ echo "building"
 { dotnet build -c Release -v q -nologo jepsen-style-tests/faults/partition && tests/scripts/publish.sh "$publish"; } \
   >"$work/build" 2>&1 || abort "the suite and the program are built" "$work/build"
 if "$with_compose"; then
-  [ "$nodes" = 3 ] || export RAFTQUEUE_SET=5-nodes COMPOSE_PROFILES=five
+  [ "$nodes" = 3 ] || export COMPOSE_PROFILES=five
   build_image
   start=()
-  options=(--compose "$compose" "${options[@]}")
+  options=(--compose "docker compose" "${options[@]}")
 else
   create_network || abort "could not create the network"
   start=(ip netns exec "$net")

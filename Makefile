@@ -1,4 +1,4 @@
-.PHONY: help build test soak lint format golden sim bench release
+.PHONY: help build test soak lint format golden docs sim bench release
 SIM ?= --minutes 5
 SYSTEMS ?= linux-x64 linux-arm64 osx-arm64 win-x64
 RELEASE_DIRECTORY ?= out/release
@@ -30,6 +30,9 @@ format: ## formats the C#, JavaScript, TypeScript and Python code
 golden: ## regenerates the golden files of the open cluster version: make golden VERSION=N
 	$(if $(VERSION),,$(error Specify the cluster version: make golden VERSION=N))
 	for project in Jobs Runtime; do RAFTQUEUE_GOLDEN_VERSION=$(VERSION) dotnet test -c Release tests/RaftQueue.$$project.Tests --filter Golden || exit 1; done
+
+docs: ## regenerates the HTTP API reference from src/RaftQueue.Server/OpenApi/v1.json
+	RAFTQUEUE_WRITE_DOCS=1 dotnet test -c Release tests/RaftQueue.Server.Tests --filter ThePagesAreCurrent
 
 sim: ## injects random faults in virtual time; to replay one seed: make sim SIM="--seed 123"
 	dotnet run -c Release --project jepsen-style-tests/Simulation -- $(SIM)

@@ -2,6 +2,7 @@ using System.ComponentModel.DataAnnotations;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Hosting;
 
@@ -337,10 +338,7 @@ public sealed class SettingsTests
     [Fact]
     public void EverySettingIsDocumented()
     {
-        string directory = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(directory, "RaftQueue.sln")))
-            directory = Path.GetDirectoryName(directory)!;
-        string documents = File.ReadAllText(Path.Combine(directory, "docs", "operations", "configuration.md"));
+        string documents = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "operations", "configuration.md"));
         IEnumerable<string> settings = Names(typeof(ServerOptions), "")
             .Concat(Names(typeof(HttpLimits), "HttpLimits:"))
             .Concat(Names(typeof(RequestLimits), "Limits:"));

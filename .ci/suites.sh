@@ -54,7 +54,8 @@ suite release     both     $integration/release/run.sh       packaging README.md
                                                              src/RaftQueue/{Commands,Dev,Work} src/RaftQueue.Server/Dashboard/lib
 suite resume      program  $integration/resume/run.sh        samples/import $integration/conformance/driver clients \
                                                              "${client[@]}" "${http[@]}" src/RaftQueue.Jobs
-suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Commands,Work}
+suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Bench,Commands,Work} \
+                                                             docs/use-cases.md tests/benchmarks/durability.sh
 suite tour        program  $integration/tour/run.sh          "${core[@]}"
 suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \
                                                              samples/import/typescript docs/guides/typescript

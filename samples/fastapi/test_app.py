@@ -14,11 +14,11 @@ def test_a_search_is_accepted_and_has_a_status_url(web, raftqueue_node):
     response = web.post("/searches", json={"below": 100})
     assert response.status_code == 202
     url = response.headers["Location"]
-    assert response.json() == web.get(url).json() == {"url": url, "state": "ready", "primes": None}
+    assert response.json() == web.get(url).json() == {"url": url, "state": "ready", "percent": 0, "primes": None}
 
     raftqueue_node.drain(worker)
 
-    assert web.get(url).json() == {"url": url, "state": "succeeded", "primes": {"count": 25, "largest": 97}}
+    assert web.get(url).json() == {"url": url, "state": "succeeded", "percent": 100, "primes": {"count": 25, "largest": 97}}
 
 
 def test_other_jobs_are_not_visible(web, raftqueue_node):

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs each sample against a cluster, as described in the sample's header comment.
-# Usage: run.sh. Needs python3-aiohttp, jq, node and npm. Ends with "N passed, N failed".
+# Runs each sample against a cluster, as described in the sample's header comment or in docs/use-cases.md.
+# Usage: run.sh. Needs jq, node, npm, and Debian's python3-{aiohttp,fastapi,pip,uvicorn,venv,wheel}.
+# Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 port="${RAFTQUEUE_SAMPLES_PORT:-18701}"
@@ -11,6 +12,7 @@ running=()
 
 clean_up() {
   [ "${#running[@]}" -eq 0 ] || kill "${running[@]}" 2>/dev/null
+  [ "${#group_of[@]}" -eq 0 ] || kill -- "${group_of[@]/#/-}" 2>/dev/null
   wait
 }
 
@@ -32,28 +34,34 @@ output_contains() { # output_contains TEXT COMMAND…
 
 prints() { await 60 output_contains "$@"; } # prints TEXT COMMAND…: retries the command until its output contains TEXT
 
-{ dotnet build samples/aspnet -c Release -v q -nologo && dotnet build samples/reminders -c Release -v q -nologo; } \
-  >"$scratch/build.log" || abort "the samples build" "$scratch/build.log"
+. tests/integration/samples/use-cases.sh
 publish "$scratch/bin"
-start dev "$scratch/bin/raftqueue" dev --port "$port" --data "$scratch/data"
+export PATH="$scratch/bin:$PATH" RAFTQUEUE_SERVER="$servers"
+start_block dev "raftqueue dev" --restart --port "$port" --peer-port $((port + 10)) --data "$scratch/data"
 await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
+
+# These three come first, so that the other checks run while the lease of the killed worker expires.
+check "the Python client is installed into a virtual environment" python_is_set_up
+check "a search gets 202 and a status URL, which shows its progress" search_is_started
+check "the worker is killed during the search" search_is_interrupted
 
 thumbnail_is_made() {
   local url="http://127.0.0.1:$((port + 4))" location
   tests/scripts/typescript-client.sh "$scratch/node" >"$scratch/output" 2>&1 && cp samples/node/*.mjs "$scratch/node" || return 1
-  start node-web env RAFTQUEUE_SERVER="$servers" PORT=$((port + 4)) node "$scratch/node/server.mjs"
+  start node-web env PORT=$((port + 4)) node "$scratch/node/server.mjs"
   prints Listening cat "$scratch/node-web.log" || return 1
   [ "$(curl -sS -o "$scratch/output" -w '%{http_code}' -X POST "$url/thumbnails")" = 400 ] || return 1
   prints "HTTP/1.1 202" curl -isS -X POST "$url/thumbnails?file=cat.png" || return 1
   location="$(sed -n 's/^Location: \(.*\)\r$/\1/p' "$scratch/output")"
   prints '"state":"ready"' curl -fsS "$url$location" || return 1
-  start node-worker env RAFTQUEUE_SERVER="$servers" node "$scratch/node/worker.mjs"
+  start node-worker node "$scratch/node/worker.mjs"
   prints '"file":"cat-small.png"' curl -fsS "$url$location" || return 1
   kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]'
 }
 check "the Node.js endpoint returns a status URL, and its worker makes the thumbnail" thumbnail_is_made
 
 export_runs() {
+  dotnet build samples/aspnet -c Release -v q -nologo >"$scratch/output" || return 1
   start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --ConnectionStrings:queue "$servers"
   prints Healthy curl -fsS "$web/healthz" || return 1
   curl -fsS -D "$scratch/head" -o "$scratch/output" "$web/exports" -H 'Content-Type: application/json' -d '{"customer":7}' ||
@@ -77,7 +85,7 @@ site_is_crawled() {
   echo '<a href="../a.html"> <a href="missing.html">' >"$scratch/site/b/index.html"
   start site /usr/bin/python3 -m http.server --bind 127.0.0.1 --directory "$scratch/site" "${host#*:}"
   prints a.html curl -fsS "http://$host/" || return 1
-  start crawler env RAFTQUEUE_SERVER="$servers" REVISIT_SECONDS=0.5 PYTHONPATH=clients/python/src \
+  start crawler env REVISIT_SECONDS=0.5 PYTHONPATH=clients/python/src \
     /usr/bin/python3 -B samples/python/crawler.py "http://$host/"
   await 60 pages_are 'map(select(.runs >= 2)) | length >= 4' && await 60 pages_are 'any(.state == "dead")' || return 1
   kill "${running[-1]}" && wait "${running[-1]}" && unset 'running[-1]' || return 1
@@ -90,7 +98,6 @@ check "the Python crawler keeps one job for each page, and revisits it" site_is_
 # The workers of all three steps are killed repeatedly while 200 orders are processed.
 orders_arrive() {
   local queue step
-  export RAFTQUEUE_SERVER="$servers"
   for queue in payments parcels shipments; do
     curl -fsS -X PATCH "$node/v1/queues/$queue" -H 'Content-Type: application/json' \
       -d '{"defaults":{"retry":{"backoff":"fixed","baseMs":200}}}' >"$scratch/output" || return 1
@@ -120,7 +127,13 @@ orders_arrive() {
 }
 check "orders complete three steps although workers are killed" orders_arrive
 
-start reminders dotnet run --no-build -c Release --project samples/reminders -- 5000 "$servers"
-check "reminders are delivered and rescheduled" prints "Dear user 1, this is reminder 1." cat "$scratch/reminders.log"
-check "every user has a reminder" prints '"scheduled":5000' curl -fsS "$node/v1/queues/reminders"
+check "the status URL ends in the result, which another worker computed" search_is_finished
+check "an idle worker pulls reminders ahead, and each is rescheduled for its time on the next day" reminders_are_pulled_ahead
+check "a producer waits while its queue is full" producer_waits
+check "each booking is posted once and in order, although it is sent twice or fails" bookings_are_posted
+check "three instances share a schedule, while an instance and the leader are killed" schedule_survives
+check "each occurrence has one job, which one instance handled" occurrences_ran_once
+check "the durability benchmark prints the table of the use cases" benchmark_prints_table
+check "the code in the use cases is copied from the samples" page excerpts
+check "every command in the use cases was run" every_block_was_used
 finish

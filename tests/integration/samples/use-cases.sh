@@ -30,8 +30,7 @@ await_block() { # await_block NAME: waits for the end, and returns the exit code
 }
 
 stop_block() { # stop_block NAME [SIGNAL]
-  kill -"${2:-TERM}" -- "-${group_of[$1]}" || return 1
-  await_block "$1" 2>/dev/null
+  { kill -"${2:-TERM}" -- "-${group_of[$1]}" && await_block "$1"; } 2>/dev/null
   [[ ! -v group_of[$1] ]]
 }
 
@@ -46,12 +45,13 @@ looks_like() { # looks_like TEXT FILE: each line of the output block that contai
 
 answers() { curl -fsS "$1" >"$scratch/output" 2>&1 && jq -e "$2" "$scratch/output" >/dev/null; } # answers URL JQ-CONDITION
 
-# CI cannot reach PyPI, so pip finds the dependencies among Debian's packages. It builds in the source folder, so it gets a copy.
+# CI cannot reach PyPI, so pip finds the packages among Debian's, whose declared dependencies conflict and are not resolved.
+# It builds in the source folder, so it gets a copy.
 python_is_set_up() {
   local commands
   mkdir "$scratch/python" && cp -r clients/python/{src,pyproject.toml,README.md} "$scratch/python" &&
     commands="$(block "pip install")" || return 1
-  PIP_NO_INDEX=1 PIP_NO_BUILD_ISOLATION=0 bash -e \
+  PIP_NO_INDEX=1 PIP_NO_DEPS=1 PIP_NO_BUILD_ISOLATION=0 bash -e \
     -c "${commands/python3 -m venv//usr/bin/python3 -m venv --system-site-packages --without-pip}" >"$scratch/output" 2>&1 &&
     PATH="$scratch/venvs/jobs/bin:$PATH"
 }
@@ -124,6 +124,8 @@ schedule_survives() {
   for name in instance-{1,2,3}; do prints "Application started" cat "$scratch/$name.log" || return 1; done
   reports_continue || return 1
   victim="$(basename "$(grep -l "writes the sales report" "$scratch"/instance-?.log | head -1)" .log)"
+  # An interrupted job is allowed, but its lease would delay the suite by half a minute.
+  await 60 answers "$node/v1/queues/sales-reports" '.counts.leased == 0' || return 1
   stop_block "$victim" KILL && reports_continue && await 60 answers "$node/v1/cluster" '.shards[0].leader' || return 1
   leader="$(jq '.shards[0].leader' "$scratch/output")"
   kill -KILL "$(sed -n "s/^node $leader  process \([0-9]*\)$/\1/p" "$scratch/dev.log" | tail -1)" &&

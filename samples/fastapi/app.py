@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 
 from fastapi import FastAPI, HTTPException, Request, Response
 from pydantic import BaseModel, Field
@@ -25,7 +26,8 @@ class Search(BaseModel):
     below: int = Field(ge=3, le=10_000_000)
 
 
-class Status(BaseModel):
+@dataclass
+class Status:
     url: str
     state: str
     percent: int = 0

@@ -42,7 +42,7 @@ suite guides      program  $integration/guides/run.sh        "${core[@]}" docs/R
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \
                                                              docs/guides/migrating-*
 suite outbox      program  $integration/outbox/run.sh        src/RaftQueue.{Outbox*,Testing} src/RaftQueue/{,Commands/}Relay* \
-                                                             "${client[@]}"
+                                                             "${client[@]}" src/RaftQueue.Kafka samples/kafka docs/use-cases.md
 suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{prometheus,grafana} \
                                                              docs/operations/{keda,runbooks}.md \
                                                              src/RaftQueue.Server/{Hosting,Observability} \
@@ -76,6 +76,7 @@ suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm
 suite import-current    program $integration/import/current.sh          soak
 suite node-apps         program $integration/node-apps/run.sh           soak
 suite opentofu          program $integration/opentofu/run.sh            soak
+suite outbox-mysql      program $integration/outbox/mysql.sh           soak
 suite platform          program $integration/platform/run.sh            soak
 suite python-apps       program $integration/python-apps/run.sh         soak
 suite aot-native        program "$integration/aot/run.sh --native"      soak

@@ -46,6 +46,9 @@ internal sealed class FinishedJobRelay(RaftQueueClient client, KafkaTopic topic,
         string after = saved?.Event ?? string.Join('-', cluster.Shards.Select(_ => "0"));
         topic.SavePosition(relay, after, saved?.At ?? DateTimeOffset.UtcNow);
         topic.Confirm(cancellationToken); // verifies that the topic exists before any jobs are sent
+        // An empty topic is not fetched, so a missing permission to read it would otherwise show only after a restart.
+        if (saved is null)
+            await topic.FindPositionAsync(relay, cancellationToken);
         Colored.WriteError(
             saved is { } known
                 ? $"resuming after {Times.Text(known.At)}."

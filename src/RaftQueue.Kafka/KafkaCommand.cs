@@ -7,8 +7,8 @@ using RaftQueue.Output;
 namespace RaftQueue.Kafka;
 
 /// <summary>
-/// The <c>raftqueue-kafka</c> command. It parses the arguments, runs the relay, and reports a failure as an exit code and a
-/// one-line message.
+/// The <c>raftqueue-kafka</c> command. It parses the arguments, runs the relay or the forwarder, and reports a failure as an
+/// exit code and a one-line message.
 /// </summary>
 internal static class KafkaCommand
 {
@@ -17,6 +17,19 @@ internal static class KafkaCommand
     private static readonly Argument<string> Address = new("TOPIC")
     {
         Description = "The destination topic: kafka://HOST[:PORT][,HOST…]/TOPIC.",
+    };
+
+    private static readonly Option<string?> Forward = new("--forward")
+    {
+        Description =
+            "Instead of publishing finished jobs, lease the jobs of this queue and publish each with its group as the key "
+            + "and its payload as the value.",
+        HelpName = "QUEUE",
+    };
+
+    private static readonly Option<bool> Drain = new("--drain")
+    {
+        Description = "With --forward, exit when no job is ready, and fail if Kafka rejects a record.",
     };
 
     private static readonly Option<string[]> Queues = new("--queue")
@@ -44,9 +57,13 @@ internal static class KafkaCommand
     public static async Task<int> RunAsync(string[] args)
     {
         var cluster = new ClientSettings();
-        var root = new RootCommand("Publishes every finished job to a Kafka topic, at least once. Runs until Ctrl-C.")
+        var root = new RootCommand(
+            "Publishes finished jobs, or forwards a queue, to a Kafka topic, at least once. Runs until Ctrl-C."
+        )
         {
             Address,
+            Forward,
+            Drain,
             Queues,
             Payload,
             Positions,
@@ -83,6 +100,11 @@ internal static class KafkaCommand
 
     private static async Task<int> RelayAsync(ClientSettings cluster, ParseResult parsed)
     {
+        string? forwarded = parsed.GetValue(Forward);
+        Option[] ofOtherMode = forwarded is null ? [Drain] : [Queues, Payload, Positions];
+        if (Array.Find(ofOtherMode, option => parsed.GetResult(option) is { Implicit: false }) is { } misplaced)
+            throw new UsageException($"{misplaced.Name} cannot be used {(forwarded is null ? "without" : "with")} --forward.");
+        KafkaAddress address = KafkaAddress.Parse(parsed.GetValue(Address)!);
         var outage = new Outage("The cluster");
         using var client = new RaftQueueClient(
             new RaftQueueClientOptions
@@ -95,8 +117,20 @@ internal static class KafkaCommand
                 OnRecovered = outage.End,
             }
         );
-        using KafkaTopic topic = Open(parsed);
         using var signals = new StopSignals();
+        if (forwarded is not null)
+        {
+            using JobForwarder forwarder = Open(parsed, address, kafka => new JobForwarder(
+                kafka,
+                address.Topic,
+                parsed.GetValue(Drain)
+            ));
+            await forwarder.RunAsync(client, forwarded, signals.Stop, signals.Abort);
+            return ExitCode.Success;
+        }
+
+        string positions = parsed.GetValue(Positions) ?? address.Topic + "-position";
+        using KafkaTopic topic = Open(parsed, address, kafka => new KafkaTopic(kafka, address.Topic, positions));
         try
         {
             await new FinishedJobRelay(client, topic, parsed.GetValue(Queues)!, parsed.GetValue(Payload)).RunAsync(signals.Stop);
@@ -109,17 +143,12 @@ internal static class KafkaCommand
         return ExitCode.Success;
     }
 
-    private static KafkaTopic Open(ParseResult parsed)
+    private static T Open<T>(ParseResult parsed, KafkaAddress address, Func<KafkaClients, T> create)
     {
-        KafkaAddress address = KafkaAddress.Parse(parsed.GetValue(Address)!);
         string? file = parsed.GetValue(Settings);
         try
         {
-            return new KafkaTopic(
-                address,
-                parsed.GetValue(Positions) ?? address.Topic + "-position",
-                file is null ? [] : Read(file)
-            );
+            return create(new KafkaClients(address.Brokers, file is null ? [] : Read(file)));
         }
         catch (Exception exception)
             when (exception is IOException or UnauthorizedAccessException or InvalidOperationException or ArgumentException)

@@ -15,38 +15,22 @@ internal sealed class KafkaTopic : IDisposable
 
     private readonly string _topic;
     private readonly TopicPartition _positions;
-    private readonly ClientConfig _settings;
-    private readonly IProducer<string, byte[]> _producer;
+    private readonly KafkaClients _kafka;
+    private readonly IProducer<string?, byte[]?> _producer;
     private readonly Outage _outage = new("Kafka");
     private readonly ConcurrentQueue<JobRecord> _tooLarge = new();
     private int _unconfirmed;
     private volatile Error? _rejection;
-    private volatile string? _lastError;
 
     /// <summary>Creates the producer.</summary>
     /// <param name="positions">The name of the position topic.</param>
-    /// <param name="settings">Additional librdkafka settings, by name.</param>
     /// <exception cref="InvalidOperationException">A setting is unknown or has an invalid value.</exception>
-    public KafkaTopic(KafkaAddress address, string positions, IDictionary<string, string> settings)
+    public KafkaTopic(KafkaClients kafka, string topic, string positions)
     {
-        _topic = address.Topic;
+        _kafka = kafka;
+        _topic = topic;
         _positions = new TopicPartition(positions, 0);
-        _settings = new ClientConfig(settings) { BootstrapServers = address.Brokers };
-        var config = new ProducerConfig(_settings)
-        {
-            // Allow only one request to Kafka in flight. With several, a rejected request could reorder the records of a key, or
-            // the rejected records could be mistaken for stored ones.
-            EnableIdempotence = true,
-            MaxInFlight = 1,
-            MessageTimeoutMs = 0, // no timeout, so that the producer waits for an unavailable broker
-        };
-        // assigns keys to the same partitions as Kafka's Java client
-        config.Partitioner ??= Confluent.Kafka.Partitioner.Murmur2Random;
-        // a job's payload and result may each be 1 MiB, or more if the cluster is configured for it
-        config.MessageMaxBytes ??= 100_000_000;
-        // keep batches small, because a broker rejects all records of a batch that exceeds its size limit
-        config.BatchSize ??= 100_000;
-        _producer = new ProducerBuilder<string, byte[]>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
+        _producer = kafka.CreateProducer();
     }
 
     public void Dispose()
@@ -62,12 +46,7 @@ internal sealed class KafkaTopic : IDisposable
     /// <exception cref="KafkaException">The position topic cannot be read.</exception>
     public async Task<(string Event, DateTimeOffset At)?> FindPositionAsync(string relay, CancellationToken cancellationToken)
     {
-        // the client requires a group id, but the group is never joined
-        var config = new ConsumerConfig(_settings) { GroupId = "raftqueue-kafka", EnableAutoCommit = false };
-        using IConsumer<string, byte[]> consumer = new ConsumerBuilder<string, byte[]>(config)
-            .SetErrorHandler(OnError)
-            .SetLogHandler(IgnoreLog)
-            .Build();
+        using IConsumer<string, byte[]> consumer = _kafka.CreateConsumer();
         while (true)
         {
             try
@@ -83,8 +62,13 @@ internal sealed class KafkaTopic : IDisposable
                     || exception.Error.Code is ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderForPartition
                 )
             {
-                _outage.Report(_lastError ?? exception.Error.Reason);
+                _outage.Report(_kafka.LastError ?? exception.Error.Reason);
                 await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
+            }
+            catch (KafkaException exception)
+            {
+                string reason = $"cannot read the topic {_positions.Topic}: {exception.Error.Reason}";
+                throw new KafkaException(new Error(exception.Error.Code, reason), exception);
             }
         }
     }
@@ -96,7 +80,7 @@ internal sealed class KafkaTopic : IDisposable
     public void SavePosition(string relay, string afterEvent, DateTimeOffset at) =>
         Produce(
             _positions,
-            new Message<string, byte[]>
+            new Message<string?, byte[]?>
             {
                 Key = relay,
                 Value = Encoding.UTF8.GetBytes(afterEvent),
@@ -116,7 +100,7 @@ internal sealed class KafkaTopic : IDisposable
             headers.Add("version", Encoding.UTF8.GetBytes(record.Version));
         Produce(
             new TopicPartition(_topic, Partition.Any),
-            new Message<string, byte[]>
+            new Message<string?, byte[]?>
             {
                 Key = record.Key,
                 Value = record.Value,
@@ -156,24 +140,24 @@ internal sealed class KafkaTopic : IDisposable
         {
             if (_producer.Flush(OperationTimeout) == 0)
                 continue;
-            _outage.Report(_lastError ?? "no response yet");
+            _outage.Report(_kafka.LastError ?? "no response yet");
             cancellationToken.ThrowIfCancellationRequested();
         }
 
-        if (_rejection is { } rejection)
+        if ((_kafka.FatalError ?? _rejection) is { } rejection)
             throw new KafkaException(rejection);
-        _lastError = null;
+        _kafka.LastError = null;
         _outage.End();
     }
 
-    private void Produce(TopicPartition to, Message<string, byte[]> message, JobRecord? record)
+    private void Produce(TopicPartition to, Message<string?, byte[]?> message, JobRecord? record)
     {
         Interlocked.Increment(ref _unconfirmed);
         try
         {
             _producer.Produce(to, message, report => OnDelivery(to.Topic, report.Error, record));
         }
-        catch (ProduceException<string, byte[]> exception)
+        catch (ProduceException<string?, byte[]?> exception)
         {
             OnDelivery(to.Topic, exception.Error, record);
         }
@@ -188,6 +172,21 @@ internal sealed class KafkaTopic : IDisposable
         Interlocked.Decrement(ref _unconfirmed);
     }
 
+    private static ConsumeResult<string, byte[]>? Consume(IConsumer<string, byte[]> consumer)
+    {
+        while (true)
+        {
+            try
+            {
+                return consumer.Consume(OperationTimeout);
+            }
+            catch (ConsumeException exception) when (exception.Error.Code == ErrorCode.GroupAuthorizationFailed)
+            {
+                // librdkafka always looks up the group's coordinator, but reading from a given offset does not need one.
+            }
+        }
+    }
+
     private ConsumeResult<string, byte[]>? FindLast(IConsumer<string, byte[]> consumer)
     {
         try
@@ -196,7 +195,7 @@ internal sealed class KafkaTopic : IDisposable
             if (all.High == all.Low)
                 return null;
             consumer.Assign(new TopicPartitionOffset(_positions, all.High - 1));
-            return consumer.Consume(OperationTimeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut);
+            return Consume(consumer) ?? throw new KafkaException(ErrorCode.Local_TimedOut);
         }
         catch (KafkaException exception)
             when (exception.Error.Code
@@ -208,19 +207,4 @@ internal sealed class KafkaTopic : IDisposable
             return null;
         }
     }
-
-    /// <summary>
-    /// Records the last error, except for "all brokers are down", which is less informative than the preceding error.
-    /// </summary>
-    private void OnError(IClient client, Error error)
-    {
-        if (error.Code != ErrorCode.Local_AllBrokersDown)
-            _lastError = error.Reason;
-        if (error.IsFatal)
-            // Remember the fatal error, because the pending records now fail with errors that do not name the cause.
-            _rejection ??= error;
-    }
-
-    /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>
-    private static void IgnoreLog(IClient client, LogMessage message) { }
 }

@@ -1,5 +1,6 @@
 # Source this after suite.sh. Runs a private instance of Debian's PostgreSQL or MariaDB on loopback, with its data under $scratch.
 # A script that calls start_database must stop $database_pid in its clean_up.
+# If RAFTQUEUE_MYSQLD is the path of MySQL's server, that runs instead of MariaDB.
 database_pid=""
 pgbouncer_pid=""
 
@@ -12,6 +13,12 @@ launch_database() { # launch_database postgres|mysql PORT
     [ -e "$data/PG_VERSION" ] || "${as[@]}" "$bin/initdb" -D "$data" -A trust -U shop >"$scratch/initdb.log" 2>&1
     "${as[@]}" "$bin/postgres" -D "$data" -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories= \
       >>"$scratch/postgres.log" 2>&1 &
+  elif [ -n "${RAFTQUEUE_MYSQLD:-}" ]; then
+    echo "create database if not exists test;" >"$scratch/init.sql"
+    [ -e "$data/mysql" ] ||
+      "${as[@]}" "$RAFTQUEUE_MYSQLD" --no-defaults --datadir="$data" --initialize-insecure >"$scratch/initdb.log" 2>&1
+    "${as[@]}" "$RAFTQUEUE_MYSQLD" --no-defaults --datadir="$data" --port="$2" --bind-address=127.0.0.1 --socket="$data/socket" \
+      --loose-mysqlx=OFF --init-file="$scratch/init.sql" >>"$scratch/mysql.log" 2>&1 &
   else
     [ -e "$data/mysql" ] || "${as[@]}" mariadb-install-db --no-defaults --datadir="$data" \
       --auth-root-authentication-method=normal >"$scratch/initdb.log" 2>&1

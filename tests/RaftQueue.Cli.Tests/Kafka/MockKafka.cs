@@ -1,3 +1,6 @@
+using System.Diagnostics;
+using System.Reflection;
+using System.Runtime.InteropServices;
 using System.Text;
 using Confluent.Kafka;
 
@@ -6,19 +9,29 @@ namespace RaftQueue.Kafka.Tests;
 /// <summary>Wraps librdkafka's mock brokers, which run in this process and create topics on demand.</summary>
 internal sealed class MockKafka : IDisposable
 {
+    private const int BrokerCount = 3;
+
     private readonly IProducer<Null, Null> _brokers;
     private readonly IAdminClient _admin;
 
     public MockKafka()
     {
         var config = new ProducerConfig();
-        config.Set("test.mock.num.brokers", "3");
-        _brokers = new ProducerBuilder<Null, Null>(config).Build();
+        config.Set("test.mock.num.brokers", $"{BrokerCount}");
+        _brokers = new ProducerBuilder<Null, Null>(config).SetLogHandler((_, _) => { }).Build();
         _admin = new DependentAdminClientBuilder(_brokers.Handle).Build();
         Brokers = string.Join(
             ',',
             _admin.GetMetadata(Run.DefaultTimeout).Brokers.Select(broker => $"{broker.Host}:{broker.Port}")
         );
+    }
+
+    /// <summary>The API keys of Kafka's protocol.</summary>
+    public enum Request : short
+    {
+        Produce = 0,
+        Fetch = 1,
+        FindCoordinator = 10,
     }
 
     public string Brokers { get; }
@@ -55,4 +68,39 @@ internal sealed class MockKafka : IDisposable
 
     public static string Header(Message<string, string> record, string name) =>
         Encoding.UTF8.GetString(record.Headers.GetLastBytes(name));
+
+    /// <summary>Makes the next <paramref name="count"/> requests of a kind fail.</summary>
+    public unsafe void Reject(Request request, ErrorCode error, int count)
+    {
+        var push = (delegate* unmanaged<nint, Request, nint, ErrorCode*, void>)Export("rd_kafka_mock_push_request_errors_array");
+        fixed (ErrorCode* errors = Enumerable.Repeat(error, count).ToArray())
+            push(Cluster(), request, count, errors);
+    }
+
+    public unsafe void SetAvailable(bool isAvailable)
+    {
+        var set = (delegate* unmanaged<nint, int, ErrorCode>)Export($"rd_kafka_mock_broker_set_{(isAvailable ? "up" : "down")}");
+        for (int broker = 1; broker <= BrokerCount; broker++)
+            Assert.Equal(ErrorCode.NoError, set(Cluster(), broker));
+    }
+
+    /// <summary>Confluent.Kafka does not wrap the mock API, and it loads one of several builds of librdkafka.</summary>
+    private static nint Export(string function)
+    {
+        using var process = Process.GetCurrentProcess();
+        ProcessModule library = process
+            .Modules.Cast<ProcessModule>()
+            .First(module => module.ModuleName.Contains("librdkafka", StringComparison.Ordinal));
+        return NativeLibrary.GetExport(NativeLibrary.Load(library.FileName), function);
+    }
+
+    private unsafe nint Cluster()
+    {
+        PropertyInfo property = typeof(Handle).GetProperty(
+            "LibrdkafkaHandle",
+            BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic
+        )!;
+        var client = (SafeHandle)property.GetValue(_brokers.Handle)!;
+        return ((delegate* unmanaged<nint, nint>)Export("rd_kafka_handle_mock_cluster"))(client.DangerousGetHandle());
+    }
 }

@@ -44,6 +44,8 @@ internal sealed class Relay : IDisposable
         return Run.ExitAsync(_process);
     }
 
+    public Task<int> ExitAsync() => Run.ExitAsync(_process);
+
     public void Dispose()
     {
         if (!_process.HasExited)

@@ -6,7 +6,7 @@ namespace RaftQueue.Kafka.Tests;
 
 /// <summary>Tests relaying jobs from three real nodes to mock Kafka brokers.</summary>
 [Trait("Category", "Long")]
-public sealed class RelayTests(TokenCluster cluster) : IClassFixture<TokenCluster>, IDisposable
+public sealed partial class RelayTests(TokenCluster cluster) : IClassFixture<TokenCluster>, IDisposable
 {
     private readonly MockKafka _kafka = new();
     private readonly RaftQueueClient _client = new(
@@ -82,6 +82,26 @@ public sealed class RelayTests(TokenCluster cluster) : IClassFixture<TokenCluste
             finished.All(records.Select(record => record.Key["killed/".Length..]).ToHashSet().Contains)
         );
         Assert.Equal((1, 0), (next.Count("resuming after"), next.Count("missed")));
+    }
+
+    [Fact]
+    public async Task TheRelayRestartsWithoutAccessToAnyConsumerGroup()
+    {
+        _kafka.Reject(MockKafka.Request.FindCoordinator, ErrorCode.GroupAuthorizationFailed, 1000);
+        using (Relay first = Start("no-group", "--queue", "no-group"))
+            await first.WaitForOutputAsync("no earlier position");
+        using Relay next = Start("no-group", "--queue", "no-group");
+        await next.WaitForOutputAsync("resuming after");
+    }
+
+    [Fact]
+    public async Task TheFirstStartFailsIfThePositionCouldNotBeReadAfterARestart()
+    {
+        _kafka.Reject(MockKafka.Request.Fetch, ErrorCode.TopicAuthorizationFailed, 1000);
+        using Relay relay = Start("write-only", "--queue", "write-only");
+        await relay.WaitForOutputAsync("position");
+        Assert.Equal((1, 0), (relay.Count("cannot read the topic write-only-position"), relay.Count("no earlier position")));
+        Assert.Equal(1, await relay.ExitAsync());
     }
 
     [Fact]

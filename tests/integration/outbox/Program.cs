@@ -7,7 +7,7 @@ using RaftQueue.Client;
 using RaftQueue.Orders;
 
 // A sample shop that enqueues a job for each order. Usage:
-//   Orders write|relay|check|test-queue|measure CONNECTION-STRING SERVERS [SECONDS or ROWS]
+//   Orders write|relay|check|test-queue|measure CONNECTION-STRING SERVERS [STOP-FILE SEED, or ROWS]
 // Uses PostgreSQL if the connection string starts with "Host=", and MariaDB otherwise.
 string connection = args[1];
 bool isPostgreSql = connection.StartsWith("Host=", StringComparison.Ordinal);
@@ -17,7 +17,7 @@ using var client = new RaftQueueClient([.. servers.Select(server => new Uri(serv
 switch (args[0])
 {
     case "write":
-        await new Writer(database, isPostgreSql ? connection : null, client).RunAsync(TimeSpan.FromSeconds(int.Parse(args[3])));
+        await new Writer(database, isPostgreSql ? connection : null, client).RunAsync(args[3], int.Parse(args[4]));
         return 0;
     case "relay":
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();

@@ -26,41 +26,50 @@ internal sealed class Writer(DbDataSource database, string? entityFramework, Raf
     private int _rolledBack;
     private int _interrupted;
 
-    public async Task RunAsync(TimeSpan time)
+    /// <summary>Writes until <paramref name="stopFile"/> exists.</summary>
+    public async Task RunAsync(string stopFile, int seed)
     {
-        await using (
-            DbCommand create = database.CreateCommand(
-                "create table orders (number bigint primary key, queue varchar(100) not null)"
-            )
-        )
+        const string Orders = "create table orders (number bigint primary key, queue varchar(100) not null)";
+        await using (DbCommand create = database.CreateCommand($"{Orders}; {LedgerWriter.Schema}"))
             await create.ExecuteNonQueryAsync();
-        long end = Environment.TickCount64 + (long)time.TotalMilliseconds;
         string[] queues = [SequentialQueue, "orders", "orders", "gifts", InvalidQueue];
-        await Task.WhenAll(queues.Select((queue, writer) => Task.Run(() => WriteAsync(queue, writer * 1_000_000_000L, end))));
-        Console.WriteLine($"{_committed} orders committed, {_rolledBack} rolled back, {_interrupted} interrupted");
+        Func<Task>[] transactions =
+        [
+            .. queues.Select((queue, writer) => OrdersOf(queue, writer * 1_000_000_000L, new Random(seed + writer))),
+            .. Enumerable.Range(seed, 4).Select<int, Func<Task>>(own => new LedgerWriter(database, own).WriteAsync),
+        ];
+        await Task.WhenAll(transactions.Select(transaction => Task.Run(() => RepeatAsync(transaction, stopFile))));
+        Console.WriteLine($"{_committed} orders committed, {_rolledBack} rolled back; {_interrupted} transactions interrupted");
     }
 
-    private async Task WriteAsync(string queue, long number, long end)
-    {
-        while (Environment.TickCount64 < end)
+    /// <summary>Returns a function that writes the queue's next order.</summary>
+    private Func<Task> OrdersOf(string queue, long number, Random random) =>
+        async () =>
         {
             number++;
+            bool commits = random.Next(5) > 0;
+            if (entityFramework is not null && number % 3 == 0)
+                await SaveAsync(number, queue, commits);
+            else
+                await WriteAsync(number, queue, commits);
+            Interlocked.Increment(ref commits ? ref _committed : ref _rolledBack);
+            if (queue == InvalidQueue)
+                await Task.Delay(100);
+        };
+
+    private async Task RepeatAsync(Func<Task> transaction, string stopFile)
+    {
+        while (!File.Exists(stopFile))
+        {
             try
             {
-                bool commits = Random.Shared.Next(5) > 0;
-                if (entityFramework is not null && number % 3 == 0)
-                    await SaveAsync(number, queue, commits);
-                else
-                    await WriteAsync(number, queue, commits);
-                Interlocked.Increment(ref commits ? ref _committed : ref _rolledBack);
-                if (queue == InvalidQueue)
-                    await Task.Delay(100);
+                await transaction();
             }
             catch (Exception exception)
                 when (exception is DbException or DbUpdateException or InvalidOperationException or IOException or SocketException
                 )
             {
-                // The database is down. The order and its job were either both committed or both lost.
+                // The database is down. The data and its job were either both committed or both lost.
                 Interlocked.Increment(ref _interrupted);
                 await Task.Delay(50);
             }

@@ -1,21 +1,26 @@
 #!/usr/bin/env bash
 # Checks that an order and its job are committed atomically. A shop writes orders with their jobs to PostgreSQL, then to MariaDB,
-# and rolls some back, while the relays, the cluster's leader and the database are killed in turn with kill -9. Afterwards, orders
-# and jobs must match exactly. The shop and its relay reach PostgreSQL through PgBouncer in transaction mode.
+# and rolls some back, while the relays, the Kafka forwarders, the cluster's leader and the database are killed at random with
+# kill -9. Afterwards, orders and jobs must match exactly, and a Kafka topic must have exactly the committed messages, in order
+# per key. The shop and its relay reach PostgreSQL through PgBouncer in transaction mode.
 #
-# Options: --minutes N per database (default: 12 seconds), --only postgres|mysql, and --measure ROWS, which prints the relay's
-# overhead over a loop that deletes the rows and then enqueues them.
-# Needs the Debian packages postgresql, pgbouncer and mariadb-server. Ends with "N passed, N failed".
+# Options: --minutes N per database (default: each fault once), --only postgres|mysql, --seed N, which repeats the faults and the
+# writers' choices, and --measure ROWS, which prints the relay's overhead over a loop that deletes the rows and then enqueues
+# them, and the throughput of a forwarder.
+# Needs the Debian packages postgresql, pgbouncer, mariadb-server and kcat. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/databases.sh
-seconds=12
+. tests/integration/outbox/kafka.sh
+seconds=0
+seed=$RANDOM
 rows=0
 kinds="postgres mysql"
 while [ $# -gt 1 ]; do
   case "$1" in
     --minutes) seconds=$(($2 * 60)) ;;
     --measure) rows="$2" ;;
+    --seed) seed="$2" ;;
     --only) kinds="$2" ;;
   esac
   shift 2
@@ -29,16 +34,22 @@ shop=tests/integration/outbox/bin/Release/net10.0/RaftQueue.Orders
 dev_pid=""
 relay1=""
 relay2=""
+writer=""
 
 clean_up() {
-  for pid in $relay1 $relay2 $dev_pid $pgbouncer_pid $database_pid; do
-    kill -CONT "$pid" 2>/dev/null # a suspended relay cannot handle SIGTERM
+  for pid in $writer $relay1 $relay2 $consumer_pid $brokers_pid "${forwarders[@]}" $dev_pid $pgbouncer_pid $database_pid; do
+    kill -CONT "$pid" 2>/dev/null # a suspended process cannot handle SIGTERM
     stop_process "$pid"
   done
-  relay1="" relay2="" dev_pid="" pgbouncer_pid="" database_pid=""
+  writer="" relay1="" relay2="" consumer_pid="" brokers_pid="" forwarders=() dev_pid="" pgbouncer_pid="" database_pid=""
 }
 
-on_failure() { tail -n 15 "$scratch/output" "$scratch"/relay?.log; }
+on_failure() {
+  local script=run.sh
+  [ -z "${RAFTQUEUE_MYSQLD:-}" ] || script=mysql.sh
+  echo "        replay: tests/integration/outbox/$script --only $kind --seed $seed --minutes $((seconds / 60))"
+  tail -n 15 "$scratch/output" "$scratch"/{relay,forwarder}?.log
+}
 
 capture() { "$@" >"$scratch/output" 2>&1; } # capture COMMAND…: saves the output for on_failure
 
@@ -70,17 +81,29 @@ age_lease() { # age_lease SECONDS: has the same effect on the relay lease as wai
 
 # The lease is expired after a relay is killed, so that a relay is always at work. If the surviving relay held the lease, both may
 # then send the same rows.
-kill_in_turn() { # kill_in_turn PID: kills the relays, the leader and the database in turn until process PID exits
-  local turn=0
-  while sleep 1.5 && kill -0 "$1" 2>/dev/null; do
-    case $((turn++ % 4)) in
-      0) kill_hard "$relay1"; age_lease 10; start_relay1 ;;
-      1) kill_leader ;;
-      2) kill_hard "$database_pid"; start_database "$kind" "$dbport" ;;
-      3) kill_hard "$relay2"; age_lease 10; start_relay2 ;;
-    esac
+inject() { # inject FAULT
+  case "$1" in
+    relay1) kill_hard "$relay1"; age_lease 10; start_relay1 ;;
+    relay2) kill_hard "$relay2"; age_lease 10; start_relay2 ;;
+    forwarder?) restart_forwarder "${1#forwarder}" ;;
+    leader) kill_leader ;;
+    database) kill_hard "$database_pid"; start_database "$kind" "$dbport" ;;
+    outage) kill_forwarders_in_outage ;;
+  esac
+}
+
+inject_at_random() { # injects every fault once in each round, in a random order and after random pauses
+  local end=$((SECONDS + seconds)) left=() injected=() pick
+  RANDOM=$seed
+  while [ "${#injected[@]}" -eq 0 ] || [ "${#left[@]}" -gt 0 ] || [ "$SECONDS" -lt "$end" ]; do
+    [ "${#left[@]}" -gt 0 ] || left=(relay1 relay2 forwarder1 forwarder2 leader database outage)
+    pick=$((RANDOM % ${#left[@]}))
+    sleep "$((RANDOM % 15 + 5))e-1"
+    inject "${left[pick]}"
+    injected+=("${left[pick]}")
+    left=("${left[@]:0:pick}" "${left[@]:pick+1}")
   done
-  echo "        $turn processes were killed"
+  echo "        seed $seed: ${injected[*]}"
 }
 
 query_returns() { [ "$(sql "$kind" "$dbport" "$2")" = "$1" ]; } # query_returns VALUE QUERY
@@ -167,6 +190,7 @@ pooled_connection_is_unchanged() {
 }
 
 outage_is_logged_once() {
+  : >"$scratch/relay1.log" # on a busy machine, the relay's first connection can time out
   kill_hard "$database_pid"
   await 20 logged 1 "The database cannot be used" || return 1
   sleep 3
@@ -177,6 +201,8 @@ outage_is_logged_once() {
 publish "$scratch/bin"
 dotnet build -c Release -v q -nologo tests/integration/outbox >"$scratch/build.log" 2>&1 ||
   abort "the shop builds" "$scratch/build.log"
+dotnet build -c Release -v q -nologo src/RaftQueue.Kafka >"$scratch/build.log" 2>&1 ||
+  abort "the forwarder builds" "$scratch/build.log"
 for kind in $kinds; do
   echo "== $kind"
   if [ "$kind" = postgres ]; then
@@ -199,26 +225,36 @@ for kind in $kinds; do
   "$rq" dev --port "$port" --data "$scratch/data-$kind" --restart >"$scratch/dev.log" 2>&1 &
   dev_pid=$!
   await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
-  rm -f "$scratch"/relay?.log
+  rm -f "$scratch"/{relay,forwarder}?.log "$scratch/stop"
+  start_kafka || abort "the mock brokers start" "$scratch/brokers.log"
 
   if [ "$kind" = postgres ]; then
     start_pgbouncer "$poolport" "$dbport" || abort "PgBouncer starts" "$scratch/pgbouncer.log"
     check "a relay leaves no state in a connection that it shares through PgBouncer" pooled_connection_is_unchanged
+    check "the use case works as written" use_case_works
   fi
   start_relay1
+  start_forwarder 1
+  start_forwarder 2
   check "a full queue does not block other queues" full_queue_blocks_only_itself
   check "the active relay renews its lease" lease_is_renewed
   check "the relay waits out a database outage and logs it once" outage_is_logged_once
   check "no job is duplicated if the database is killed before the rows are deleted" no_job_is_duplicated
   check "a row that reuses the id of a relayed row is not lost" reused_id_is_not_deleted
   check "a suspended relay is replaced, and duplicates or reorders nothing when it resumes" suspended_relay_is_replaced
-  "$shop" write "$connection" "$RAFTQUEUE_SERVER" "$seconds" &
+  "$shop" write "$connection" "$RAFTQUEUE_SERVER" "$scratch/stop" "$seed" &
   writer=$!
-  kill_in_turn "$writer"
+  await 60 topic_has_more_than 0 || abort "a message reaches the topic" "$scratch/forwarder1.log"
+  await 60 query_returns 1 "select 1 from orders where number % 3 = 0 limit 1" # Entity Framework Core starts slowly
+  inject_at_random
+  touch "$scratch/stop"
   check "orders are written throughout the faults" wait "$writer"
+  writer=""
   check "all rows are relayed" await 60 query_returns 0 "select count(*) from raftqueue_outbox"
   "$shop" check "$connection" "$RAFTQUEUE_SERVER" | tee "$scratch/output"
   check "orders and jobs match exactly" test "${PIPESTATUS[0]}" -eq 0
+  check "the topic has exactly the committed messages, first delivered in order per key" await 60 topic_matches_database
+  echo "        $(wc -l <"$scratch/committed") messages committed, $(wc -l <"$scratch/topic") delivered"
   for pid in "$relay1" "$relay2"; do check "a relay stops on SIGTERM" stop_process "$pid"; done
   relay1="" relay2=""
   check "a stopped relay has released its lease" valid_leases 0
@@ -226,6 +262,7 @@ for kind in $kinds; do
   check "a relay with --drain exits when the outbox is empty, even on standby" capture timeout 60 "$rq" relay "$url" --drain
   age_lease 3600
   [ "$rows" -eq 0 ] || "$shop" measure "$connection" "$RAFTQUEUE_SERVER" "$rows"
+  [ "$rows" -eq 0 ] || { measure_forwarder 1 $((rows / 20)) && measure_forwarder 1000 "$rows"; }
   clean_up
 done
 finish

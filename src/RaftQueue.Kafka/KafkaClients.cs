@@ -1,0 +1,67 @@
+using Confluent.Kafka;
+
+namespace RaftQueue.Kafka;
+
+/// <summary>Creates the clients for one Kafka cluster, and remembers the errors that they report in the background.</summary>
+/// <param name="brokers">The bootstrap servers.</param>
+/// <param name="settings">Additional librdkafka settings, by name.</param>
+internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, string> settings)
+{
+    private volatile string? _lastError;
+    private volatile Error? _fatalError;
+
+    /// <summary>The most recent error, which explains why a request has no response yet.</summary>
+    public string? LastError
+    {
+        get => _lastError;
+        set => _lastError = value;
+    }
+
+    /// <summary>The error that has stopped a client. Its pending records then fail without naming the cause.</summary>
+    public Error? FatalError => _fatalError;
+
+    /// <summary>Creates a producer that confirms a record once all in-sync replicas have it, however long that takes.</summary>
+    /// <param name="lingerMs">How long a record waits for others to share its request, unless the settings specify that.</param>
+    /// <exception cref="InvalidOperationException">A setting is unknown or has an invalid value.</exception>
+    public IProducer<string?, byte[]?> CreateProducer(double? lingerMs = null)
+    {
+        var config = new ProducerConfig(CopySettings())
+        {
+            // Allow only one request to Kafka in flight. With several, a rejected request could reorder the records of a key, or
+            // the rejected records could be mistaken for stored ones.
+            EnableIdempotence = true,
+            MaxInFlight = 1,
+            MessageTimeoutMs = 0, // no timeout, so that the producer waits for an unavailable broker
+        };
+        config.LingerMs ??= lingerMs;
+        // assigns keys to the same partitions as Kafka's Java client
+        config.Partitioner ??= Partitioner.Murmur2Random;
+        // a job's payload and result may each be 1 MiB, or more if the cluster is configured for it
+        config.MessageMaxBytes ??= 100_000_000;
+        // keep batches small, because a broker rejects all records of a batch that exceeds its size limit
+        config.BatchSize ??= 100_000;
+        return new ProducerBuilder<string?, byte[]?>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
+    }
+
+    /// <summary>Creates a consumer for assigned partitions. librdkafka requires a group id, but never joins.</summary>
+    public IConsumer<string, byte[]> CreateConsumer()
+    {
+        var config = new ConsumerConfig(CopySettings()) { EnableAutoCommit = false };
+        config.GroupId ??= "raftqueue-kafka";
+        return new ConsumerBuilder<string, byte[]>(config).SetErrorHandler(OnError).SetLogHandler(IgnoreLog).Build();
+    }
+
+    /// <summary>Discards librdkafka's log, because everything relevant is also reported as an error.</summary>
+    private static void IgnoreLog(IClient client, LogMessage message) { }
+
+    private ClientConfig CopySettings() => new(settings.ToDictionary(StringComparer.Ordinal)) { BootstrapServers = brokers };
+
+    private void OnError(IClient client, Error error)
+    {
+        // "All brokers are down" is less informative than the preceding error.
+        if (error.Code != ErrorCode.Local_AllBrokersDown)
+            _lastError = error.Reason;
+        if (error.IsFatal)
+            _fatalError ??= error;
+    }
+}

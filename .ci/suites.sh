@@ -49,6 +49,7 @@ suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{pro
                                                              src/RaftQueue.Runtime/Apply/JobTimes.cs src/RaftQueue/{Commands,Help}
 suite python      program  $integration/python/run.sh        {clients,samples,samples/import}/python docs/README.md \
                                                              docs/guides/python{.md,} "${http[@]}"
+suite readme      both     $integration/readme/run.sh        README.md src/RaftQueue/{Commands,Dev,Work} "${http[@]}"
 suite recovery    program  $integration/recovery/run.sh      "${core[@]}" docs/operations
 suite release     both     $integration/release/run.sh       packaging README.md LICENSE docs/operations/installing.md \
                                                              src/RaftQueue/{Commands,Dev,Work} src/RaftQueue.Server/Dashboard/lib

@@ -14,12 +14,12 @@ internal static class CodeText
 {
     private static readonly CSharpParseOptions Options = new(LanguageVersion.Preview, preprocessorSymbols: ["MUTANTS"]);
 
-    // Several tests read every file of the repository.
-    private static readonly ConcurrentDictionary<string, CompilationUnitSyntax> Parsed = new();
+    // Several tests read every file of the repository, at the same time and in the same order.
+    private static readonly ConcurrentDictionary<string, Lazy<CompilationUnitSyntax>> Parsed = new();
     private static readonly ConcurrentDictionary<string, string> Blanked = new();
 
     public static CompilationUnitSyntax Parse(string source) =>
-        Parsed.GetOrAdd(source, static text => CSharpSyntaxTree.ParseText(text, Options).GetCompilationUnitRoot());
+        Parsed.GetOrAdd(source, static text => new(() => CSharpSyntaxTree.ParseText(text, Options).GetCompilationUnitRoot())).Value;
 
     /// <summary>Replaces comments and string contents with spaces, so that all other code keeps its position.</summary>
     public static string WithoutComments(string source) => Blanked.GetOrAdd(source, BlankCommentsAndStrings);

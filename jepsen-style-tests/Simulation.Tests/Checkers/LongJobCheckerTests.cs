@@ -151,6 +151,21 @@ public sealed class LongJobCheckerTests
     }
 
     [Theory]
+    [InlineData(OperationKind.Ack, "sum", null)]
+    [InlineData(OperationKind.Ack, null, null)]
+    [InlineData(OperationKind.Ack, "other", "no call reported that result")]
+    [InlineData(OperationKind.Extend, null, "no call reported that result")]
+    public void P22ADuplicateMayLackItsResultButNotItsSuccess(OperationKind onHolder, string? result, string? finding)
+    {
+        Lease(job: 2, fence: 7);
+        Call(onHolder, job: 2, fence: 7, result: "sum");
+        WaitForChild(created: 0);
+        Operation lease = _history.Lease(1, Ms, Index, fence: 8);
+        lease.Grants = [lease.Grants[0] with { Dependencies = [new SeenDependency(Job(2), JobState.Succeeded, result)] }];
+        Expect(WaitChecker.Check, finding);
+    }
+
+    [Theory]
     [InlineData(OperationKind.Ack, null)]
     [InlineData(OperationKind.Extend, "had not succeeded")]
     public void P15AJobContinuesOnlyAfterItsChild(OperationKind onChild, string? finding)

@@ -28,6 +28,29 @@ public sealed class GroupAndKeyTests : IDisposable
     }
 
     [Fact]
+    public void TheModelLetsAJobThatWaitedContinueFirstAfterItWasPostponed()
+    {
+        var model = new JobModel(new ReplicatedSettings());
+        model.RaiseClusterVersion(2);
+        GroupWatch.Attach(model, Assert.Fail);
+        model.Begin(1_000);
+        model.Enqueue(Queue, false, [new PlainJob { IsExternal = true }, new PlainJob { Group = "g" }], key: null);
+        model.Lease([Queue], 1, null, "worker", 0, key: null);
+        JobId job = _shard.Enqueue(Queue, new PlainJob { Group = "g" })[0];
+        LeaseToken token = Assert.Single(_shard.Lease(Queue));
+        model.Release([new ModelItem(token) { DependsOn = [Bodies.DependencyOn(_event)], RunsAfterFailure = true }]);
+        model.Enqueue(Queue, false, [new PlainJob { Group = "g" }], key: null);
+        model.Cancel(_event.Sequence, ifVersion: null);
+        model.Change(job.Sequence, ifVersion: null, ChangedFields.Schedule, new PlainJob { DelayMs = 500 });
+        Assert.Equal(JobState.Scheduled, model.Find(job.Sequence)!.State);
+
+        model.Begin(2_000);
+        model.Lease([Queue], 2, null, "worker", 0, key: null);
+
+        Assert.Equal(job.Sequence, Assert.Single(model.Jobs, one => one.State == JobState.Leased).Sequence);
+    }
+
+    [Fact]
     public void AListingOfAGroupContainsAWaitingJobOnce()
     {
         JobId job = _shard.Enqueue(Queue, new PlainJob { Group = "g" })[0];

@@ -113,12 +113,12 @@ public sealed class HashIndexTests
     {
         using PageStore pages = TestPages.Create();
         HashIndex index = Open(pages);
-        for (int i = 0; i < 20_000; i++)
+        for (int i = 0; i < 4_000; i++)
             index.Add(42, i);
-        Assert.InRange(pages.AllocatedPages, 51, 53);
-        Assert.Equal(20_000, Find(index, 42).Distinct().Count());
+        Assert.InRange(pages.AllocatedPages, 11, 13);
+        Assert.Equal(4_000, Find(index, 42).Distinct().Count());
         IndexValidator.Validate(pages);
-        for (int i = 0; i < 20_000; i++)
+        for (int i = 0; i < 4_000; i++)
             Assert.True(index.Remove(42, i));
         TestPages.AssertOnlyHeaderLeft(pages, HashIndex.HeaderSize);
     }

@@ -1,5 +1,6 @@
 # Shared by the release suites; source it from the repository root after suite.sh. Runs commands as on a machine that has only
 # the .NET SDK and the folder ~/release: with a new home directory, no environment variables and no source tree. Needs root.
+. tests/scripts/markdown.sh
 dotnet_root="$(dirname "$(realpath "$(command -v dotnet)")")"
 home="$scratch/home"
 out="$scratch/release"
@@ -19,18 +20,13 @@ online() { # online COMMANDS [UNSHARE-OPTION]
 
 offline() { online "ip link set lo up; $1" --net; } # offline COMMANDS: runs them with only a loopback interface of their own
 
-shell_blocks() { # shell_blocks FILE HEADING: prints the ```sh blocks of a section, and fails if there are none
-  awk -v heading="## $2" '/^## / { found = ($0 == heading) } /^```/ { inside = ($0 == "```sh"); next } found && inside' "$1" |
-    grep .
-}
-
 install_by_guide() { # install_by_guide online|offline HEADING
   local commands
   commands="$(shell_blocks docs/operations/installing.md "$2")" && "$1" "${commands//linux-x64/$native_system}"
 }
 
 # The README's PATH points into the source tree, so that line is left out.
-first_job="$(shell_blocks README.md "Enqueue a job and run a worker" | grep -v '^export PATH')"
+first_job="$(shell_blocks README.md "Call the HTTP API" | grep -v '^export PATH' | with_expectations)"
 
 runs_first_job() { # runs_first_job [COMMANDS]: runs the commands against `raftqueue dev`, by default those of the README
   offline "raftqueue dev & bash ../first-job.sh $(printf %q "${1:-$first_job}")"

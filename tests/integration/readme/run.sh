@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# Runs the README's commands in the source tree, as written. They get a loopback interface and a ./.raftqueue of their own, so a
+# development cluster on this machine is not affected. Commands that start a suite are not repeated: this script checks that CI
+# runs them. The compose suite runs the Docker commands.
+#
+# Needs root, curl, jq and restored packages. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+. tests/scripts/markdown.sh
+output="$scratch/output"
+sections=("Run it" "Call the HTTP API" "Run it with Docker Compose" "Run the partition and failover suites")
+
+on_failure() { tail -30 "$output" | sed 's/^/        /'; }
+
+commands_of() { shell_blocks README.md "$1" | sed 's/  *# .*//'; } # commands_of HEADING
+
+has_data_directory=false
+[ ! -d .raftqueue ] || has_data_directory=true
+clean_up() { $has_data_directory || rmdir .raftqueue; }
+mkdir -p .raftqueue
+
+# The PID namespace ends every process that the commands leave behind. A reader may paste the requests more than once.
+requests_work() {
+  local requests
+  requests="$(shell_blocks README.md "Call the HTTP API" | with_expectations)" || return 1
+  unshare --mount --net --pid --fork --kill-child --mount-proc timeout 900 bash -eo pipefail -c "
+    ip link set lo up
+    mount -t tmpfs none .raftqueue
+    $(commands_of "Run it" | head -1) &
+    until curl -fs http://127.0.0.1:8001/healthz/ready; do kill -0 \$!; sleep 0.2; done
+    $requests
+    $requests" >"$output" 2>&1 </dev/null
+}
+
+ci_runs_the_tests() {
+  commands_of "Run it" | tail -n +2 | tee "$output" | { read -r command && ! read -r && grep -qF "  $command " .ci/run; }
+}
+
+ci_runs_the_suites() {
+  local command commands
+  commands="$(commands_of "Run the partition and failover suites")" && .ci/run --plan all >"$scratch/plan" || return 1
+  while read -r command; do
+    grep -qE "^run .* $command$" "$scratch/plan" || echo "CI does not run $command"
+  done <<<"$commands" >"$output"
+  [ ! -s "$output" ]
+}
+
+has_no_other_commands() {
+  diff <(awk '/^## / { heading = substr($0, 4) } /^```./ { print heading }' README.md | sort -u) \
+    <(printf '%s\n' "${sections[@]}" | sort) >"$output"
+}
+
+is_short() { wc -l <README.md >"$output" && [ "$(cat "$output")" -le 130 ]; }
+
+check "the cluster starts, and the requests and the worker print what the README says" requests_work
+check "CI runs the README's test command" ci_runs_the_tests
+check "CI runs the README's suites" ci_runs_the_suites
+check "every section with commands is tested" has_no_other_commands
+check "the README has at most 130 lines" is_short
+finish

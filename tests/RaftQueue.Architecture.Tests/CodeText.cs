@@ -19,7 +19,9 @@ internal static class CodeText
     private static readonly ConcurrentDictionary<string, string> Blanked = new();
 
     public static CompilationUnitSyntax Parse(string source) =>
-        Parsed.GetOrAdd(source, static text => new(() => CSharpSyntaxTree.ParseText(text, Options).GetCompilationUnitRoot())).Value;
+        Parsed
+            .GetOrAdd(source, static text => new(() => CSharpSyntaxTree.ParseText(text, Options).GetCompilationUnitRoot()))
+            .Value;
 
     /// <summary>Replaces comments and string contents with spaces, so that all other code keeps its position.</summary>
     public static string WithoutComments(string source) => Blanked.GetOrAdd(source, BlankCommentsAndStrings);

@@ -6,7 +6,7 @@ using RaftQueue.PeerOnDotNext.Comparison;
 using RaftQueue.PeerOnDotNext.Node;
 
 // Runs the comparison, or one of the DotNext nodes that the comparison starts. Usage:
-//   RaftQueue.PeerOnDotNext RAFTQUEUE DIRECTORY PORT ROUNDS UNMODIFIED
+//   RaftQueue.PeerOnDotNext RAFTQUEUE DIRECTORY PORT ROUNDS UNMODIFIED ONLY
 // For ../compare.sh, runs a three-node DotNext cluster until it is terminated:
 //   RaftQueue.PeerOnDotNext cluster DIRECTORY PORT
 if (args is ["cluster", var directory, var first])
@@ -35,7 +35,7 @@ if (args[0] != "node")
             int.Parse(args[2], CultureInfo.InvariantCulture),
             int.Parse(args[3], CultureInfo.InvariantCulture)
         );
-        return new DotNextComparison(args[0], args[1], port, rounds, unmodified: bool.Parse(args[4])).Run();
+        return new DotNextComparison(args[0], args[1], port, rounds, unmodified: bool.Parse(args[4])).Run(only: args[5]);
     }
     catch (Exception exception) when (exception is IOException or SocketException)
     {

@@ -18,6 +18,18 @@ internal sealed record ClusterPlan(string Directory, int Port)
     /// </summary>
     public int SnapshotEvery { get; init; }
 
+    /// <summary>Gets the size of the padding that is added to each snapshot. Applies only to DotNext.</summary>
+    public int SnapshotPaddingMiB { get; init; }
+
+    /// <summary>Gets the minimum election timeout, or null for the usual one. Applies only to DotNext.</summary>
+    public int? ElectionMs { get; init; }
+
+    /// <summary>
+    /// Gets the timeout of a request to another node, or null for DotNext's default, which is the minimum election timeout.
+    /// Applies only to DotNext.
+    /// </summary>
+    public int? RequestTimeoutMs { get; init; }
+
     /// <summary>
     /// Gets whether heartbeats are sent only every few seconds. Between them, the leader contacts its followers only to replicate
     /// a write. Applies only to DotNext.

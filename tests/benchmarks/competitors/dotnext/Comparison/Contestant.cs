@@ -32,15 +32,18 @@ internal sealed record Contestant(string Name, Func<ClusterPlan, Cluster> NewClu
     {
         protected override IReadOnlyList<string> Command()
         {
+            int electionMs = plan.ElectionMs ?? (plan.SlowHeartbeats ? SlowElectionMs : ElectionMs);
             var settings = new PeerSettings(
                 DataDirectory,
                 Id,
                 plan.Nodes,
                 plan.Endpoints[0].HttpPort,
                 plan.Endpoints[0].PeerPort,
-                plan.SlowHeartbeats ? SlowElectionMs : ElectionMs,
+                electionMs,
                 plan.SlowHeartbeats ? 0.9 : 0.5,
                 plan.SnapshotEvery,
+                plan.SnapshotPaddingMiB,
+                plan.RequestTimeoutMs ?? electionMs,
                 unmodified
             );
             return [Environment.ProcessPath!, "node", .. settings.ToArguments()];

@@ -17,7 +17,7 @@ internal sealed class DotNextComparison(string program, string directory, int po
 {
     private const int PortsPerCluster = 100;
     private const int SpeedRounds = 3;
-    private const int MaxAttempts = 2;
+    private const int TwoCopiesTrials = 2;
 
     private readonly Contestant[] _both =
     [
@@ -34,14 +34,23 @@ internal sealed class DotNextComparison(string program, string directory, int po
             0
         ];
 
-    public int Run()
+    /// <summary>Runs the comparison and returns the exit code.</summary>
+    /// <param name="only">"five-nodes" or "snapshots" to run only that scenario, or "all".</param>
+    public int Run(string only)
     {
         AddRow("", [.. _both.Select(one => one.Name)]);
-        CompareTwoCopies();
-        Compare(Fault.AllKilled, "all nodes killed at once");
-        Compare(Fault.LeaderKilled, "leader killed");
-        Compare(Fault.LeaderFrozen, "leader frozen");
-        CompareSpeeds();
+        if (only is "all" or "five-nodes")
+            CompareTwoCopies(only == "all" ? TwoCopiesTrials : rounds);
+        if (only is "all" or "snapshots")
+            TryLargeSnapshots();
+        if (only is "all")
+        {
+            Compare(Fault.AllKilled, "all nodes killed at once");
+            Compare(Fault.LeaderKilled, "leader killed");
+            Compare(Fault.LeaderFrozen, "leader frozen");
+            CompareSpeeds();
+        }
+
         int width = _rows.Max(row => row[0].Length);
         int next = _rows.Max(row => row[1].Length);
         Console.WriteLine();
@@ -54,18 +63,17 @@ internal sealed class DotNextComparison(string program, string directory, int po
         return _verdict.Failed == 0 && _verdict.Passed > 0 ? 0 : 1;
     }
 
-    private void CompareTwoCopies()
+    private void CompareTwoCopies(int trials)
     {
         var texts = new List<string>();
         foreach (Contestant one in _both)
         {
-            Console.Error.WriteLine($"five nodes: {one.Name}");
-            (int confirmed, int lost, string? error) = RunTwoCopiesTrials(one);
+            (int confirmed, int lost, int failed) = RunTwoCopiesTrials(one, trials);
             texts.Add($"{lost} of {confirmed}");
-            if (error is not null)
-                _findings.Add($"{one.Name}, five nodes: {error}");
             if (one == _both[0])
-                _verdict.Check($"five nodes: {one.Name} lost a confirmed write, or did not recover", lost == 0 && error is null);
+                _verdict.Check($"five nodes: {one.Name} lost a confirmed write, or did not recover", lost == 0 && failed == 0);
+            else
+                _verdict.Check($"five nodes: {one.Name} was not tested", confirmed > 0);
         }
 
         AddRow("five nodes, two lost: confirmed writes lost", texts);
@@ -73,28 +81,56 @@ internal sealed class DotNextComparison(string program, string directory, int po
 
     /// <summary>
     /// Runs the <see cref="TwoCopies"/> trial, in which a five-node cluster loses two nodes, and counts the confirmed and lost
-    /// writes. A write can be lost only during a short window, which a trial may miss, so the trial is repeated until a write is
-    /// lost or <see cref="MaxAttempts"/> is reached.
+    /// writes. A write can be lost only during a short window, which a trial may miss.
     /// </summary>
-    private (int Confirmed, int Lost, string? Trouble) RunTwoCopiesTrials(Contestant one)
+    private (int Confirmed, int Lost, int Failed) RunTwoCopiesTrials(Contestant one, int trials)
     {
-        int confirmed = 0;
-        try
+        (int confirmed, int lost, int failed) = (0, 0, 0);
+        for (int trial = 1; trial <= trials; trial++)
         {
-            for (int attempt = 0; attempt < MaxAttempts; attempt++)
+            string name = $"{one.Name}, five nodes, trial {trial}";
+            Console.Error.WriteLine(name);
+            try
             {
-                (bool isConfirmed, bool isLost) = new TwoCopies(one, Plan($"{one.Name} five {attempt}")).Run();
+                (bool isConfirmed, bool isLost, bool reachedThirdNode) = new TwoCopies(one, Plan(name)).Run();
                 if (isConfirmed)
                     confirmed++;
-                if (isLost)
-                    return (confirmed, 1, null);
+                if (!isLost)
+                    continue;
+                lost++;
+                _findings.Add($"{name}: the lost write had reached {(reachedThirdNode ? 3 : 2)} nodes");
             }
-
-            return (confirmed, 0, null);
+            catch (IOException exception)
+            {
+                failed++;
+                _findings.Add($"{name}: {exception.Message}");
+            }
         }
-        catch (IOException exception)
+
+        return (confirmed, lost, failed);
+    }
+
+    /// <summary>Runs <see cref="LargeSnapshot"/> on DotNext. The first case is the control for the other two.</summary>
+    private void TryLargeSnapshots()
+    {
+        foreach ((int mib, int timeoutMs) in new[] { (0, 1_000), (128, 1_000), (128, 20_000) })
         {
-            return (confirmed, 0, exception.Message);
+            string name = $"snapshot + {mib} MiB, {Text(timeoutMs / 1000)} s request timeout";
+            Console.Error.WriteLine($"{name}: {_both[1].Name}");
+            var trial = new LargeSnapshot(_both[1], Plan(name) with { SnapshotPaddingMiB = mib, RequestTimeoutMs = timeoutMs });
+            try
+            {
+                (TimeSpan? catchUp, TimeSpan? failover) = trial.Run();
+                AddRow($"{name}: node caught up", ["-", Text(catchUp)]);
+                if (catchUp is not null)
+                    AddRow("  then leader frozen: next confirmed write", ["-", Text(failover)]);
+                if (mib == 0)
+                    _verdict.Check($"{name}: the control did not recover", catchUp is not null && failover is not null);
+            }
+            catch (IOException exception)
+            {
+                _verdict.Check($"{name}: {exception.Message}", false);
+            }
         }
     }
 
@@ -162,6 +198,9 @@ internal sealed class DotNextComparison(string program, string directory, int po
     private ClusterPlan Plan(string name) => new(Path.Combine(directory, name), port);
 
     private void AddRow(string what, IEnumerable<string> texts) => _rows.Add([what, .. texts]);
+
+    private static string Text(TimeSpan? time) =>
+        time is { } known ? $"{Text(known.TotalMilliseconds)} ms" : $"not within {Text(Waiting.DefaultTimeout.TotalSeconds)} s";
 
     private static string Text(double number) => number.ToString("N0", CultureInfo.InvariantCulture);
 }

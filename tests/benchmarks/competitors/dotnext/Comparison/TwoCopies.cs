@@ -14,12 +14,18 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
 {
     private const int JobsDuringOutage = 120;
 
+    private static readonly TimeSpan KillSuspendedAfter = TimeSpan.FromSeconds(2);
+
     private readonly ClusterPlan _plan = plan with { Nodes = 5, SnapshotEvery = 50 };
     private readonly SharedHistory _calls = new();
 
-    /// <summary>Runs the trial and returns whether the job was confirmed and whether it was lost.</summary>
-    public (bool Confirmed, bool Lost) Run()
+    /// <summary>
+    /// Runs the trial and returns whether the job was confirmed, whether it was lost, and whether the node that was catching up
+    /// had received it. The last value distinguishes a commit without a majority from an entry lost in a restart.
+    /// </summary>
+    public (bool Confirmed, bool Lost, bool ReachedThirdNode) Run()
     {
+        bool reachedThirdNode;
         Operation call;
         int[] lost;
         using (Cluster cluster = contestant.NewCluster(_plan with { SlowHeartbeats = true }))
@@ -38,10 +44,11 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
             Waiting.ForSameState([leader, second]);
             lagging.Start();
             Waiting.Until(() => lagging.TryGet("/healthz/live", out _), "the stopped node did not restart");
-            foreach (ClusterNode node in followers.Skip(2))
-                node.Send(Signals.Stop);
-            call = Enqueue(leader);
-            cluster.KillAll();
+            long before = LastIndex(leader);
+            call = EnqueueWithout(followers[2..], leader);
+            leader.Send(Signals.Kill);
+            second.Send(Signals.Kill);
+            reachedThirdNode = LastIndex(lagging) > before;
             lost = [leader.Id, second.Id];
         }
 
@@ -51,7 +58,23 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
             node.Start();
         AwaitWrite(after, rest);
         bool confirmed = call.End == OperationEnd.Applied;
-        return (confirmed, confirmed && !ExistsOnAll(rest, call.Jobs[0]));
+        return (confirmed, confirmed && !ExistsOnAll(rest, call.Jobs[0]), reachedThirdNode);
+    }
+
+    private static long LastIndex(ClusterNode node) =>
+        node.State()?.Last ?? throw new IOException($"node {node.Id} did not report its log");
+
+    /// <summary>
+    /// Suspends the given nodes and enqueues a job. DotNext 5 commits only after every request has ended, and if it had to wait
+    /// for their timeout, the next heartbeat would already be due. The nodes are therefore killed if the write is still waiting.
+    /// </summary>
+    private Operation EnqueueWithout(List<ClusterNode> suspended, ClusterNode leader)
+    {
+        suspended.ForEach(node => node.Send(Signals.Stop));
+        Task<Operation> call = Task.Run(() => Enqueue(leader));
+        if (!call.Wait(KillSuspendedAfter))
+            suspended.ForEach(node => node.Send(Signals.Kill));
+        return call.GetAwaiter().GetResult();
     }
 
     /// <summary>Waits until a write is confirmed and returns the leader that confirmed it.</summary>

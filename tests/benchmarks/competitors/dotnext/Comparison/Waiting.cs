@@ -33,7 +33,8 @@ internal static class Waiting
             return states.TrueForAll(state => state is { } known && known.Applied == known.Last && known == states[0]);
         });
 
-    private static bool TryWait(Func<bool> condition)
+    /// <summary>Waits until the condition holds. Returns false on timeout.</summary>
+    public static bool TryWait(Func<bool> condition)
     {
         long start = Stopwatch.GetTimestamp();
         while (!condition())

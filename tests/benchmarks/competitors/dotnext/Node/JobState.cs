@@ -21,8 +21,14 @@ namespace RaftQueue.PeerOnDotNext.Node;
 /// <param name="snapshotEvery">
 /// The number of entries between snapshots, or 0 for none. A snapshot contains all entries so far.
 /// </param>
-internal sealed class JobState(DirectoryInfo directory, Incarnation self, int snapshotEvery) : SimpleStateMachine(directory)
+/// <param name="paddingMiB">
+/// The size of the padding at the start of a snapshot. It has the transfer time of a large state, but costs nothing to restore.
+/// </param>
+internal sealed class JobState(DirectoryInfo directory, Incarnation self, int snapshotEvery, int paddingMiB)
+    : SimpleStateMachine(directory)
 {
+    private const int MiB = 1 << 20;
+
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<ulong, byte[]?> _results = [];
     private readonly ApplyOutput _output = new() { Local = self };
@@ -76,6 +82,9 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
     /// </summary>
     protected override async ValueTask PersistAsync(IAsyncBinaryWriter writer, CancellationToken token)
     {
+        byte[] padding = new byte[MiB];
+        for (int written = 0; written < paddingMiB; written++)
+            await writer.Invoke(padding, token);
         byte[] length = new byte[sizeof(int)];
         foreach (byte[] entry in _entries)
         {
@@ -87,7 +96,10 @@ internal sealed class JobState(DirectoryInfo directory, Incarnation self, int sn
 
     protected override async ValueTask RestoreAsync(FileInfo snapshot, CancellationToken token)
     {
-        ReadOnlyMemory<byte> rest = await File.ReadAllBytesAsync(snapshot.FullName, token);
+        await using FileStream file = snapshot.OpenRead();
+        file.Position = (long)paddingMiB * MiB;
+        Memory<byte> rest = new byte[file.Length - file.Position];
+        await file.ReadExactlyAsync(rest, token);
         lock (_gate)
         {
             _store.Dispose();

@@ -60,7 +60,8 @@ internal sealed class Peer
     public static async Task<Peer> OpenAsync(PeerSettings settings)
     {
         var self = new Incarnation((ulong)Random.Shared.NextInt64(1, long.MaxValue));
-        var state = new JobState(new DirectoryInfo(Path.Combine(settings.Directory, "snapshots")), self, settings.SnapshotEvery);
+        var snapshots = new DirectoryInfo(Path.Combine(settings.Directory, "snapshots"));
+        var state = new JobState(snapshots, self, settings.SnapshotEvery, settings.SnapshotPaddingMiB);
         await state.RestoreAsync(); // restore the snapshot first, because the constructor of DotNext's log needs it
         return new Peer(settings, self, state);
     }
@@ -120,13 +121,18 @@ internal sealed class Peer
         {
             ColdStart = false,
             ConfigurationStorage = null,
+            RequestTimeout = TimeSpan.FromMilliseconds(settings.RequestTimeoutMs),
             LowerElectionTimeout = settings.ElectionMs,
             UpperElectionTimeout = 2 * settings.ElectionMs,
             HeartbeatThreshold = settings.HeartbeatThreshold,
         };
+#if DOTNEXT5
+        var members = configuration.UseInMemoryConfigurationStorage().CreateActiveConfigurationBuilder();
+#else
         var members = (
             (InMemoryClusterConfigurationStorage<EndPoint>)configuration.ConfigurationStorage!
         ).CreateInitialConfigurationBuilder();
+#endif
         for (int id = 1; id <= settings.Nodes; id++)
             members.Add(settings.EndPointOf(id));
         members.Build();

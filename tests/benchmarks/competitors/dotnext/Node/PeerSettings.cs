@@ -12,6 +12,8 @@ namespace RaftQueue.PeerOnDotNext.Node;
 /// <param name="ElectionMs">The minimum election timeout. The maximum is twice as long.</param>
 /// <param name="HeartbeatThreshold">The heartbeat interval as a fraction of the minimum election timeout.</param>
 /// <param name="SnapshotEvery">The number of entries between snapshots, or 0 for none.</param>
+/// <param name="SnapshotPaddingMiB">The size of the padding in each snapshot.</param>
+/// <param name="RequestTimeoutMs">The timeout of a request to another node.</param>
 /// <param name="Unmodified">Whether to omit the fix in <see cref="FlushedLog"/>.</param>
 internal sealed record PeerSettings(
     string Directory,
@@ -22,6 +24,8 @@ internal sealed record PeerSettings(
     int ElectionMs,
     double HeartbeatThreshold,
     int SnapshotEvery,
+    int SnapshotPaddingMiB,
+    int RequestTimeoutMs,
     bool Unmodified
 )
 {
@@ -33,7 +37,20 @@ internal sealed record PeerSettings(
 
     public IEnumerable<string> ToArguments()
     {
-        object[] all = [Directory, Id, Nodes, HttpPort, PeerPort, ElectionMs, HeartbeatThreshold, SnapshotEvery, Unmodified];
+        object[] all =
+        [
+            Directory,
+            Id,
+            Nodes,
+            HttpPort,
+            PeerPort,
+            ElectionMs,
+            HeartbeatThreshold,
+            SnapshotEvery,
+            SnapshotPaddingMiB,
+            RequestTimeoutMs,
+            Unmodified,
+        ];
         return all.Select(value => Convert.ToString(value, CultureInfo.InvariantCulture)!);
     }
 
@@ -50,7 +67,9 @@ internal sealed record PeerSettings(
             Number(5),
             heartbeats,
             Number(7),
-            bool.Parse(arguments[8])
+            Number(8),
+            Number(9),
+            bool.Parse(arguments[10])
         );
     }
 }

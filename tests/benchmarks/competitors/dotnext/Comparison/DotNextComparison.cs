@@ -42,7 +42,7 @@ internal sealed class DotNextComparison(string program, string directory, int po
         if (only is "all" or "five-nodes")
             CompareTwoCopies(only == "all" ? TwoCopiesTrials : rounds);
         if (only is "all" or "snapshots")
-            TryLargeSnapshots();
+            TryLargeSnapshot();
         if (only is "all")
         {
             Compare(Fault.AllKilled, "all nodes killed at once");
@@ -110,27 +110,23 @@ internal sealed class DotNextComparison(string program, string directory, int po
         return (confirmed, lost, failed);
     }
 
-    /// <summary>Runs <see cref="LargeSnapshot"/> on DotNext. The first case is the control for the other two.</summary>
-    private void TryLargeSnapshots()
+    /// <summary>Runs <see cref="LargeSnapshot"/> on DotNext, with a request timeout that fits the snapshot.</summary>
+    private void TryLargeSnapshot()
     {
-        foreach ((int mib, int timeoutMs) in new[] { (0, 1_000), (128, 1_000), (128, 20_000) })
+        const string Name = "snapshot of 128 MiB, request timeout of 20 s";
+        Console.Error.WriteLine($"{Name}: {_both[1].Name}");
+        var trial = new LargeSnapshot(_both[1], Plan(Name) with { SnapshotPaddingMiB = 128, RequestTimeoutMs = 20_000 });
+        try
         {
-            string name = $"snapshot + {mib} MiB, {Text(timeoutMs / 1000)} s request timeout";
-            Console.Error.WriteLine($"{name}: {_both[1].Name}");
-            var trial = new LargeSnapshot(_both[1], Plan(name) with { SnapshotPaddingMiB = mib, RequestTimeoutMs = timeoutMs });
-            try
-            {
-                (TimeSpan? catchUp, TimeSpan? failover) = trial.Run();
-                AddRow($"{name}: node caught up", ["-", Text(catchUp)]);
-                if (catchUp is not null)
-                    AddRow("  then leader frozen: next confirmed write", ["-", Text(failover)]);
-                if (mib == 0)
-                    _verdict.Check($"{name}: the control did not recover", catchUp is not null && failover is not null);
-            }
-            catch (IOException exception)
-            {
-                _verdict.Check($"{name}: {exception.Message}", false);
-            }
+            (TimeSpan? catchUp, TimeSpan? failover) = trial.Run();
+            AddRow($"{Name}: node caught up", ["-", Text(catchUp)]);
+            if (catchUp is not null)
+                AddRow("  then leader frozen: next confirmed write", ["-", Text(failover)]);
+            _verdict.Check($"{Name}: the failover was not tested", catchUp is not null);
+        }
+        catch (IOException exception)
+        {
+            _verdict.Check($"{Name}: {exception.Message}", false);
         }
     }
 

@@ -10,7 +10,7 @@ namespace RaftQueue.PeerOnDotNext.Comparison;
 /// </summary>
 internal sealed class LargeSnapshot(Contestant contestant, ClusterPlan plan)
 {
-    private const int ElectionMs = 1_000; // with less, a busy machine cannot install even a small snapshot in time
+    private const int ElectionMs = 1_000; // keeps the leader stable on a busy machine
     private const int SnapshotEvery = 50;
     private const int JobsDuringOutage = 120;
 

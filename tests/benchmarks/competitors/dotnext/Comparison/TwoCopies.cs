@@ -14,7 +14,11 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
 {
     private const int JobsDuringOutage = 120;
 
+#if DOTNEXT5
     private static readonly TimeSpan KillSuspendedAfter = TimeSpan.FromSeconds(2);
+#else
+    private static readonly TimeSpan KillSuspendedAfter = Timeout.InfiniteTimeSpan;
+#endif
 
     private readonly ClusterPlan _plan = plan with { Nodes = 5, SnapshotEvery = 50 };
     private readonly SharedHistory _calls = new();
@@ -66,7 +70,7 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
 
     /// <summary>
     /// Suspends the given nodes and enqueues a job. DotNext 5 commits only after every request has ended, and if it had to wait
-    /// for their timeout, the next heartbeat would already be due. The nodes are therefore killed if the write is still waiting.
+    /// for their timeout, the next heartbeat would already be due. For that version, they are killed if the write is waiting.
     /// </summary>
     private Operation EnqueueWithout(List<ClusterNode> suspended, ClusterNode leader)
     {

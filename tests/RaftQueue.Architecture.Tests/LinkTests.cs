@@ -42,7 +42,7 @@ public sealed partial class LinkTests
             .SelectMany(Pages)
             .Concat(Directory.EnumerateFiles(directory, "*.md"));
 
-    /// <summary>Returns the anchors that GitHub derives from the headings. It numbers repeated headings from the second.</summary>
+    /// <summary>Returns the anchors that GitHub derives from the headings, with a number for each repetition.</summary>
     private static HashSet<string> AnchorsOf(string page)
     {
         HashSet<string> anchors = new(StringComparer.Ordinal);

@@ -41,6 +41,7 @@ public sealed class GroupAndKeyTests : IDisposable
         model.Release([new ModelItem(token) { DependsOn = [Bodies.DependencyOn(_event)], RunsAfterFailure = true }]);
         model.Enqueue(Queue, false, [new PlainJob { Group = "g" }], key: null);
         model.Cancel(_event.Sequence, ifVersion: null);
+        model.Begin(1_100);
         model.Change(job.Sequence, ifVersion: null, ChangedFields.Schedule, new PlainJob { DelayMs = 500 });
         Assert.Equal(JobState.Scheduled, model.Find(job.Sequence)!.State);
 

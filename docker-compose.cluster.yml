@@ -76,7 +76,7 @@ services:
     hostname: node1
     environment: { <<: *node-environment, RaftQueue__NodeId: 1, RaftQueue__Peer: "node1.raft:9090" }
     volumes:
-      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro
+      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro,z
       - node1:/var/lib/raftqueue
       - secret:/run/raftqueue
     ports:
@@ -91,7 +91,7 @@ services:
     hostname: node2
     environment: { <<: *node-environment, RaftQueue__NodeId: 2, RaftQueue__Peer: "node2.raft:9090" }
     volumes:
-      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro
+      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro,z
       - node2:/var/lib/raftqueue
       - secret:/run/raftqueue
     ports:
@@ -106,7 +106,7 @@ services:
     hostname: node3
     environment: { <<: *node-environment, RaftQueue__NodeId: 3, RaftQueue__Peer: "node3.raft:9090" }
     volumes:
-      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro
+      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro,z
       - node3:/var/lib/raftqueue
       - secret:/run/raftqueue
     ports:
@@ -121,7 +121,7 @@ services:
     hostname: node4
     environment: { <<: *node-environment, RaftQueue__NodeId: 4, RaftQueue__Peer: "node4.raft:9090", RaftQueue__Join: "true" }
     volumes:
-      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro
+      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro,z
       - node4:/var/lib/raftqueue
       - secret:/run/raftqueue
     ports:
@@ -136,7 +136,7 @@ services:
     hostname: node5
     environment: { <<: *node-environment, RaftQueue__NodeId: 5, RaftQueue__Peer: "node5.raft:9090", RaftQueue__Join: "true" }
     volumes:
-      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro
+      - ./cluster-config/compose/node.json:/etc/raftqueue/node.json:ro,z
       - node5:/var/lib/raftqueue
       - secret:/run/raftqueue
     ports:

@@ -9,7 +9,7 @@ worker = raftqueue.Worker("ledger", concurrency=10)
 async def book(job: raftqueue.RunningJob) -> None:
     account, number = job.payload["account"], job.payload["number"]
     if (account, number, job.attempt) == ("ada", 2, 1):
-        raise raftqueue.RetryError("The ledger is unavailable.")
+        raise ConnectionError("The ledger is unavailable.")
     print(f"{account} {number}: booked in attempt {job.attempt}", flush=True)
 
 

@@ -45,7 +45,7 @@ async def start_search(search: Search, request: Request, response: Response) -> 
 async def get_search(job_id: str, request: Request) -> Status:
     try:
         job = await client.get_job(job_id)
-    except raftqueue.NotFoundError:
+    except (raftqueue.NotFoundError, ValueError):  # The client rejects ids such as "..".
         raise HTTPException(404) from None
     if (job.queue, job.type) != (find_primes.queue, find_primes.type):  # The id could belong to any job of the cluster.
         raise HTTPException(404)

@@ -23,4 +23,4 @@ def test_a_search_is_accepted_and_has_a_status_url(web, raftqueue_node):
 
 def test_other_jobs_are_not_visible(web, raftqueue_node):
     other = raftqueue_node.client.enqueue("payroll")
-    assert [web.get(f"/searches/{job_id}").status_code for job_id in (other.id, "unknown")] == [404, 404]
+    assert [web.get(f"/searches/{job_id}").status_code for job_id in (other.id, "unknown", "%2e%2e")] == [404] * 3

@@ -25,6 +25,7 @@ internal sealed class JobForwarder : IDisposable
     private readonly Outage _outage = new("Kafka");
     private readonly CancellationTokenSource _stop = new();
     private volatile Error? _failure;
+    private long _forwarded;
 
     /// <summary>Creates the producer.</summary>
     /// <param name="drains">Whether to stop when no job is ready, and to fail instead of retrying a rejected record.</param>
@@ -60,6 +61,7 @@ internal sealed class JobForwarder : IDisposable
         await using CancellationTokenRegistration signaled = stop.Register(_stop.Cancel);
         Colored.WriteError($"forwarding the queue {queue} to the topic {_topic}.");
         await new Worker(client, options, ForwardAsync).RunAsync(_stop.Token, giveUp.Token);
+        Colored.WriteError($"jobs forwarded: {Interlocked.Read(ref _forwarded)}");
         if (_failure is { } failure)
             throw new KafkaException(failure);
     }
@@ -70,7 +72,8 @@ internal sealed class JobForwarder : IDisposable
         var headers = new Headers();
         foreach ((string name, string value) in job.Headers)
             Add(name, value);
-        Add("content-type", job.Payload is null ? job.ContentType : "application/json");
+        if (!job.Headers.Keys.Contains("content-type", StringComparer.OrdinalIgnoreCase))
+            Add("content-type", job.Payload is null ? job.ContentType : "application/json");
         Add("raftqueue-job-type", job.Type);
         Add("raftqueue-job-id", job.Id);
         return new Message<string?, byte[]?>
@@ -118,6 +121,7 @@ internal sealed class JobForwarder : IDisposable
 
         _kafka.LastError = null;
         _outage.End();
+        Interlocked.Increment(ref _forwarded);
         return JobOutcome.Done();
     }
 

@@ -29,7 +29,7 @@ internal static class KafkaCommand
 
     private static readonly Option<bool> Drain = new("--drain")
     {
-        Description = "With --forward, exit when no job is ready, and fail if Kafka rejects a record.",
+        Description = "With --forward, exit when no job is ready, and fail if Kafka rejects a record or a signal arrives.",
     };
 
     private static readonly Option<string[]> Queues = new("--queue")
@@ -126,7 +126,9 @@ internal static class KafkaCommand
                 parsed.GetValue(Drain)
             ));
             await forwarder.RunAsync(client, forwarded, signals.Stop, signals.Abort);
-            return ExitCode.Success;
+            return parsed.GetValue(Drain) && signals.Stop.IsCancellationRequested
+                ? ExitCode.Fail("interrupted before the queue was drained.")
+                : ExitCode.Success;
         }
 
         string positions = parsed.GetValue(Positions) ?? address.Topic + "-position";

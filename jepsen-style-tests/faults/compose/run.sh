@@ -26,7 +26,7 @@ block() { # block FILE NUMBER: prints that ```sh block of the file, and fails if
 # and the ports are replaced so that a developer's own cluster is not affected.
 run() {
   local commands="${1//127.0.0.1:800/127.0.0.1:$RAFTQUEUE_PORTS}" errors=0
-  commands="${commands//raftqueue_raft/${COMPOSE_PROJECT_NAME}_raft}"
+  commands="${commands//raftqueue_/${COMPOSE_PROJECT_NAME}_}"
   commands="${commands//raftqueue-node/$COMPOSE_PROJECT_NAME-node}"
   trap 'errors=$((errors + 1))' ERR
   eval "$commands" </dev/null >"$output" 2>&1
@@ -55,7 +55,7 @@ url() { echo "http://127.0.0.1:${RAFTQUEUE_PORTS}$1"; }
 container() { echo "$COMPOSE_PROJECT_NAME-node$1-1"; }
 
 at() { # at NODE ARGUMENT…: runs the client against only that node
-  RAFTQUEUE_TOKEN="${RaftQueue__AdminToken:-}" RAFTQUEUE_SERVER="$(url "$1")" "$publish/raftqueue" "${@:2}" >"$output" 2>&1
+  RAFTQUEUE_TOKEN="${token:-}" RAFTQUEUE_SERVER="$(url "$1")" "$publish/raftqueue" "${@:2}" >"$output" 2>&1
 }
 
 output_is() { [ "$(jq -c "$1" "$output" 2>&1)" = "$2" ]; } # output_is FILTER VALUE
@@ -101,7 +101,7 @@ build_published
 # The guide writes a backup to the current directory. The build needs no sources, because the SDK image contains the program.
 mkdir "$scratch/work" && cp -r Dockerfile .dockerignore docker-compose.cluster.yml cluster-config "$scratch/work" &&
   cd "$scratch/work" || abort "the Compose file is copied"
-unset COMPOSE_FILE COMPOSE_PROFILES RaftQueue__AdminToken
+unset COMPOSE_FILE COMPOSE_PROFILES RaftQueue__AdminToken token
 umask 022
 
 sed -n '/^## Run it with Docker Compose$/,/^## /p' "$root/README.md" >"$scratch/readme.md"
@@ -138,8 +138,17 @@ check "the first three containers were not replaced" test -n "$before" -a "$(con
 follow "kill two of five nodes, and start them"
 check "they report all 103 jobs" has_jobs ready 103 1 2
 
+follow "shrink to three nodes"
+check "three nodes are voters" has_voters '[1,2,3]'
+step "header: the five-node command works after the nodes were removed" "$(header_command 2)"
+check "five nodes are voters" has_voters '[1,2,3,4,5]'
+
 follow "back up"
 check "a job is enqueued after the backup" at 3 enqueue mail 0
+chmod 600 backup.rq
+run "$(block "$guide" $((blocks_run + 1)))"
+check "a restore from an unreadable file deletes nothing" has_jobs ready 104 1
+chmod 644 backup.rq
 follow "restore"
 check "three nodes are voters" has_voters '[1,2,3]'
 check "the cluster has the 103 jobs of the backup" has_jobs ready 103 1 2 3

@@ -30,12 +30,19 @@ public sealed partial class RelayTests
                     ContentType = "application/avro",
                 },
                 new NewJob(),
+                new NewJob
+                {
+                    Group = "grace",
+                    Payload = JsonText.Parse("{}"),
+                    Headers = new Dictionary<string, string> { ["content-type"] = "application/cloudevents+json" },
+                },
             ]
         );
         using Relay forwarder = Start("shapes", "--forward", "shapes", "--drain", "--token", token.Secret);
+        await forwarder.WaitForOutputAsync("jobs forwarded: 4");
         Assert.Equal(0, await forwarder.ExitAsync());
 
-        IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("shapes", records => records.Count >= 3);
+        IReadOnlyList<Message<string, string>> records = await _kafka.ReadAsync("shapes", records => records.Count >= 4);
         Message<string, string>[] ada = [.. records.Where(record => record.Key == "ada")];
         Assert.Equal(["""{"n": 1.0}""", "\0\u0001\u0002"], ada.Select(record => record.Value));
         Assert.Equal(
@@ -46,7 +53,9 @@ public sealed partial class RelayTests
         );
         Assert.Equal("application/avro", MockKafka.Header(ada[1], "content-type"));
         Assert.Null(Assert.Single(records, record => record.Key is null).Value);
-        Assert.Equal(3, (await _client.GetQueueAsync("shapes"))!.Counts.Succeeded);
+        Message<string, string> grace = Assert.Single(records, record => record.Key == "grace");
+        Assert.Equal("application/cloudevents+json", MockKafka.Header(grace, "content-type"));
+        Assert.Equal(4, (await _client.GetQueueAsync("shapes"))!.Counts.Succeeded);
     }
 
     [Fact]
@@ -54,10 +63,10 @@ public sealed partial class RelayTests
     {
         _kafka.SetAvailable(false);
         string[] jobs = await EnqueueWithOneAttemptAsync("outage", "ada", "ada");
-        using Relay stopped = Start("outage", "--forward", "outage");
+        using Relay stopped = Start("outage", "--forward", "outage", "--drain");
         await stopped.WaitForOutputAsync("Kafka is not responding");
         Assert.Equal([JobState.Leased, JobState.Blocked], await StatesAsync(jobs));
-        Assert.Equal(0, await stopped.StopAsync(Run.SigTerm));
+        Assert.Equal(1, await stopped.StopAsync(Run.SigTerm));
         Assert.Equal([JobState.Ready, JobState.Blocked], await StatesAsync(jobs));
 
         using Relay next = Start("outage", "--forward", "outage");
@@ -67,6 +76,7 @@ public sealed partial class RelayTests
             (await StatesAsync(jobs)).All(state => state == JobState.Succeeded)
         );
         Assert.Equal(jobs, await ForwardedAsync("outage", 2));
+        Assert.Equal(0, await next.StopAsync(Run.SigTerm));
     }
 
     [Fact]

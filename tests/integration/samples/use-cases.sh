@@ -108,6 +108,8 @@ bookings_are_posted() {
   start_block bookkeeper bookings/work.py && await_block producer &&
     await 60 answers "$node/v1/queues/ledger" '.counts.succeeded == 8' && stop_block bookkeeper &&
     [ "$(grep -c ': enqueued, duplicate$' "$scratch/producer.log")" -eq 8 ] &&
+    answers "$node/v1/jobs?queue=ledger" \
+      '[.jobs[].attempts[].error // empty] | length == 1 and (.[0] | startswith("ConnectionError"))' &&
     diff <(page block text booked | bookings_by_account) <(bookings_by_account <"$scratch/bookkeeper.log") >"$scratch/output"
 }
 

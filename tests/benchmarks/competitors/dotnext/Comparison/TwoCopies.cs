@@ -14,6 +14,9 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
 {
     private const int JobsDuringOutage = 120;
 
+    // After an election, DotNext 5 may leave a write uncommitted until the next one arrives.
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(3);
+
 #if DOTNEXT5
     private static readonly TimeSpan KillSuspendedAfter = TimeSpan.FromSeconds(2);
 #else
@@ -86,15 +89,15 @@ internal sealed class TwoCopies(Contestant contestant, ClusterPlan plan)
     {
         ClusterNode? leader = null;
         Waiting.Until(
-            () => Enqueue(leader = Waiting.ForLeader(cluster, among)).End == OperationEnd.Applied,
+            () => Enqueue(leader = Waiting.ForLeader(cluster, among), RetryAfter).End == OperationEnd.Applied,
             "no write was confirmed"
         );
         return leader!;
     }
 
-    private Operation Enqueue(ClusterNode node)
+    private Operation Enqueue(ClusterNode node, TimeSpan? timeout = null)
     {
-        using var caller = new HistoryCaller(client: 1, _calls, Waiting.DefaultTimeout);
+        using var caller = new HistoryCaller(client: 1, _calls, timeout ?? Waiting.DefaultTimeout);
         return caller.Enqueue(
             node,
             "five",

@@ -42,7 +42,12 @@ internal sealed class DotNextComparison(string program, string directory, int po
         if (only is "all" or "five-nodes")
             CompareTwoCopies(only == "all" ? TwoCopiesTrials : rounds);
         if (only is "all" or "snapshots")
-            TryLargeSnapshot();
+        {
+            TrySnapshot(sizeMiB: 1, timeoutSeconds: 1, mustArrive: true);
+            TrySnapshot(sizeMiB: 1024, timeoutSeconds: 1, mustArrive: false);
+            TrySnapshot(sizeMiB: 1024, timeoutSeconds: 20, mustArrive: true);
+        }
+
         if (only is "all")
         {
             Compare(Fault.AllKilled, "all nodes killed at once");
@@ -110,23 +115,32 @@ internal sealed class DotNextComparison(string program, string directory, int po
         return (confirmed, lost, failed);
     }
 
-    /// <summary>Runs <see cref="LargeSnapshot"/> on DotNext, with a request timeout that fits the snapshot.</summary>
-    private void TryLargeSnapshot()
+    /// <summary>Runs <see cref="LargeSnapshot"/> on DotNext.</summary>
+    /// <param name="mustArrive">Whether the trial is a control, which proves nothing unless the node catches up.</param>
+    private void TrySnapshot(int sizeMiB, int timeoutSeconds, bool mustArrive)
     {
-        const string Name = "snapshot of 128 MiB, request timeout of 20 s";
-        Console.Error.WriteLine($"{Name}: {_both[1].Name}");
-        var trial = new LargeSnapshot(_both[1], Plan(Name) with { SnapshotPaddingMiB = 128, RequestTimeoutMs = 20_000 });
+        string name = $"snapshot of {sizeMiB} MiB, request timeout of {timeoutSeconds} s";
+        Console.Error.WriteLine($"{name}: {_both[1].Name}");
+        var trial = new LargeSnapshot(
+            _both[1],
+            Plan(name) with
+            {
+                SnapshotPaddingMiB = sizeMiB,
+                RequestTimeoutMs = 1_000 * timeoutSeconds,
+            }
+        );
         try
         {
             (TimeSpan? catchUp, TimeSpan? failover) = trial.Run();
-            AddRow($"{Name}: node caught up", ["-", Text(catchUp)]);
+            AddRow($"{name}: node caught up", ["-", Text(catchUp)]);
             if (catchUp is not null)
                 AddRow("  then leader frozen: next confirmed write", ["-", Text(failover)]);
-            _verdict.Check($"{Name}: the failover was not tested", catchUp is not null);
+            if (mustArrive)
+                _verdict.Check($"{name}: the failover was not tested", catchUp is not null);
         }
         catch (IOException exception)
         {
-            _verdict.Check($"{Name}: {exception.Message}", false);
+            _verdict.Check($"{name}: {exception.Message}", false);
         }
     }
 

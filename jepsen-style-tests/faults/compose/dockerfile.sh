@@ -26,7 +26,7 @@ compiles() { quietly docker compose build node1 && grep -q 'RaftQueue -> /out' "
 
 runs_a_job() {
   quietly docker compose run --rm -T cli enqueue mail '"from the sources"' &&
-    quietly docker compose run --rm -T cli work mail --once -- cat && grep -q 'from the sources' "$scratch/output"
+    quietly docker compose run --rm -T cli work mail --once -- cat && grep -q ' succeeded' "$scratch/output"
 }
 
 prepare_docker

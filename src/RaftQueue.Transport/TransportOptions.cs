@@ -1,3 +1,4 @@
+using System.Net;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
@@ -23,10 +24,10 @@ public sealed record TransportOptions
     /// </summary>
     public ClusterSecret? Secret { get; init; }
 
-    /// <summary>Gets the time allowed from accepting or dialing a connection until its handshake is complete.</summary>
+    /// <summary>Gets the initial time allowed for the handshake. It doubles when it expires.</summary>
     public int HandshakeTimeoutMs { get; init; } = 5_000;
 
-    /// <summary>Gets the time allowed for establishing a TCP connection, across all addresses of the host name.</summary>
+    /// <summary>Gets the initial time allowed for a TCP connection, after the lookup. It doubles when it expires.</summary>
     public int ConnectTimeoutMs { get; init; } = 1_000;
 
     /// <summary>
@@ -35,7 +36,10 @@ public sealed record TransportOptions
     /// </summary>
     public int PingTimeoutMs { get; init; } = 2_000;
 
-    /// <summary>Gets how long sent data may remain unacknowledged by the remote kernel before the connection is closed.</summary>
+    /// <summary>
+    /// Gets how long sent data may remain unacknowledged by the remote kernel before the connection is closed. A multiple of the
+    /// round-trip time is added.
+    /// </summary>
     public int UnacknowledgedMs { get; init; } = 2_000;
 
     /// <summary>Gets the delay after the first failed dial. It doubles up to <see cref="MaxRetryMs"/>.</summary>
@@ -49,7 +53,7 @@ public sealed record TransportOptions
     /// <summary>Gets the time allowed for sending queued data when a connection is closed gracefully.</summary>
     public int CloseTimeoutMs { get; init; } = 1_000;
 
-    /// <summary>Gets the idle time after which a connection that transfers a checkpoint is closed.</summary>
+    /// <summary>Gets the initial idle time after which a transfer connection is closed. It doubles when it expires.</summary>
     public int TransferIdleMs { get; init; } = 10_000;
 
     /// <summary>Gets the maximum number of bytes of normal-priority (bulk) messages queued on one connection.</summary>
@@ -71,4 +75,7 @@ public sealed record TransportOptions
                 exception,
                 preferLocal: false
             );
+
+    /// <summary>Gets the blocking function that resolves a peer's host name. Tests replace it.</summary>
+    internal Func<string, IPAddress[]> ResolveHost { get; init; } = Dns.GetHostAddresses;
 }

@@ -26,7 +26,7 @@ public readonly record struct FrameHeader(
     public const int MaxPayloadBytes = MaxFrameBytes - Size;
 
     /// <summary>The maximum payload size until the handshake is complete.</summary>
-    public const int MaxPayloadBytesBeforeHandshake = 4 * 1024;
+    public const int MaxPayloadBytesBeforeHandshake = 16 * 1024;
 
     /// <summary>The maximum size of a reassembled message: one entry of the maximum size plus its envelope.</summary>
     public const int MaxMessageBytes = EntryHeader.MaxEntryBytes + (64 * 1024);

@@ -25,10 +25,10 @@ public enum FrameKind : byte
     /// </summary>
     BootstrapResponse,
 
-    /// <summary>Checks whether the remote process is alive. It has no payload.</summary>
+    /// <summary>Checks whether the remote process is alive or, if it is padded, whether large packets arrive.</summary>
     Ping,
 
-    /// <summary>The response to Ping. It has no payload.</summary>
+    /// <summary>The response to Ping. It is padded if the Ping was.</summary>
     Pong,
 
     /// <summary>Consensus messages, encoded by <see cref="MessageCodec"/>.</summary>

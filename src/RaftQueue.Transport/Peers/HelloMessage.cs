@@ -11,16 +11,25 @@ namespace RaftQueue.Transport;
 internal sealed record HelloMessage(ConnectionPurpose Purpose, bool ReplacesExisting, Handshake Handshake)
     : IControlMessage<HelloMessage>
 {
+    /// <summary>Gets whether the dialer expects an <see cref="MtuProbe"/> before the reply. Earlier releases do not.</summary>
+    public bool WantsMtuProbe { get; init; }
+
     public static int FieldCount => 3;
+
+    public static int OptionalFieldCount => 1;
 
     public static HelloMessage ReadFields(ref MessagePackReader reader) =>
         new((ConnectionPurpose)reader.ReadByte(), reader.ReadBoolean(), reader.ReadMessage<Handshake>());
+
+    public static HelloMessage ReadOptionalField(HelloMessage message, int position, ref MessagePackReader reader) =>
+        message with { WantsMtuProbe = reader.ReadBoolean() };
 
     public void WriteFields(ref MessagePackWriter writer)
     {
         writer.Write((byte)Purpose);
         writer.Write(ReplacesExisting);
         writer.WriteMessage(Handshake);
+        writer.Write(WantsMtuProbe);
     }
 
     public bool IsValid() => Handshake.IsValid();

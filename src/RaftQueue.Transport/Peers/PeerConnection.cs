@@ -25,7 +25,6 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     private const int StackBytes = 1 << 20;
     private const int MaxPollDelayMs = 20;
     private const int TcpNotSentLowWaterMark = 25; // TCP_NOTSENT_LOWAT of linux/tcp.h
-    private const int TcpUserTimeout = 18; // TCP_USER_TIMEOUT of linux/tcp.h
 
     private readonly FrameParser _parser = new();
     private readonly MessageJoiner _bulk = new();
@@ -34,6 +33,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     private readonly ManualResetEventSlim _wake = new(initialState: false, spinCount: 0);
     private readonly CancellationTokenSource _closeTimer = new();
     private readonly Lock _closing = new();
+    private AcknowledgmentTimeout? _acknowledgmentTimeout;
     private Stream? _stream;
     private SslStream? _tls;
     private IPeerHandler? _handler;
@@ -53,6 +53,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// </summary>
     internal NodeId RemoteNode { get; private set; }
 
+    internal AcknowledgmentTimeout AcknowledgmentTimeout => _acknowledgmentTimeout ??= new(socket);
+
     /// <summary>Sets the socket options and creates the stream. Call this once the socket is connected.</summary>
     internal void Open()
     {
@@ -64,6 +66,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
                 TcpNotSentLowWaterMark,
                 BitConverter.GetBytes(FrameHeader.MaxFrameBytes)
             );
+        // The kernel ends a handshake on a dead link, so a handshake timeout that has grown does not delay reconnection.
+        AcknowledgmentTimeout.Set(options.UnacknowledgedMs, keepAlive: true);
         _stream = new NetworkStream(socket);
         socket.Blocking = false;
     }
@@ -74,7 +78,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     /// </summary>
     /// <param name="dialed">The node and host that this side dialed, or null for an inbound connection.</param>
     /// <exception cref="AuthenticationException">The other side failed to authenticate.</exception>
-    internal async Task AuthenticateAsync((NodeId Node, string Host)? dialed, CancellationToken cancellationToken)
+    internal async ValueTask AuthenticateAsync((NodeId Node, string Host)? dialed, CancellationToken cancellationToken)
     {
         if (options.Tls?.Invoke() is { } tls)
         {
@@ -233,6 +237,7 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
             _disposed = 1;
         }
 
+        _acknowledgmentTimeout?.Dispose();
         _closeTimer.Dispose();
         _wake.Dispose();
         _stream?.Dispose();
@@ -413,10 +418,8 @@ internal sealed class PeerConnection(Socket socket, TransportOptions options) : 
     {
         try
         {
-            // Drop the connection if sent data stays unacknowledged. After a network partition, reconnecting is much faster than
-            // waiting for TCP's retransmission backoff, which can be up to two minutes.
-            if (Platform.IsLinux)
-                socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpUserTimeout, BitConverter.GetBytes(options.UnacknowledgedMs));
+            // With keepalive, a single lost probe would close an idle connection between followers.
+            AcknowledgmentTimeout.Set(options.UnacknowledgedMs, keepAlive: false);
             while (true)
             {
                 // Read the closing flag before checking the queue, so that no message queued before the close is missed.

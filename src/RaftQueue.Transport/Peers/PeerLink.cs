@@ -33,6 +33,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         Lost,
         Failed,
 
+        /// <summary>The peer has just reported another connection. If that one is dead, the next dial replaces it.</summary>
+        Duplicate,
+
         /// <summary>
         /// The connection was rejected for a reason that a quick retry will not fix, such as different settings or failed
         /// authentication.
@@ -42,8 +45,13 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
 
     public NodeId Peer { get; } = peer;
 
-    /// <summary>The peer's currently configured "host:port".</summary>
-    public volatile string Address = address;
+    public PeerConnector Connector { get; } = new(peer, address, options);
+
+    /// <summary>Gets the peer's currently configured "host:port".</summary>
+    public string Address => Connector.Address;
+
+    /// <summary>Gets the callback for a connection that ends without a Goodbye. It is called outside the lock.</summary>
+    public Action? OnBroken { get; init; }
 
     public void Start() => _dialLoop = Task.Run(DialUntilStoppedAsync);
 
@@ -93,11 +101,11 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             if (header.Kind == FrameKind.BootstrapRequest)
                 RespondToBootstrap(connection);
             else if (header.Kind == FrameKind.Ping)
-                Send(connection, FrameKind.Pong);
-            else if (header.Kind == FrameKind.Pong)
-                _pong?.TrySetResult(true);
-            else
+                Send(connection, FrameKind.Pong, payload.IsEmpty ? default : MtuProbe.Padding.Span);
+            else if (header.Kind != FrameKind.Pong)
                 handler.Received(Peer, header.Kind, header.Shard, payload);
+            else if (payload.IsEmpty)
+                _pong?.TrySetResult(true);
         }
     }
 
@@ -118,6 +126,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             handler.Disconnected(Peer, orderly);
             _disconnected.Release();
         }
+
+        if (!orderly)
+            OnBroken?.Invoke();
     }
 
     /// <summary>
@@ -152,8 +163,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     private static bool IsOfSameProcess(PeerConnection connection, HelloMessage hello) =>
         connection.Theirs!.Process == hello.Handshake.Process;
 
-    private static void Send(PeerConnection connection, FrameKind kind) =>
-        connection.TrySend(kind, default, urgent: true, payload: default, rest: default);
+    private static void Send(PeerConnection connection, FrameKind kind, ReadOnlySpan<byte> padding = default) =>
+        connection.TrySend(kind, default, urgent: true, padding, rest: default);
 
     /// <summary>
     /// Pings the process at the other end of the active connection and returns whether it responds. Only one ping is outstanding
@@ -174,7 +185,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             }
 
             Send(connection, FrameKind.Ping);
-            return await response.WaitAsync(TimeSpan.FromMilliseconds(options.PingTimeoutMs), _stopping.Token);
+            int timeoutMs = options.PingTimeoutMs + connection.AcknowledgmentTimeout.AllowanceMs;
+            return await response.WaitAsync(TimeSpan.FromMilliseconds(timeoutMs), _stopping.Token);
         }
         catch (TimeoutException)
         {
@@ -254,12 +266,15 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
 
             try
             {
+                long startedMs = Environment.TickCount64;
                 DialResult result = await DialOnceAsync();
                 if (result != DialResult.Failed)
                     pause = options.MinRetryMs;
                 if (result == DialResult.Lost)
                     continue;
-                await Task.Delay(result == DialResult.Refused ? options.RefusedRetryMs : pause, _stopping.Token);
+                // The duration of the dial counts toward the pause, so that a silent peer is dialed almost continuously.
+                int remainingMs = (int)Math.Max(options.MinRetryMs, pause - (Environment.TickCount64 - startedMs));
+                await Task.Delay(result == DialResult.Refused ? options.RefusedRetryMs : remainingMs, _stopping.Token);
                 if (result == DialResult.Failed)
                     pause = Math.Min(2 * pause, options.MaxRetryMs);
             }
@@ -282,8 +297,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         DialStage stage = DialStage.Resolving;
         try
         {
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-            connection = await PeerConnector.ConnectAsync(Peer, Address, options, limit, reached => stage = reached);
+            connection = await Connector.ConnectAsync(reached => stage = reached, _stopping.Token);
             bool insist;
             lock (_gate)
             {
@@ -293,9 +307,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
                 insist = _insist;
             }
 
-            limit.CancelAfter(options.HandshakeTimeoutMs);
-            var hello = new HelloMessage(ConnectionPurpose.Peer, insist, handler.OurHandshake(Peer));
-            HandshakeResult response = await PeerConnector.HandshakeAsync(connection, hello, limit.Token);
+            var hello = new HelloMessage(ConnectionPurpose.Peer, insist, handler.OurHandshake(Peer)) { WantsMtuProbe = true };
+            HandshakeResult response = await Connector.HandshakeAsync(connection, hello, _stopping.Token);
             if (response.Theirs is null)
                 return Refused(response);
             lock (_gate)
@@ -336,10 +349,13 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     /// <summary>Reports a failed dial, unless the link is stopping or the peer has connected in the meantime.</summary>
     private void ReportFailure(Exception exception, DialStage stage)
     {
+        string reason = DialFailure.Describe(exception, stage);
+        if (stage != DialStage.Resolving && Connector.LookupFailure is { } lookupFailure)
+            reason = $"{DialFailure.Describe(lookupFailure, DialStage.Resolving)}; at its last known address: {reason}";
         lock (_gate)
         {
             if (!_stopped && _current is null)
-                handler.DialFailed(Peer, Address, DialFailure.Describe(exception, stage));
+                handler.DialFailed(Peer, Address, reason);
         }
     }
 
@@ -359,8 +375,11 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
                 return DialResult.Refused;
             case GoodbyeMessage.Cause.Duplicate:
                 lock (_gate)
+                {
+                    bool insisted = _insist;
                     _insist = _current is null;
-                return DialResult.Failed;
+                    return insisted ? DialResult.Failed : DialResult.Duplicate;
+                }
             case GoodbyeMessage.Cause.Closing:
                 return DialResult.Failed;
             default:

@@ -16,6 +16,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     private readonly Socket _listener = Listen(options.ListenAddress);
     private readonly TransferBudget _budget = new(TransferLimits.BytesPerSecond);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly GrowingTimeout _handshakeTimeout = new(options.HandshakeTimeoutMs);
+    private readonly GrowingTimeout _transferTimeout = new(options.TransferIdleMs);
     private readonly Lock _lock = new();
     private readonly Dictionary<PeerConnection, Task> _connections = [];
     private Task _accepting = Task.CompletedTask;
@@ -118,10 +120,13 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         string caller = NameOf(socket);
         try
         {
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-            limit.CancelAfter(options.HandshakeTimeoutMs);
-            if (await ReadHelloAsync(connection, caller, handler, limit.Token) is not { } hello)
+            if (await ReadHelloAsync(connection, caller, handler) is not { } hello)
                 return;
+            if (hello.WantsMtuProbe)
+                await _handshakeTimeout.RunAsync(token => MtuProbe.ExchangeAsync(connection, token), _stopping.Token);
+            // What remains is one small write, which may follow a ping of the existing connection.
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+            limit.CancelAfter(_handshakeTimeout.CurrentMs + connection.AcknowledgmentTimeout.AllowanceMs);
             Handshake mine = handler.OurHandshake(hello.Handshake.Node);
             if (!await CheckHandshakeAsync(connection, hello.Handshake, mine, handler, limit.Token))
                 return;
@@ -156,15 +161,17 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     private async Task<HelloMessage?> ReadHelloAsync(
         PeerConnection connection,
         string caller,
-        IPeerHandler handler,
-        CancellationToken limit
+        IPeerHandler handler
     )
     {
+        int allowedMs = _handshakeTimeout.CurrentMs;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        limit.CancelAfter(allowedMs);
         try
         {
             connection.Open();
-            await connection.AuthenticateAsync(dialed: null, limit);
-            (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit);
+            await connection.AuthenticateAsync(dialed: null, limit.Token);
+            (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit.Token);
             if (
                 header.Kind == FrameKind.Hello
                 && ControlMessageCodec.TryDecode(payload, out HelloMessage? hello)
@@ -175,7 +182,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
         catch (OperationCanceledException) when (!_stopping.IsCancellationRequested)
         {
-            handler.Refused(null, $"{caller}: no hello within {options.HandshakeTimeoutMs} ms");
+            _handshakeTimeout.Expired(allowedMs);
+            handler.Refused(null, $"{caller}: no hello within {allowedMs} ms");
         }
         catch (Exception exception) when (exception is EndOfStreamException || exception.InnerException is SocketException)
         {
@@ -252,7 +260,9 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     {
         connection.CompleteHandshake(mine, theirs, handler);
         await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
-        await TransferServer.ServeAsync(connection, source, options, _budget, _stopping.Token);
+        // A receiver with a slow disk stops reading, which the kernel would treat like unacknowledged data.
+        connection.AcknowledgmentTimeout.Set(baseMs: 0, keepAlive: false);
+        await TransferServer.ServeAsync(connection, source, _transferTimeout, _budget, _stopping.Token);
     }
 
     private static string NameOf(Socket socket)

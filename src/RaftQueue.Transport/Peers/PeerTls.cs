@@ -78,7 +78,8 @@ public sealed class PeerTls(
                 throw;
             throw new AuthenticationException(
                 $"TLS handshake failed; both nodes need a certificate from this cluster's authority (see PeerTls): "
-                    + $"{exception.GetBaseException().Message}",
+                    + exception.GetBaseException().Message
+ + (DialFailure.IsPacketLoss(exception) ? "; if they have one, check the MTU of the network between them" : ""),
                 exception
             );
         }

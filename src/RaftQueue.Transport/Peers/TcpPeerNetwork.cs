@@ -24,7 +24,7 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         _options = options;
         _listener = new PeerListener(options);
         LocalEndPoint = _listener.LocalEndPoint;
-        Transfers = new TransferClient(options, FindAddress, StartedHandler);
+        Transfers = new TransferClient(options, peer => Find(peer)?.Connector, StartedHandler);
     }
 
     /// <summary>Gets the listen endpoint, including the port that was assigned.</summary>
@@ -108,10 +108,14 @@ public sealed class TcpPeerNetwork : IPeerNetwork
 
     private PeerLink? Find(NodeId peer) => _links.GetValueOrDefault(peer);
 
-    private string? FindAddress(NodeId peer)
+    /// <summary>
+    /// Sends an <see cref="MtuProbe"/> on the remaining connections after one has broken. If this node's own link drops large
+    /// packets, they break too. Otherwise a leader could keep its quorum through a follower that only exchanges small messages.
+    /// </summary>
+    private void ProbeConnections()
     {
-        lock (_lock)
-            return _wanted.GetValueOrDefault(peer);
+        foreach (PeerLink link in _links.Values)
+            link.Send(FrameKind.Ping, default, urgent: true, MtuProbe.Padding.Span, rest: default);
     }
 
     private IPeerHandler StartedHandler()
@@ -134,7 +138,7 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         {
             if (_wanted.TryGetValue(peer, out string? address))
             {
-                link.Address = address;
+                link.Connector.SetAddress(address);
                 continue;
             }
 
@@ -146,7 +150,8 @@ public sealed class TcpPeerNetwork : IPeerNetwork
         {
             if (links.ContainsKey(peer) || _stopping.ContainsKey(peer))
                 continue;
-            var link = new PeerLink(peer, address, _options, _handler);
+            var link = new PeerLink(peer, address, _options, _handler) { OnBroken = ProbeConnections };
+            link.Connector.SetAddress(address);
             links.Add(peer, link);
             link.Start();
         }

@@ -12,20 +12,18 @@ internal static class TransferServer
     public static async Task ServeAsync(
         PeerConnection connection,
         ITransferSource? source,
-        TransportOptions options,
+        GrowingTimeout idle,
         TransferBudget budget,
         CancellationToken stopping
     )
     {
-        using var idle = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         ITransferReader? reader = null;
         byte[] buffer = ArrayPool<byte>.Shared.Rent(TransferLimits.MaxContentBytes);
         try
         {
             while (true)
             {
-                idle.CancelAfter(options.TransferIdleMs);
-                (FrameHeader header, byte[] payload) = await connection.ReadAsync(idle.Token);
+                (FrameHeader header, byte[] payload) = await idle.RunAsync(connection.ReadAsync, stopping);
                 if (
                     header.Kind == FrameKind.TransferRequest
                     && ControlMessageCodec.TryDecode(payload, out TransferRequest? request)
@@ -33,7 +31,7 @@ internal static class TransferServer
                 {
                     reader?.Dispose();
                     reader = source?.Open(request.Shard, request.AtLeast);
-                    await connection.WriteAsync(FrameKind.TransferHead, TransferHead.Of(reader), idle.Token);
+                    await idle.RunAsync(limit => connection.WriteAsync(FrameKind.TransferHead, TransferHead.Of(reader), limit), stopping);
                 }
                 else if (
                     header.Kind == FrameKind.PageRequest
@@ -42,9 +40,8 @@ internal static class TransferServer
                 )
                 {
                     PageResponse response = PageResponse.Read(reader, pageRequest.Names, buffer);
-                    idle.CancelAfter(options.TransferIdleMs);
-                    await connection.WriteAsync(FrameKind.PageResponse, response, idle.Token);
-                    await budget.TakeAsync(response.Contents.Length, idle.Token);
+                    await idle.RunAsync(limit => connection.WriteAsync(FrameKind.PageResponse, response, limit), stopping);
+                    await budget.TakeAsync(response.Contents.Length, stopping);
                 }
                 else
                 {

@@ -2,7 +2,7 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Transport;
 
-internal sealed class TransferStream(PeerConnection connection, ShardId shard, int idleMs) : ITransferStream
+internal sealed class TransferStream(PeerConnection connection, ShardId shard, GrowingTimeout idle) : ITransferStream
 {
     private readonly Queue<PageName[]> _requests = new();
     private string? _broken;
@@ -23,8 +23,7 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
         try
         {
             var request = new PageRequest(names.ToArray());
-            using CancellationTokenSource limit = Limit(cancellation);
-            await connection.WriteAsync(FrameKind.PageRequest, request, limit.Token);
+            await idle.RunAsync(limit => connection.WriteAsync(FrameKind.PageRequest, request, limit), cancellation);
             _requests.Enqueue(request.Names);
             return null;
         }
@@ -41,8 +40,7 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
             return TransferReadResult.Break(_broken);
         try
         {
-            using CancellationTokenSource limit = Limit(cancellation);
-            (FrameHeader header, byte[] payload) = await connection.ReadAsync(limit.Token);
+            (FrameHeader header, byte[] payload) = await idle.RunAsync(connection.ReadAsync, cancellation);
             PageName[] names = _requests.Dequeue();
             if (
                 header.Kind == FrameKind.PageResponse
@@ -65,8 +63,7 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
             return TransferOutcome.Unreachable;
         try
         {
-            using CancellationTokenSource limit = Limit(cancellation);
-            return await OpenAsync(atLeast, limit.Token);
+            return await idle.RunAsync(limit => OpenAsync(atLeast, limit), cancellation);
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception) && !cancellation.IsCancellationRequested)
         {
@@ -92,12 +89,5 @@ internal sealed class TransferStream(PeerConnection connection, ShardId shard, i
             throw new IOException("invalid response to a transfer request");
         Info = head.Info;
         return head.Outcome;
-    }
-
-    private CancellationTokenSource Limit(CancellationToken cancellation)
-    {
-        var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(idleMs);
-        return limit;
     }
 }

@@ -201,7 +201,7 @@ public sealed class FrameTests
         frame.AsSpan(0, FrameHeader.Size).CopyTo(before.NextBuffer().Span);
         before.Advance(FrameHeader.Size);
         Assert.Equal(FrameParser.ParseResult.Corrupt, before.Take(out _, out _));
-        Assert.Equal("a frame of 4097 bytes exceeds the limit of 4096", before.Corruption);
+        Assert.Equal("a frame of 16385 bytes exceeds the limit of 16384", before.Corruption);
         Assert.Equal(FrameParser.ParseResult.Corrupt, before.Take(out _, out _));
 
         using var after = new FrameParser();
@@ -209,7 +209,7 @@ public sealed class FrameTests
         frame.CopyTo(after.NextBuffer());
         after.Advance(frame.Length);
         Assert.Equal(FrameParser.ParseResult.Frame, after.Take(out _, out byte[] payload));
-        Assert.Equal(4_097, payload.Length);
+        Assert.Equal(16_385, payload.Length);
     }
 
     [Fact]

@@ -146,6 +146,9 @@ internal sealed class RawPeer : IDisposable
         }
     }
 
+    /// <summary>Closes the connection with a TCP reset.</summary>
+    public void Reset() => _socket.Close(timeout: 0);
+
     public void Dispose()
     {
         _socket.Dispose();

@@ -37,7 +37,9 @@ public sealed class RecordedBytesTests
     public void HelloKeepsItsBytes()
     {
         var hello = new HelloMessage(ConnectionPurpose.Transfer, ReplacesExisting: true, s_handshake);
-        AssertBytes("9301c3" + s_handshakeHex, hello);
+        AssertBytes("9401c3" + s_handshakeHex + "c3", hello with { WantsMtuProbe = true });
+        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString("9301c3" + s_handshakeHex), out HelloMessage? earlier));
+        Assert.Equal(hello, earlier);
     }
 
     [Fact]

@@ -5,5 +5,10 @@ internal enum DialStage
 {
     Resolving,
     Connecting,
+
+    /// <summary>TLS and the greeting.</summary>
+    Authenticating,
+
+    /// <summary>The Hello, the <see cref="MtuProbe"/> and the reply.</summary>
     Handshaking,
 }

@@ -28,6 +28,12 @@ public sealed class Effects
     /// <summary>Whether the role, term or leader changed.</summary>
     public bool RoleChanged { get; internal set; }
 
+    /// <summary>Why this node began an election, or null if it did not. Accompanies <see cref="RoleChanged"/>.</summary>
+    public string? ElectionReason { get; internal set; }
+
+    /// <summary>Why this node gave up its leadership, or null if it did not. Accompanies <see cref="RoleChanged"/>.</summary>
+    public string? StepDownReason { get; internal set; }
+
     /// <summary>
     /// Whether the effective membership (the latest one in the log) changed. The runtime must then update its connections, and
     /// the incarnation (data directory id) that it expects from each peer.
@@ -80,6 +86,8 @@ public sealed class Effects
         CommitAdvanced = false;
         Reads.Clear();
         RoleChanged = false;
+        ElectionReason = null;
+        StepDownReason = null;
         MembershipChanged = false;
         Checkpoint = null;
         LogRestart = null;

@@ -6,6 +6,11 @@ namespace RaftQueue.Consensus;
 /// Leader election: timeouts, pre-vote (Raft thesis 9.6), voting, leader stickiness (4.2.3), and fast failover when the
 /// connection to the leader closes.
 /// </summary>
+/// <remarks>
+/// An election takes as long as the disks need, because no timeout ends it. A candidate that times out asks for pre-votes for the
+/// next term, but keeps counting the votes of its current term. A node that is still saving a vote grants no pre-vote, so the
+/// next term begins only when a majority has finished voting without electing a leader.
+/// </remarks>
 internal sealed class Elections
 {
     /// <summary>
@@ -34,12 +39,18 @@ internal sealed class Elections
     /// </summary>
     private const int LastResortTimeouts = 4;
 
+    /// <summary>The number of consecutive terms without a leader after which the election timeout starts to grow.</summary>
+    private const int TermsBeforeBackoff = 2;
+
+    private const int MaxDoublings = 4;
+
     private const long Never = long.MinValue / 2;
 
     private readonly NodeState _state;
     private readonly Messages _messages;
     private readonly RaftNode _node;
     private readonly Dictionary<NodeId, bool> _votes = [];
+    private readonly Dictionary<NodeId, bool> _preVotes = []; // Empty unless a round of pre-votes is open.
     private readonly HashSet<NodeId> _closed = [];
     private readonly bool _hardStateLost;
     private (Term Term, LogIndex Index)? _voteFloor;
@@ -47,6 +58,8 @@ internal sealed class Elections
     private long _suppressedUntilMs = Never;
     private int _lostRounds;
     private int _timeoutsWithoutLeader; // Election timeouts that have passed without a leader.
+    private long _votesRequestedMs;
+    private string _reason = "it has found no leader since it started"; // Why the next election begins.
 
     public Elections(NodeState state, Messages messages, RaftNode node, RaftStart start)
     {
@@ -99,7 +112,16 @@ internal sealed class Elections
     private bool IsSticky =>
         _state.Role == Role.Leader || (!_state.Leader.IsNone && _state.NowMs - _leaderHeardMs < _state.Options.ElectionTimeoutMs);
 
-    private bool MayCampaign => CanVote && _state.MayLead && !_state.IsLogStalled && (!_state.IsApplyStalled || IsLastResort);
+    private bool MayWin => CanVote && _state.MayLead && (!_state.IsApplyStalled || IsLastResort);
+
+    private bool MayCampaign => MayWin && !_state.IsLogStalled;
+
+    /// <summary>
+    /// How often the random part of the election timeout is doubled. Candidates keep splitting the vote if messages take longer
+    /// than that part, so it grows with each term that has added no entry to the log.
+    /// </summary>
+    private int Doublings =>
+        _state.Leader.IsNone ? (int)Math.Clamp(_state.Term.Value - _state.Log.LastTerm.Value - TermsBeforeBackoff, 0, MaxDoublings) : 0;
 
     /// <summary>
     /// Whether this node should campaign although it is still fetching its state machine. It cannot serve requests, but after a
@@ -112,8 +134,12 @@ internal sealed class Elections
         if (_state.Role == Role.Leader || _state.NowMs < DeadlineMs)
             return;
         _timeoutsWithoutLeader++;
-        if (MayCampaign && _state.NowMs >= _suppressedUntilMs)
+        if (!_state.Leader.IsNone)
+            _reason = $"it stopped receiving heartbeats from the leader, node {_state.Leader}";
+        if (MayCampaign && !_state.IsSavingHardState && _state.NowMs >= _suppressedUntilMs)
             StartPreVote();
+        else if (_state.Role == Role.Candidate && MayWin)
+            SetDeadline(RandomTimeout());
         else
             FollowWithoutLeader();
     }
@@ -124,8 +150,13 @@ internal sealed class Elections
         _leaderHeardMs = _state.NowMs;
         _lostRounds = 0;
         _timeoutsWithoutLeader = 0;
-        _votes.Clear();
-        SetDeadline(RandomTimeout());
+        RoundEnded();
+    }
+
+    public void TermStarted()
+    {
+        _preVotes.Clear();
+        _reason = "the previous election produced no leader";
     }
 
     /// <summary>
@@ -137,7 +168,7 @@ internal sealed class Elections
     /// <summary>Called when the node becomes a follower again. Discards the votes of the current round.</summary>
     public void RoundEnded()
     {
-        _votes.Clear();
+        _preVotes.Clear();
         SetDeadline(RandomTimeout());
     }
 
@@ -157,6 +188,7 @@ internal sealed class Elections
             return;
         if (_state.Leader == peer)
         {
+            _reason = $"its connection to the leader, node {peer}, closed";
             _leaderHeardMs = Never;
             _lostRounds = 0;
             _state.SetRole(_state.Role, NodeId.None);
@@ -193,18 +225,19 @@ internal sealed class Elections
 
     public void HandlePreVote(Message message)
     {
-        bool grant = message.Term > _state.Term && MayVoteFor(message) && !_state.IsLogStalled && !IsSticky;
+        bool canSaveVote = !_state.IsLogStalled && !_state.IsSavingHardState;
+        bool grant = message.Term > _state.Term && MayVoteFor(message) && canSaveVote && !IsSticky;
         Term term = grant ? message.Term : _state.Term;
         _messages.VoteReply(MessageKind.PreVoteReply, message.From, term, !grant);
     }
 
     public void HandlePreVoteReply(Message message)
     {
-        if (_state.Role != Role.PreCandidate)
+        if (_preVotes.Count == 0)
             return;
         if (!message.Reject && message.Term != _state.Term.Next)
             return;
-        _votes[message.From] = !message.Reject;
+        _preVotes[message.From] = !message.Reject;
         CountVotes();
     }
 
@@ -263,17 +296,24 @@ internal sealed class Elections
     /// </summary>
     public void HandleTimeoutNow()
     {
-        if (MayCampaign && _state.NowMs >= _suppressedUntilMs)
-            Campaign(force: true);
+        if (!MayCampaign || _state.NowMs < _suppressedUntilMs)
+            return;
+        _reason = $"the leader, node {_state.Leader}, asked it to take over";
+        Campaign(force: true);
     }
 
     /// <summary>
-    /// Called when the hard state becomes durable. Counts a candidate's vote for itself, which is only valid once it is durable.
+    /// Called when the hard state becomes durable. The election timer restarts, because a vote or a request for votes is sent only
+    /// now. A candidate's vote for itself also counts only from now on.
     /// </summary>
     public void HardStatePersisted()
     {
-        if (_state.Role != Role.Candidate || _state.Durable != new HardState(_state.Term, _state.Self))
+        if (_state.IsSavingHardState || _state.Vote.IsNone || !_state.Leader.IsNone)
             return;
+        SetDeadline(RandomTimeout());
+        if (_state.Role != Role.Candidate)
+            return;
+        _votesRequestedMs = _state.NowMs;
         _votes[_state.Self] = true;
         CountVotes();
     }
@@ -286,9 +326,10 @@ internal sealed class Elections
 
     private void StartPreVote()
     {
-        _state.SetRole(Role.PreCandidate, NodeId.None);
-        _votes.Clear();
-        _votes[_state.Self] = true;
+        if (_state.Role != Role.Candidate)
+            _state.SetRole(Role.PreCandidate, NodeId.None);
+        _preVotes.Clear();
+        _preVotes[_state.Self] = true;
         SetDeadline(RandomTimeout());
         foreach (NodeId voter in OtherVoters())
             _messages.PreVote(voter);
@@ -297,6 +338,7 @@ internal sealed class Elections
 
     private void Campaign(bool force)
     {
+        _state.Effects.ElectionReason = _reason;
         _node.StartTerm(_state.Term.Next, _state.Self);
         _state.SetRole(Role.Candidate, NodeId.None);
         _votes.Clear();
@@ -309,43 +351,48 @@ internal sealed class Elections
     {
         if (_state.Role is not (Role.PreCandidate or Role.Candidate))
             return;
-        if (!MayCampaign)
+        if (!MayWin)
         {
             LoseRound();
             return;
         }
 
-        switch (Quorum.Tally(_state.Members!, VoteOf))
-        {
-            case VoteTally.Won when _state.Role == Role.PreCandidate:
-                Campaign(force: false);
-                break;
-            case VoteTally.Won:
-                _lostRounds = 0;
-                _votes.Clear();
-                _node.BecomeLeader();
-                break;
-            case VoteTally.Lost:
-                LoseRound();
-                break;
-        }
+        VoteTally election = _state.Role == Role.Candidate ? Tally(_votes) : VoteTally.Lost;
+        VoteTally preVote = _preVotes.Count > 0 && !_state.IsLogStalled ? Tally(_preVotes) : VoteTally.Lost;
+        if (election == VoteTally.Won)
+            Win();
+        else if (preVote == VoteTally.Won)
+            Campaign(force: false);
+        else if (election == VoteTally.Lost && preVote == VoteTally.Lost)
+            LoseRound();
+    }
+
+    private void Win()
+    {
+        _lostRounds = 0;
+        _preVotes.Clear();
+        _reason = "no other node took over after it stepped down";
+        _node.BecomeLeader(votingMs: _state.NowMs - _votesRequestedMs);
     }
 
     private void LoseRound()
     {
         _state.SetRole(Role.Follower, NodeId.None);
-        _votes.Clear();
+        _preVotes.Clear();
         _lostRounds++;
-        SetDeadline(_lostRounds <= QuickRetries ? RetryMinMs + _state.Random.NextBelow(RetrySpreadMs + 1) : RandomTimeout());
+        bool isQuick = _lostRounds <= QuickRetries && Doublings == 0;
+        SetDeadline(isQuick ? RetryMinMs + _state.Random.NextBelow(RetrySpreadMs + 1) : RandomTimeout());
     }
+
+    private VoteTally Tally(Dictionary<NodeId, bool> votes) => Quorum.Tally(_state.Members!, voter => VoteOf(voter, votes));
 
     /// <summary>
     /// Returns 1 if the voter granted its vote, -1 if it rejected the request, and 0 if it has not responded yet. A disconnected
     /// voter cannot respond, so it counts as a rejection.
     /// </summary>
-    private long VoteOf(NodeId voter)
+    private long VoteOf(NodeId voter, Dictionary<NodeId, bool> votes)
     {
-        if (_votes.TryGetValue(voter, out bool granted))
+        if (votes.TryGetValue(voter, out bool granted))
             return granted ? 1 : -1;
         return _closed.Contains(voter) ? -1 : 0;
     }
@@ -365,7 +412,7 @@ internal sealed class Elections
 
     private bool IsSoleVoter() => _state.IsVoter && OtherVoters().Count == 0;
 
-    private long RandomTimeout() => _state.Options.ElectionTimeoutMs + _state.Random.NextBelow(_state.Options.ElectionTimeoutMs);
+    private long RandomTimeout() => _state.Options.ElectionTimeoutMs + _state.Random.NextBelow(_state.Options.ElectionTimeoutMs << Doublings);
 
     private void SetDeadline(long fromNow) => DeadlineMs = Math.Max(_state.NowMs + fromNow, _suppressedUntilMs);
 }

@@ -3,11 +3,17 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Consensus;
 
 /// <summary>
-/// Leadership transfer (Raft thesis 3.10). Proposals are rejected, for at most an election timeout, while the successor catches
-/// up and is asked to campaign.
+/// Leadership transfer (Raft thesis 3.10). Proposals are rejected, for a limited time, while the successor catches up and is
+/// asked to campaign.
 /// </summary>
 internal sealed class LeadershipTransfer(NodeState state, Messages messages, LeaderReplication replication)
 {
+    /// <summary>
+    /// A transfer may take this many commit times in addition to an election timeout: up to two syncs for the successor's last
+    /// entries, and two for its vote.
+    /// </summary>
+    private const int AllowedCommits = 4;
+
     private NodeId _to;
     private bool _timeoutNowSent;
 
@@ -28,7 +34,7 @@ internal sealed class LeadershipTransfer(NodeState state, Messages messages, Lea
             return true;
         _to = to;
         _timeoutNowSent = false;
-        DeadlineMs = state.NowMs + state.Options.ElectionTimeoutMs;
+        DeadlineMs = state.NowMs + state.Options.ElectionTimeoutMs + (AllowedCommits * state.CommitTimer.Times.MinMs);
         Advance();
         return true;
     }
@@ -57,7 +63,7 @@ internal sealed class LeadershipTransfer(NodeState state, Messages messages, Lea
         _timeoutNowSent = true;
     }
 
-    /// <summary>Aborts the transfer after an election timeout, so that proposals are accepted again.</summary>
+    /// <summary>Aborts a transfer that has timed out, so that proposals are accepted again.</summary>
     public void Tick()
     {
         if (state.NowMs >= DeadlineMs)

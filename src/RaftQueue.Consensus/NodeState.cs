@@ -28,6 +28,9 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// <summary>The latest hard state that is known to be durable.</summary>
     public HardState Durable { get; private set; }
 
+    /// <summary>Whether the current term or vote is still being written.</summary>
+    public bool IsSavingHardState => Durable != new HardState(Term, Vote);
+
     public Role Role { get; private set; }
 
     public NodeId Leader { get; private set; }
@@ -75,6 +78,8 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     /// Whether this node asks the leader to start a new checkpoint. See <see cref="RaftNode.WantsCheckpoint"/>.
     /// </summary>
     public bool WantsCheckpoint { get; set; }
+
+    public CommitTimer CommitTimer { get; } = new();
 
     public MembershipRecord? Members => Membership.Current;
 
@@ -153,6 +158,7 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
             return;
         Role = role;
         Leader = leader;
+        CommitTimer.Stop();
         Effects.RoleChanged = true;
     }
 
@@ -162,6 +168,7 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
         if (index <= CommitIndex)
             return;
         CommitIndex = index;
+        CommitTimer.Update(Log.LastIndex, CommitIndex, NowMs);
         Effects.CommitAdvanced = true;
     }
 
@@ -172,6 +179,7 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
         if (entry.Index <= Log.LastIndex && Membership.Truncate(entry.Index))
             Effects.MembershipChanged = true;
         Log.Append(entry);
+        CommitTimer.Update(Log.LastIndex, CommitIndex, NowMs);
         Effects.Write(entry);
         if (entry.Membership is { } record)
         {

@@ -121,52 +121,6 @@ public sealed partial class RaftNode
     public MembershipRecord? WantsMembership => _changes.Wanted;
 
     /// <summary>
-    /// Set by the caller when log writes have been stalled for a long time. The node reports this in heartbeat replies, and
-    /// neither campaigns nor grants pre-votes, because it could not persist a vote.
-    /// </summary>
-    public bool IsLogStalled
-    {
-        get => _state.IsLogStalled;
-        set => _state.IsLogStalled = value;
-    }
-
-    /// <summary>
-    /// Set by the caller while the log is intact but the state machine that precedes it is being fetched from a peer. The node
-    /// votes normally, because it has every entry that it acknowledged. It only campaigns after a long time without a leader, for
-    /// example if no other node has all committed entries.
-    /// </summary>
-    public bool LacksState
-    {
-        get => _state.LacksState;
-        set => _state.LacksState = value;
-    }
-
-    /// <summary>
-    /// Set by the caller to the monotonic time since which the apply loop has been stalled, or null if it is progressing or idle.
-    /// Every heartbeat reply reports the duration of the stall to the leader.
-    /// </summary>
-    public long? ApplyStuckSinceMs
-    {
-        get => _state.ApplyStuckSinceMs;
-        set => _state.ApplyStuckSinceMs = value;
-    }
-
-    /// <summary>
-    /// Whether the apply loop has been stalled for longer than an election timeout. The node then cannot apply committed entries
-    /// or respond to requests, so it does not campaign.
-    /// </summary>
-    public bool IsApplyStalled => _state.IsApplyStalled;
-
-    /// <summary>
-    /// Set by the caller if this node can replicate but should not lead, as with a full disk. Leaders prefer other successors.
-    /// </summary>
-    public bool IsUnfit
-    {
-        get => _state.IsUnfit;
-        set => _state.IsUnfit = value;
-    }
-
-    /// <summary>
     /// Set by the caller if this node needs a new checkpoint, to shrink an oversized file or to replace a corrupt one. Heartbeat
     /// replies report this to the leader, which decides when checkpoints are taken.
     /// </summary>
@@ -222,7 +176,7 @@ public sealed partial class RaftNode
         _transfer.Tick();
         if (_replication.Tick())
             return;
-        LastStepDownReason = "no quorum responded within an election timeout";
+        RecordStepDown("no quorum responded within an election timeout");
         BecomeFollower(NodeId.None);
     }
 
@@ -306,7 +260,7 @@ public sealed partial class RaftNode
             return;
         if (Role == Role.Leader)
         {
-            _replication.AdvanceCommitIndex();
+            _replication.Persisted();
             AdvanceLeadership();
         }
         else
@@ -385,7 +339,7 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// Starts transferring leadership to the given voter or, if none is given, to the most up-to-date one. Returns false if this
-    /// node is not the leader or no voter can take over. The transfer ends with a new leader or after an election timeout.
+    /// node is not the leader or no voter can take over. The transfer ends with a new leader or times out.
     /// </summary>
     public bool TransferLeadership(NodeId to, long nowMs)
     {
@@ -451,36 +405,6 @@ public sealed partial class RaftNode
         return _transfer.IsRunning ? MembershipChangeResult.NotReady : _changes.Request(change);
     }
 
-    /// <summary>
-    /// Gives up leadership because of a local problem, such as a stalled disk, diverged state or lack of space. A leader asks the
-    /// best successor to campaign and becomes a follower. In any role, the node does not campaign for an election timeout.
-    /// <paramref name="reason"/> is kept for display.
-    /// </summary>
-    public void StepDown(string reason, long nowMs)
-    {
-        AdvanceTo(nowMs);
-        LastStepDownReason = reason;
-        if (Role == Role.Leader)
-            HandOffLeadership();
-        else if (Role != Role.Follower)
-            BecomeFollower(NodeId.None);
-        _elections.SuppressCampaigns();
-    }
-
-    /// <summary>
-    /// Returns whether a leader whose log or apply loop has been stalled for the given time (0 if not stalled) should step down.
-    /// It should if a voter recently reported that it could lead, or if a voter has been silent for a long time and might be able
-    /// to. Otherwise an election would only be disruptive.
-    /// </summary>
-    public bool ShouldStepDown(long logStuckMs, long applyStuckMs, long nowMs)
-    {
-        AdvanceTo(nowMs);
-        return _replication.ShouldStepDown(logStuckMs, applyStuckMs);
-    }
-
-    /// <summary>The reason why this node last stepped down, or null if it never has.</summary>
-    public string? LastStepDownReason { get; private set; }
-
     /// <summary>Returns a snapshot of the leader's view of its followers and learners. Empty on other nodes.</summary>
     public IReadOnlyList<PeerProgress> DescribePeers() =>
         [
@@ -503,9 +427,11 @@ public sealed partial class RaftNode
         _messages.DropHeld();
         _state.StartTerm(term, vote);
         _following.TermStarted();
+        _elections.TermStarted();
     }
 
-    internal void BecomeLeader()
+    /// <param name="votingMs">How long the voters took to respond.</param>
+    internal void BecomeLeader(long votingMs)
     {
         Invariant.That(
             Role == Role.Candidate && _state.Vote == _state.Self,
@@ -514,7 +440,7 @@ public sealed partial class RaftNode
         _state.SetRole(Role.Leader, _state.Self);
         _changes.Begin();
         _transfer.End();
-        _replication.Begin();
+        _replication.Begin(votingMs);
     }
 
     private void BecomeFollower(NodeId leader)
@@ -549,7 +475,7 @@ public sealed partial class RaftNode
         if (settled && _state.IsBootstrapped && !_state.IsVoter)
         {
             // Raft thesis 4.2.2: a removed leader leads until its removal is committed.
-            LastStepDownReason = "no longer a voter";
+            RecordStepDown("it is no longer a voter");
             HandOffLeadership();
         }
     }

@@ -71,28 +71,11 @@ public sealed class Node : IAsyncDisposable
     /// </summary>
     public Task<Exception?> Completion => _completion.Task;
 
-    /// <summary>
-    /// Whether the node is ready to serve requests. For every shard, it must know a leader, have nearly caught up with the
-    /// committed entries (see <see cref="ReadinessIndex"/>), and not suspect that its state differs from the other nodes'.
-    /// </summary>
-    public bool IsReady
-    {
-        get
-        {
-            if (_completion.Task.IsCompleted || _stopped is not null)
-                return false;
-            foreach (ShardApply shard in _parts.Applies)
-            {
-                ShardView view = shard.Link.View;
-                if (view.IsStateUnconfirmed || view.Leader.IsNone)
-                    return false;
-                if (shard.Link.AppliedIndex < view.ReadinessIndex || view.ReadinessIndex == LogIndex.Zero)
-                    return false;
-            }
+    /// <summary>Why the node is not ready to serve requests for every shard, or <see cref="NodeProblem.None"/>.</summary>
+    public NodeProblem Problem =>
+        _completion.Task.IsCompleted || _stopped is not null ? NodeProblem.Stopping : HealthReports.OwnProblem(_parts.Replica);
 
-            return true;
-        }
-    }
+    public bool IsReady => Problem == NodeProblem.None;
 
     /// <summary>Whether the applied state has unfinished background work, or a timer that is due by the wall clock.</summary>
     public bool HasDueWork =>
@@ -411,6 +394,8 @@ public sealed class Node : IAsyncDisposable
     private void Read(PendingRead read, ReadConsistency consistency)
     {
         ShardApply shard = _parts.Applies[read.Shard.Value];
+        if (shard.Link.View.Problem == NodeProblem.ApplyStalled && read.TryGiveUp(ReadOutcome.Behind(read.Shard)))
+            return;
         if (!_shared.Reads.TryAdd(read))
         {
             if (!_shared.Replies.IsClosed)

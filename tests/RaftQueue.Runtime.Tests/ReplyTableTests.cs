@@ -55,6 +55,5 @@ public sealed class ReplyTableTests
             Body = new byte[bytes],
             ShareName = token,
             ArrivedMicroseconds = 0,
-            DeadlineMicroseconds = 0,
         };
 }

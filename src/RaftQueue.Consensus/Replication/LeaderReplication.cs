@@ -31,6 +31,7 @@ internal sealed class LeaderReplication
     private long _uncommittedBytes;
     private LogIndex _termStart;
     private LogIndex _awaitedElsewhere;
+    private long _firstRepliesDueMs;
 
     public LeaderReplication(NodeState state, Messages messages, Reads reads)
     {
@@ -59,9 +60,13 @@ internal sealed class LeaderReplication
     public bool IsBacklogFull =>
         TermStarted && Math.Max(_uncommittedBytes, _state.Log.UnstableBytes) >= _state.Options.MaxUncommittedBytes;
 
-    public void Begin()
+    private bool AwaitsFirstReplies => _state.NowMs < _firstRepliesDueMs && Quorum.Reached(_state.Members!, RoundOf) == 0;
+
+    /// <param name="votingMs">How long the voters took to respond. Their first heartbeat replies may take as long.</param>
+    public void Begin(long votingMs)
     {
         End();
+        _firstRepliesDueMs = _state.NowMs + votingMs + _state.Options.ElectionTimeoutMs;
         SyncPeers();
         QuorumCheckMs = _state.NowMs + _state.Options.ElectionTimeoutMs;
         BroadcastHeartbeat();
@@ -140,8 +145,18 @@ internal sealed class LeaderReplication
 
         Invariant.That(message.Index <= _state.Log.LastIndex, "a peer's match index does not exceed the leader's last index");
         peer.Acknowledge(message.Index, _state.Log.FirstIndex, _state.NowMs);
+        if (peer.Match > _state.Log.Durable)
+            peer.AheadSinceMs ??= _state.NowMs;
         AdvanceCommitIndex();
         SendEntries(peer);
+    }
+
+    /// <summary>Called when more of the leader's own log is durable.</summary>
+    public void Persisted()
+    {
+        foreach (Progress peer in _peers)
+            peer.AheadSinceMs = peer.Match > _state.Log.Durable ? _state.NowMs : null;
+        AdvanceCommitIndex();
     }
 
     public void HandleHeartbeatReply(Progress peer, Message message)
@@ -177,11 +192,11 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Returns whether a leader whose log or apply loop has been stalled for the given time should step down. It should as soon
-    /// as another voter could lead. If none could, for example because all nodes share one slow disk or too few disks could
+    /// as another voter could do better. If none could, for example because all disks are equally slow or too few disks could
     /// persist votes, an election would only be disruptive. A silent voter is usually dead, but it may just be partitioned from
     /// this leader and able to win an election, so the leader eventually steps down in that case too.
     /// </summary>
-    public bool ShouldStepDown(long logStuckMs, long applyStuckMs)
+    public bool ShouldStepDown(long logStuckMs, long applyStuckMs, long recentWriteMs)
     {
         long timeoutMs = _state.Options.ElectionTimeoutMs;
         long stuckMs = Math.Max(logStuckMs, applyStuckMs);
@@ -196,12 +211,23 @@ internal sealed class LeaderReplication
             if (!_state.Members!.IsVoter(peer.Id))
                 continue;
             bool silent = IsStale(peer.ApplyReportedMs);
-            if (!silent && CouldLead(peer))
+            if (!silent && CouldLead(peer) && (applyStuckMs > timeoutMs || HasFasterDisk(peer, logStuckMs, recentWriteMs)))
                 return true;
             someSilent |= silent;
         }
 
-        return someSilent && stuckMs > SilenceTimeouts * timeoutMs;
+        long hungMs = logStuckMs > RaftNode.StalledAfterWrites * recentWriteMs ? stuckMs : applyStuckMs;
+        return someSilent && hungMs > SilenceTimeouts * timeoutMs;
+    }
+
+    /// <summary>
+    /// Returns whether the peer has stayed ahead of the leader's log for longer than an equally slow disk could. Disks sync out of
+    /// phase, so such a disk is ahead for up to one write, which is at most half of the time that the leader's entry waits.
+    /// </summary>
+    private bool HasFasterDisk(Progress peer, long logStuckMs, long recentWriteMs)
+    {
+        long phaseMs = Math.Min(2 * recentWriteMs, logStuckMs * 2 / 3);
+        return _state.NowMs - peer.AheadSinceMs > Math.Max(phaseMs, _state.Options.ElectionTimeoutMs * 2 / 3);
     }
 
     /// <summary>
@@ -234,7 +260,7 @@ internal sealed class LeaderReplication
     {
         if (_state.NowMs >= QuorumCheckMs)
         {
-            if (Quorum.Reached(_state.Members!, ActiveOf) == 0)
+            if (Quorum.Reached(_state.Members!, ActiveOf) == 0 && !AwaitsFirstReplies)
                 return false;
             foreach (Progress peer in _peers)
                 peer.Active = false;

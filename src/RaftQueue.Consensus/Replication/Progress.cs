@@ -70,6 +70,12 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
     /// <summary>The time at which the peer last stored a new entry, or -1 if it has not.</summary>
     public long StoredMs { get; private set; } = -1;
 
+    /// <summary>
+    /// The time since which the peer has stored more entries than the leader while the leader stored none, or null if the peer
+    /// is not ahead.
+    /// </summary>
+    public long? AheadSinceMs { get; set; }
+
     /// <summary>The total size of the entries that were sent but not yet acknowledged.</summary>
     public long InflightBytes { get; private set; }
 

@@ -68,6 +68,11 @@ internal static class NodeMessage
             case (NodeMessageKind.StepApplied, [<= long.MaxValue and var index, ..]):
                 shard.FollowerSteps.Applied(peer, new LogIndex((long)index), nowMicroseconds);
                 return true;
+            case (NodeMessageKind.Health, _):
+                return !loop.Peers.IsConnected(peer) || loop.Health.TryReceive(peer, numbers, nowMicroseconds);
+            case (NodeMessageKind.SlowLeader, [<= long.MaxValue and var term, ..]):
+                shard.SlowLeader.RecordMove(new Term((long)term), nowMicroseconds / 1000);
+                return true;
             default:
                 return TryHandleChange(loop, peer, shard, kind, numbers, data.Span, nowMicroseconds);
         }

@@ -46,6 +46,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             replica.Peers.Disconnected(peer);
             replica.MembershipChanged();
             replica.Bootstrap.RemovePeer(peer);
+            replica.Health.RemovePeer(peer);
             foreach (ShardReplica shard in replica.Shards)
                 shard.ConnectionLost(peer, now);
         });

@@ -27,7 +27,7 @@ internal sealed class PendingJobRead(
 
     public override void Execute(ShardApply apply)
     {
-        if (_isAbandoned)
+        if (_isAbandoned || IsCompleted)
         {
             Undecided();
             return;

@@ -21,7 +21,7 @@ internal abstract class PendingRead(ShardId shard, long arrivedMicroseconds)
     public abstract void Undecided();
 
     /// <summary>
-    /// Called on the apply loop if the local state is unusable or did not catch up in time. Returns true if this completed the
+    /// Called on any thread if the local state is unusable or did not catch up in time. Returns true if this completed the
     /// read, or false if something else will.
     /// </summary>
     public virtual bool TryGiveUp(ReadOutcome outcome) => false;

@@ -22,7 +22,12 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     private long _notBefore;
     private ulong _clockContext;
 
-    public void Add(PendingRead read) => _collecting.Add(read);
+    public void Add(PendingRead read)
+    {
+        bool isStalled = replica.Health.RejectionReason == NotAppliedReason.CannotRespond;
+        if (!isStalled || !read.TryGiveUp(ReadOutcome.Behind(replica.Shard)))
+            _collecting.Add(read);
+    }
 
     public bool IsIdle => _collecting.Count == 0 && _local.Count == 0;
 
@@ -146,14 +151,25 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
     /// </summary>
     public void Expire(long nowMicroseconds)
     {
+        NodeId leader = replica.Raft.Leader;
         foreach ((ulong context, ReadBatch batch) in _local)
         {
-            if (nowMicroseconds - batch.SentMicroseconds <= ResendMicroseconds)
-                continue;
-            _local.Remove(context);
-            _collecting.AddRange(batch.Reads);
+            if (leader.IsNone || nowMicroseconds - batch.SentMicroseconds > replica.Health.RequestTimeoutMs * 1000)
+            {
+                _local.Remove(context);
+                _collecting.AddRange(batch.Reads);
+            }
+            else if (leader != node.Self && nowMicroseconds - batch.LastSentMicroseconds > ResendMicroseconds)
+            {
+                // The copy has the same id, so a response that is merely slow still counts. Every copy was sent after the reads
+                // arrived, so any response confirms them.
+                batch.LastSentMicroseconds = nowMicroseconds;
+                NodeMessageCodec.Send(node, leader, replica.Shard, NodeMessageKind.ReadIndex, context);
+            }
         }
-        long limit = nowMicroseconds - (node.Options.LeaderWaitMs * 1000L);
+
+        bool hasWaited = replica.Health.RejectionReason == NotAppliedReason.NoLeader;
+        long limit = nowMicroseconds - (hasWaited ? 0 : node.Options.LeaderWaitMs * 1000L);
         for (int i = _collecting.Count - 1; i >= 0; i--)
         {
             if (_collecting[i].ArrivedMicroseconds > limit)

@@ -1,3 +1,5 @@
+using RaftQueue.Primitives;
+
 namespace RaftQueue.Runtime;
 
 /// <summary>A bounded set of all open reads of this node's clients, wherever they are waiting. Thread-safe.</summary>
@@ -34,6 +36,18 @@ internal sealed class ReadTable(int maxReads)
     {
         lock (_gate)
             _reads.Remove(read);
+    }
+
+    /// <summary>Completes a shard's reads as behind, because the apply loop, which would run or expire them, is stalled.</summary>
+    /// <returns>Whether there were any.</returns>
+    public bool GiveUp(ShardId shard)
+    {
+        PendingRead[] open;
+        lock (_gate)
+            open = [.. _reads.Where(read => read.Shard == shard)];
+        foreach (PendingRead read in open)
+            read.TryGiveUp(ReadOutcome.Behind(shard));
+        return open.Length > 0;
     }
 
     /// <summary>Completes the remaining reads without a result after the node has stopped.</summary>

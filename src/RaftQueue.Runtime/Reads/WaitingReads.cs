@@ -37,7 +37,7 @@ internal sealed class WaitingReads(ShardApply apply, NodeShared node)
         if (nowMicroseconds >= _sweepAt)
         {
             _sweepAt = nowMicroseconds + SweepMicroseconds;
-            GiveUpOverdue(nowMicroseconds - (node.Options.RequestTimeoutMs * 1000L));
+            GiveUpOverdue(nowMicroseconds - (apply.Replica.Health.RequestTimeoutMs * 1000L));
         }
 
         if (_byIndex.Count == 0)
@@ -66,5 +66,8 @@ internal sealed class WaitingReads(ShardApply apply, NodeShared node)
     }
 }
 
-/// <summary>Reads that share one read index request to the leader, and the time at which it was sent.</summary>
-internal sealed record ReadBatch(List<PendingRead> Reads, long SentMicroseconds);
+/// <summary>Reads that share one read index request to the leader, and the time at which it was first sent.</summary>
+internal sealed record ReadBatch(List<PendingRead> Reads, long SentMicroseconds)
+{
+    public long LastSentMicroseconds { get; set; } = SentMicroseconds;
+}

@@ -6,10 +6,9 @@ namespace RaftQueue.Runtime;
 
 /// <summary>
 /// The leader's background duties. It proposes the commands that fire due timers (ticks), replicate its settings and make all
-/// nodes take a checkpoint. It gives up leadership if its disk hangs or is full, its apply loop is stuck, or another node is the
-/// shard's preferred leader.
+/// nodes take a checkpoint. It gives up leadership if its disk is full or another node is the shard's preferred leader.
 /// </summary>
-internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyWatch applyWatch)
+internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
 {
     private const long TickSpacingMicroseconds = 10_000;
     private const long CorrectMicroseconds = 100_000;
@@ -117,20 +116,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
         long nowMs = nowMicroseconds / 1000;
         if (replica.LacksState)
             TransferToNodeWithState(nowMs);
-        long logSince = node.Wal.OldestUnsyncedMicroseconds;
-        long applySince = applyWatch.StuckSinceMicroseconds;
-        long logMs = logSince == 0 ? 0 : (nowMicroseconds - logSince) / 1000;
-        long applyMs = applySince == 0 ? 0 : (nowMicroseconds - applySince) / 1000;
-        if (replica.Raft.ShouldStepDown(logMs, applyMs, nowMs))
-        {
-            if (logMs >= applyMs)
-                StepDown("its log disk is stalled", nowMs);
-            else
-                StepDown("its apply loop is stuck", nowMs);
-        }
-        else if (node.IsDiskFull)
+        if (node.IsDiskFull)
             YieldForFullDisk(nowMicroseconds, nowMs);
-        else if (nowMicroseconds >= _handOverAt)
+        else if (nowMicroseconds >= _handOverAt && !replica.SlowLeader.IsCoolingDown(nowMs))
             ConsiderHandOver(nowMicroseconds, nowMs);
     }
 
@@ -145,12 +133,6 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
             if (replica.CouldLead(voter.Id, nowMs) && replica.Raft.TransferLeadership(voter.Id, nowMs))
                 return;
         }
-    }
-
-    private void StepDown(string reason, long nowMs)
-    {
-        node.Log.Warning($"shard {replica.Shard}: stepping down as the leader of term {replica.Raft.Term} because {reason}");
-        replica.Raft.StepDown(reason, nowMs);
     }
 
     /// <summary>
@@ -277,7 +259,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node, ApplyW
             return;
         // Hand leadership to the shard's preferred leader. The pause before the next attempt doubles each time, so that an
         // unhealthy node that keeps losing leadership is not made leader over and over.
-        if (replica.CouldLead(preferred, nowMs) && replica.Raft.TransferLeadership(preferred, nowMs))
+        if (replica.SlowLeader.IsReadyToLead(preferred, nowMs) && replica.Raft.TransferLeadership(preferred, nowMs))
         {
             _handOverPause = Math.Min(_handOverPause * 2, 300_000_000);
         }

@@ -29,6 +29,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public ApplyWatch ApplyWatch { get; } = new(node);
 
+    public HealthReports Health { get; } = new(node);
+
     public WaitingLeases Waiting { get; } = new(node);
 
     public ClusterChanges Changes { get; } = new(node);
@@ -188,6 +190,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             Changes.Sweep(this, now);
             Removal.Sweep(this);
             Publish();
+            Health.Sweep(this, now);
             Delays.Sweep(now);
             if (now - _announcedAt >= AnnounceIntervalMicroseconds)
                 AnnounceMembership(now);

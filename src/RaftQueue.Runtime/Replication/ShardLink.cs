@@ -54,6 +54,17 @@ internal sealed class ShardLink
         set => _view = value;
     }
 
+    /// <summary>Why this node is not ready to serve the shard.</summary>
+    public NodeProblem Problem
+    {
+        get
+        {
+            ShardView view = _view;
+            bool isBehind = view.ReadinessIndex == LogIndex.Zero || AppliedIndex < view.ReadinessIndex;
+            return view.Problem == NodeProblem.None && isBehind ? NodeProblem.Behind : view.Problem;
+        }
+    }
+
     /// <summary>
     /// The progress of a checkpoint transfer, or null if there is none. Written by the thread that currently runs the transfer.
     /// </summary>

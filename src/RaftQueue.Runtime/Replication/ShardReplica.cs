@@ -17,12 +17,6 @@ internal sealed class ShardReplica
     private const long RemovalGraceMicroseconds = 500_000;
 
     /// <summary>
-    /// A disk that persists nothing for this many election timeouts is reported to the peers as stalled. A disk that is merely
-    /// slow is not.
-    /// </summary>
-    private const long HangTimeouts = 4;
-
-    /// <summary>
     /// How long a new leader waits for wall clock samples from connected voters. It does not wait if all of them voted, because
     /// votes carry samples.
     /// </summary>
@@ -31,7 +25,6 @@ internal sealed class ShardReplica
     private readonly NodeShared _node;
     private readonly LeaderDuties _duties;
     private readonly OversizedFileWatch _oversizedFile;
-    private readonly ReadinessIndex _readinessIndex = new();
     private long _writtenStampMs;
     private long _expiredAt;
     private NodeId _routedTo;
@@ -42,7 +35,7 @@ internal sealed class ShardReplica
     private LogIndex _leavingIndex;
     private long _leavesAt;
     private bool _isRecoveringState;
-    private bool _applyHangs;
+    private long _leaderChanges;
     private LogIndex? _stateNeeded;
 
     public ShardReplica(NodeShared node, ReplicaLoop loop, RaftNode raft, ShardApply apply, ShardId shard, long lastStampMs)
@@ -60,7 +53,9 @@ internal sealed class ShardReplica
         Router = new RequestRouter(this, node);
         Proposals = new Proposals(this, node);
         Upgrades = new UpgradeDuty(this, node);
-        _duties = new LeaderDuties(this, node, loop.ApplyWatch);
+        Health = new ShardHealth(this, node);
+        SlowLeader = new SlowLeaderWatch(this, node);
+        _duties = new LeaderDuties(this, node);
         _oversizedFile = new OversizedFileWatch(apply.Link);
     }
 
@@ -88,6 +83,10 @@ internal sealed class ShardReplica
 
     public UpgradeDuty Upgrades { get; }
 
+    public ShardHealth Health { get; }
+
+    public SlowLeaderWatch SlowLeader { get; }
+
     public FollowerSteps FollowerSteps { get; } = new();
 
     /// <summary>
@@ -109,12 +108,6 @@ internal sealed class ShardReplica
     /// leader and its state is lost or corrupt.
     /// </summary>
     public bool CannotServe => IsStateUnconfirmed || (LacksState && Raft.Role == Role.Leader);
-
-    /// <summary>
-    /// Whether this node is not the leader and its log or apply loop is stalled. Such a node may learn too late that jobs were
-    /// leased to its clients.
-    /// </summary>
-    public bool IsStalled => Raft.Role != Role.Leader && (Raft.IsLogStalled || _applyHangs);
 
     /// <summary>Whether this node is the leader and too few voters have disk space for new work.</summary>
     public bool VotersAreFull { get; private set; }
@@ -215,6 +208,7 @@ internal sealed class ShardReplica
     {
         if (_stateNeeded is { } index)
             Loop.Transfers.Need(this, new CheckpointNeeded(Raft.Leader, index), Loop.Peers.ConnectedPeers(), nowMicroseconds);
+        Health.Sweep(nowMicroseconds);
         Router.Retry(nowMicroseconds);
         if (nowMicroseconds - _expiredAt >= ExpireMicroseconds)
         {
@@ -223,15 +217,10 @@ internal sealed class ShardReplica
         }
 
         Reads.Expire(nowMicroseconds);
-        long unsyncedSince = _node.Wal.OldestUnsyncedMicroseconds;
-        Raft.IsLogStalled =
-            unsyncedSince != 0 && nowMicroseconds - unsyncedSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
-        long stuckSince = Loop.ApplyWatch.StuckSinceMicroseconds;
-        Raft.ApplyStuckSinceMs = stuckSince == 0 ? null : stuckSince / 1000;
-        _applyHangs = stuckSince != 0 && nowMicroseconds - stuckSince > HangTimeouts * _node.Options.ElectionTimeoutMs * 1000L;
         Raft.IsUnfit = _node.IsDiskFull || Raft.IsApplyStalled;
         Raft.WantsCheckpoint = _oversizedFile.WantsCheckpoint() || CanReplaceCorruptCheckpoint();
         SetVotersFull(!Raft.HasCapacity);
+        SlowLeader.Sweep(nowMicroseconds);
         if (Raft.Role == Role.Leader)
             _duties.Sweep(nowMicroseconds);
     }
@@ -343,18 +332,20 @@ internal sealed class ShardReplica
     /// </summary>
     public ShardView Describe()
     {
-        _readinessIndex.Update((Raft.Leader, Raft.Term), Raft.KnownCommit, _node.Clock.MonotonicMicroseconds);
+        (LogIndex readinessIndex, NodeProblem problem) = Health.Describe(_node.Clock.MonotonicMicroseconds);
         return new ShardView(
             Raft.Role,
             Raft.Term,
             Raft.Leader,
             Raft.CommitIndex,
-            _readinessIndex.Index,
+            readinessIndex,
             Raft.LastIndex,
             Raft.Membership,
             Raft.DescribePeers(),
             IsStateUnconfirmed,
-            Raft.IsLogIncomplete
+            Raft.IsLogIncomplete,
+            problem,
+            _leaderChanges
         );
     }
 
@@ -500,6 +491,10 @@ internal sealed class ShardReplica
             Apply.Committed(Raft.CommitIndex);
         if (effects.Checkpoint is { } needed)
             Loop.Transfers.Need(this, needed, Loop.Peers.ConnectedPeers(), nowMicroseconds);
+        if (effects.StepDownReason is { } stepDown)
+            _node.Log.Warning($"shard {Shard}: stepping down as the leader of term {_electedTerm} because {stepDown}");
+        if (effects.ElectionReason is { } election)
+            _node.Log.Info($"shard {Shard}: node {Self} starts the election of term {Raft.Term} because {election}");
         bool roleChanged = effects.RoleChanged;
         bool membershipChanged = effects.MembershipChanged;
         foreach (ReadResult result in effects.Reads)
@@ -524,6 +519,8 @@ internal sealed class ShardReplica
         Apply.Post(() => Apply.Leases.LeadershipChanged(term, Clock));
         if (leader.IsNone || sameAsBefore)
             return;
+        if (_routedTerm != Term.Zero && _routedTerm != Raft.Term)
+            _leaderChanges++;
         _routedTo = leader;
         _routedTerm = Raft.Term;
         _duties.TermStarted(nowMicroseconds);

@@ -48,9 +48,6 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// <summary>For lease requests, the monotonic time until which an empty response is delayed.</summary>
     public long WaitUntilMicroseconds { get; set; }
 
-    /// <summary>The time after which a request whose outcome is still not known completes with an unknown outcome.</summary>
-    public required long DeadlineMicroseconds { get; init; }
-
     /// <summary>
     /// The number of times the request was sent or proposed and may still be in transit to a leader or in its log. Zero means
     /// that it is definitely in no log.

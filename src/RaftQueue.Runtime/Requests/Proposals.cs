@@ -19,7 +19,10 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// How long small commands are batched while an earlier entry is being replicated. An entry costs every node about the same
     /// regardless of its contents.
     /// </summary>
-    private const long BatchMicroseconds = 5_000;
+    private const long MinBatchMicroseconds = 5_000;
+
+    /// <summary>Batches grow when commits are slow, so that the entries in flight fit into every follower's window.</summary>
+    private const long EntriesPerCommitTime = 32;
 
     private const long MaxBatchBytes = 64 * 1024;
 
@@ -138,6 +141,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         long until = replica.Raft.Role == Role.Leader && IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds : 0;
         return Interlocked.Exchange(ref _batchDeadline, until) != 0 && until == 0;
     }
+
+    private long BatchMicroseconds => Math.Max(MinBatchMicroseconds, replica.Raft.CommitTimes.MinMs * 1000 / EntriesPerCommitTime);
 
     private bool IsBatching(long nowMicroseconds) =>
         nowMicroseconds < _proposedAt + BatchMicroseconds

@@ -43,7 +43,6 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             ShareName = node.AccessTokens.ShareNameOf(body.Span),
             ArrivedMicroseconds = now,
             WaitUntilMicroseconds = waitUntilMicroseconds,
-            DeadlineMicroseconds = Math.Max(now, waitUntilMicroseconds) + (node.Options.RequestTimeoutMs * 1000L),
         };
         Task<CommandOutcome> completion = request.Task;
         NotAppliedReason reason =
@@ -99,7 +98,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         if (_endsWaits)
             request.WaitUntilMicroseconds = Math.Min(request.WaitUntilMicroseconds, nowMicroseconds);
         NodeId leader = replica.Raft.Leader;
-        if (request.IsLease && replica.IsStalled)
+        if (MustWithdraw(request))
             Withdraw(request);
         else if (leader.IsNone || replica.CannotServe || CannotRespond)
             _unsent.Add(request);
@@ -181,32 +180,25 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     /// </summary>
     public void Expire(long nowMicroseconds)
     {
-        long leaderWait = node.Options.LeaderWaitMs * 1000L;
+        long timeoutMs = replica.Health.RequestTimeoutMs;
         foreach (PendingRequest request in OpenRequests())
         {
-            bool waitedTooLong =
-                request.Copies == 0
-                && nowMicroseconds - request.ArrivedMicroseconds >= leaderWait
-                && nowMicroseconds - request.WaitUntilMicroseconds >= leaderWait;
-            if (request.IsLease && replica.IsStalled)
+            long waitedMs = (nowMicroseconds - Math.Max(request.ArrivedMicroseconds, request.WaitUntilMicroseconds)) / 1000;
+            if (MustWithdraw(request))
             {
                 Withdraw(request);
             }
-            else if (waitedTooLong)
+            else if (request.Copies == 0 && waitedMs >= node.Options.LeaderWaitMs)
             {
                 Refuse(request, UnsentReason);
             }
-            else if (nowMicroseconds >= request.DeadlineMicroseconds)
+            else if (waitedMs >= timeoutMs)
             {
                 _unsent.Remove(request);
                 if (node.Replies.TryTake(request))
                     request.Complete(CommandOutcome.Unknown(replica.Shard));
             }
-            else if (
-                request.IsLease
-                && request.Copies > 0
-                && nowMicroseconds > Math.Max(request.WaitUntilMicroseconds, request.ArrivedMicroseconds) + 1_000_000
-            )
+            else if (request.IsLease && request.Copies > 0 && waitedMs > 1_000)
             {
                 // If this node is stopping, report an unknown outcome instead of resending. When all nodes stop at the same time,
                 // no leader may be left to respond.
@@ -224,15 +216,19 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Ends a lease request that this node received but cannot serve because it is stalled, so that the worker switches to
-    /// another node. Otherwise the leader would grant jobs whose leases expire before this node can respond.
+    /// Returns whether this node cannot serve the request. A revocation has no client that could repeat it elsewhere, and works
+    /// even if this node never learns its outcome.
     /// </summary>
+    private bool MustWithdraw(PendingRequest request) =>
+        replica.Health.RejectionReason != NotAppliedReason.None && request.Type != CommandType.Revoke;
+
+    /// <summary>Ends a request that this node cannot serve, so that its client switches to another node.</summary>
     private void Withdraw(PendingRequest request)
     {
         if (request.Copies > 0)
             CompleteAsUnknown(request);
         else
-            Refuse(request, NotAppliedReason.CannotRespond);
+            Refuse(request, replica.Health.RejectionReason);
     }
 
     /// <summary>

@@ -5,6 +5,9 @@ namespace RaftQueue.Runtime;
 /// <summary>A member of a shard. Only the leader knows the match index and the lag.</summary>
 public sealed record MemberStatus(NodeId Id, string Http, bool IsVoter, LogIndex MatchIndex, long LagMs, bool Reachable)
 {
+    /// <summary>Why the member is not ready, or <see cref="NodeProblem.None"/> if it is ready or not reachable.</summary>
+    public NodeProblem Problem { get; init; }
+
     /// <summary>The release that the member runs, or null if it is not reachable.</summary>
     public string? Version { get; init; }
 

@@ -28,6 +28,9 @@ public sealed record ShardStatus(
     bool IsLogIncomplete
 )
 {
+    /// <summary>The number of new leaders that this node has seen since its first one, including re-elected leaders.</summary>
+    public long LeaderChanges { get; init; }
+
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Max) IdempotencyKeys { get; init; }
 

@@ -14,5 +14,7 @@ internal sealed record ShardView(
     MembershipRecord? Membership,
     IReadOnlyList<PeerProgress> Peers,
     bool IsStateUnconfirmed,
-    bool IsLogIncomplete
+    bool IsLogIncomplete,
+    NodeProblem Problem,
+    long LeaderChanges
 );

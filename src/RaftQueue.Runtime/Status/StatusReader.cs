@@ -67,6 +67,7 @@ internal static class StatusReader
             view.IsLogIncomplete
         )
         {
+            LeaderChanges = view.LeaderChanges,
             IdempotencyKeys = applied.IdempotencyKeys,
             TimerOverdueMs = nowMs - Math.Min(nowMs, applied.NextDueMs),
             ScheduleOverdueMs = nowMs - Math.Min(nowMs, applied.ScheduleOverdueSinceMs),
@@ -91,6 +92,7 @@ internal static class StatusReader
         string http = parts.Shared.Options.MovedMember(member.Id)?.Http ?? member.HttpAddress;
         return new MemberStatus(member.Id, http, isVoter, match, lagMs, isSelf || peerHandshake is not null)
         {
+            Problem = isSelf ? HealthReports.OwnProblem(parts.Replica) : parts.Replica.Health.ProblemOf(member.Id),
             Version = isSelf ? Release.Version : peerHandshake?.ReleaseVersion,
             MaxClusterVersion = isSelf ? parts.Shared.Options.MaxClusterVersion : peerHandshake?.MaxClusterVersion,
         };

@@ -35,7 +35,6 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     );
 
     private WalPosition _end = log.End;
-    private WalPosition _syncedTo = log.End;
     private byte[]? _segmentHeader;
 
     /// <summary>Gets the size of the largest entry that fits in an empty segment.</summary>
@@ -43,7 +42,9 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public bool HasPending => _pending.Count > 0;
 
-    public bool IsSynced => _syncedTo == _end;
+    public WalPosition SyncedTo { get; private set; } = log.End;
+
+    public bool IsSynced => SyncedTo == _end;
 
     /// <summary>
     /// Gets whether entries were written, or discarded after a checkpoint, since the last sync mark. A sync mark is an empty
@@ -58,8 +59,11 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     /// </summary>
     public bool IsMarked { get; private set; }
 
-    /// <summary>Gets the time at which the last batch was written, in monotonic microseconds.</summary>
-    public long LastBatchAt { get; private set; }
+    /// <summary>
+    /// Gets the time at which the last batch was written, in monotonic microseconds, plus the time spent syncing since then. A
+    /// slow sync is not idle time: a sync mark directly after it would delay the next entry by another sync.
+    /// </summary>
+    public long IdleSince { get; private set; }
 
     /// <summary>Gets the time at which the oldest unsynced operation was queued, or 0 if there is none.</summary>
     public long UnsyncedSince { get; private set; }
@@ -295,7 +299,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     private void Write()
     {
-        IReadOnlyList<ReadOnlyMemory<byte>> parts = _builder.Finish(_end, _syncedTo, _segmentHeader, out WalPosition end);
+        IReadOnlyList<ReadOnlyMemory<byte>> parts = _builder.Finish(_end, SyncedTo, _segmentHeader, out WalPosition end);
         _segments.Newest.File.WriteGatherAt(_segmentHeader is null ? _end.Offset : 0, parts);
         int dataStart = _end.Offset + _builder.HeaderBytes;
         foreach ((LogEntry entry, int offset) in _builder.Entries)
@@ -307,13 +311,15 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         _end = end;
         NeedsMark = true;
         IsMarked = false;
-        LastBatchAt = clock.MonotonicMicroseconds;
+        IdleSince = clock.MonotonicMicroseconds;
     }
 
     private void Sync(Segment segment)
     {
+        long begin = clock.MonotonicMicroseconds;
         segment.File.DataSync();
-        _syncedTo = _end;
+        IdleSince += clock.MonotonicMicroseconds - begin;
+        SyncedTo = _end;
         UnsyncedSince = 0;
         for (int shard = 0; shard < _rows.Length; shard++)
         {

@@ -110,6 +110,9 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
         }
     }
 
+    /// <summary>Gets how long the loop's recent iterations took, counting only those that synced. Thread-safe.</summary>
+    public RecentDurations WriteTimes { get; } = new();
+
     /// <summary>
     /// Opens or creates the log of a data directory. On return, everything that can be read is durable. No other process may use
     /// the directory; see <see cref="SystemDisk.LockDirectory"/>.
@@ -297,7 +300,10 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
 
     private long RunSlice()
     {
+        long begin = _clock.MonotonicMicroseconds;
+        WalPosition syncedTo = _writer.SyncedTo;
         TakeQueued();
+        bool savesHardState = _hardStateOperations.Count > 0;
         SaveHardStates();
         bool wrote = _writer.WriteBatch();
         if (wrote)
@@ -320,6 +326,8 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
             next = now;
         else if (_writer.IsSynced && _writer.NeedsMark)
             next = MarkWhenDue(now);
+        if (savesHardState || _writer.SyncedTo != syncedTo)
+            WriteTimes.Add((_clock.MonotonicMicroseconds - begin) / 1000);
         Interlocked.Exchange(ref _runningSince, _writer.OldestSince());
         ReportFull();
         return next;
@@ -393,7 +401,7 @@ public sealed class WriteAheadLog : ILoopBody, IDisposable
 
     private long MarkWhenDue(long now)
     {
-        long markAt = _writer.LastBatchAt + (SyncMarkIdleMs * 1000);
+        long markAt = _writer.IdleSince + (SyncMarkIdleMs * 1000);
         if (now < markAt)
             return markAt;
         if (!_writer.WriteMark())

@@ -23,7 +23,10 @@ internal sealed class ReadinessIndex
     /// <summary>
     /// Updates the log index that this node must reach in order to count as ready. Called every few dozen milliseconds.
     /// </summary>
-    public void Update((NodeId Leader, Term Term) leadership, LogIndex committed, long nowMicroseconds)
+    /// <param name="appliedByPeers">
+    /// The highest index that a peer has applied, if known. It limits the index, so that equally slow nodes all stay ready.
+    /// </param>
+    public void Update((NodeId Leader, Term Term) leadership, LogIndex committed, long nowMicroseconds, LogIndex? appliedByPeers = null)
     {
         if (leadership != _leadership || Index == LogIndex.Zero)
         {
@@ -34,7 +37,7 @@ internal sealed class ReadinessIndex
         else if (nowMicroseconds - _renewedAt >= RenewMicroseconds)
         {
             Index = _next;
-            _next = committed;
+            _next = LogIndex.Min(committed, LogIndex.Max(Index, appliedByPeers ?? committed));
             _renewedAt = nowMicroseconds;
         }
     }

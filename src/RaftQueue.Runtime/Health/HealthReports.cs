@@ -1,0 +1,99 @@
+using System.Collections.Concurrent;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Runtime;
+
+/// <summary>
+/// Exchanges each node's problem and applied indexes with all peers, so that any node can name a member that is not ready and can
+/// compare its own progress with theirs. Logs the problems that last. Runs on the replica loop unless noted otherwise.
+/// </summary>
+internal sealed class HealthReports(NodeShared node)
+{
+    private const long IntervalMs = 500;
+    private const long SilentMs = 3_000;
+
+    /// <summary>Shorter problems are not logged, because every election and restart causes some.</summary>
+    private const long LogAfterMs = 2_000;
+
+    private readonly ConcurrentDictionary<NodeId, Report> _reports = new();
+    private readonly Dictionary<NodeId, (long SinceMs, NodeProblem Logged)> _unready = [];
+    private (NodeProblem Problem, long AtMs) _sent;
+
+    /// <summary>Returns this node's problem. If the shards have several, the higher value is the likelier cause. Thread-safe.</summary>
+    public static NodeProblem OwnProblem(ReplicaLoop loop) =>
+        loop.Stopping is not null ? NodeProblem.Stopping : (NodeProblem)loop.Shards.Max(static shard => (int)shard.Link.Problem);
+
+    /// <summary>Returns a connected peer's problem, or <c>None</c> if it has sent no report. Thread-safe.</summary>
+    public NodeProblem ProblemOf(NodeId peer) =>
+        !_reports.TryGetValue(peer, out Report? report) ? NodeProblem.None
+        : (node.Clock.MonotonicMicroseconds / 1000) - report.AtMs > SilentMs ? NodeProblem.Silent
+        : report.Problem;
+
+    /// <summary>Returns the applied index that a connected peer last reported, or null.</summary>
+    public LogIndex? AppliedIndexOf(NodeId peer, ShardId shard) => _reports.GetValueOrDefault(peer)?.Applied[shard.Value];
+
+    /// <summary>Returns the highest applied index that a connected peer has reported, or null.</summary>
+    public LogIndex? MaxAppliedIndex(ShardId shard)
+    {
+        LogIndex? max = null;
+        foreach ((_, Report report) in _reports)
+            max = LogIndex.Max(max ?? LogIndex.Zero, report.Applied[shard.Value]);
+        return max;
+    }
+
+    /// <summary>Records a peer's report. Returns false if the report is malformed.</summary>
+    public bool TryReceive(NodeId peer, ulong[] numbers, long nowMicroseconds)
+    {
+        if (numbers.Length <= node.Options.Shards)
+            return false;
+        // A problem that only a newer release knows still means that the peer is not ready.
+        NodeProblem problem = numbers[0] <= (ulong)NodeProblem.Stopping ? (NodeProblem)numbers[0] : NodeProblem.Behind;
+        LogIndex[] applied = Array.ConvertAll(numbers[1..], static index => new LogIndex(long.CreateSaturating(index)));
+        _reports[peer] = new Report(problem, applied, nowMicroseconds / 1000);
+        return true;
+    }
+
+    public void RemovePeer(NodeId peer)
+    {
+        _reports.TryRemove(peer, out _);
+        _unready.Remove(peer);
+    }
+
+    public void Sweep(ReplicaLoop loop, long nowMicroseconds)
+    {
+        long nowMs = nowMicroseconds / 1000;
+        NodeProblem problem = OwnProblem(loop);
+        if (problem == _sent.Problem && nowMs - _sent.AtMs < IntervalMs)
+            return;
+        _sent = (problem, nowMs);
+        Log(node.Self, problem, nowMs);
+        ulong[] numbers = [(ulong)problem, .. loop.Shards.Select(static shard => (ulong)shard.Link.AppliedIndex.Value)];
+        foreach (NodeId peer in loop.Peers.ConnectedPeers())
+        {
+            NodeMessageCodec.Send(node, peer, default, NodeMessageKind.Health, numbers);
+            Log(peer, ProblemOf(peer), nowMs);
+        }
+    }
+
+    private void Log(NodeId id, NodeProblem problem, long nowMs)
+    {
+        if (problem == NodeProblem.None)
+        {
+            if (_unready.Remove(id, out (long SinceMs, NodeProblem Logged) ended) && ended.Logged != NodeProblem.None)
+                node.Log.Info($"{NameOf(id)} is ready after {(nowMs - ended.SinceMs) / 1000} s");
+            return;
+        }
+
+        _unready.TryAdd(id, (nowMs, NodeProblem.None));
+        (long sinceMs, NodeProblem logged) = _unready[id];
+        bool hasLasted = problem is NodeProblem.DiskStalled or NodeProblem.ApplyStalled || nowMs - sinceMs >= LogAfterMs;
+        if (!hasLasted || problem == logged || problem == NodeProblem.Stopping)
+            return;
+        _unready[id] = (sinceMs, problem);
+        node.Log.Warning($"{NameOf(id)} is not ready: {problem.Describe()}");
+    }
+
+    private string NameOf(NodeId id) => id == node.Self ? $"node {id} (this node)" : $"node {id}";
+
+    private sealed record Report(NodeProblem Problem, LogIndex[] Applied, long AtMs);
+}

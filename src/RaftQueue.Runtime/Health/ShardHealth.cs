@@ -1,0 +1,81 @@
+using RaftQueue.Consensus;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Runtime;
+
+/// <summary>
+/// Decides whether this node can serve one shard. Slowness is measured against the node's recent work and against its peers, so a
+/// cluster that is slow everywhere keeps serving. Owned by the replica loop.
+/// </summary>
+internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
+{
+    /// <summary>A log write or the apply loop counts as stalled after at least this many election timeouts.</summary>
+    private const long HangTimeouts = 4;
+
+    /// <summary>A request may take this many commit times, even if that exceeds the configured timeout.</summary>
+    private const long CommitsPerRequest = 4;
+
+    private readonly ReadinessIndex _readinessIndex = new();
+    private readonly ConditionTimer _withoutLeader = new();
+    private readonly ConditionTimer _logBehind = new();
+    private readonly ConditionTimer _applyBehind = new();
+    private NodeProblem _stall;
+    private bool _hasWaitedForLeader;
+
+    /// <summary>How long a request that was sent to the leader may wait for its result. Thread-safe.</summary>
+    public long RequestTimeoutMs => Math.Max(node.Options.RequestTimeoutMs, CommitsPerRequest * replica.Raft.CommitTimes.MaxMs);
+
+    /// <summary>
+    /// Why this node ends its requests so that their clients try another node, or <c>None</c> if it serves them. A stalled
+    /// follower may learn too late that jobs were leased to its clients. A stalled leader keeps its requests until it has stepped
+    /// down, because the other nodes depend on it too.
+    /// </summary>
+    public NotAppliedReason RejectionReason =>
+        _stall != NodeProblem.None && replica.Raft.Role != Role.Leader ? NotAppliedReason.CannotRespond
+        : _hasWaitedForLeader && replica.Raft.Leader.IsNone ? NotAppliedReason.NoLeader
+        : NotAppliedReason.None;
+
+    /// <summary>Detects stalls and reports them to Raft. Called every few dozen milliseconds.</summary>
+    public void Sweep(long nowMicroseconds)
+    {
+        RaftNode raft = replica.Raft;
+        long nowMs = nowMicroseconds / 1000;
+        long hangMs = HangTimeouts * node.Options.ElectionTimeoutMs;
+        long unsyncedSince = node.Wal.OldestUnsyncedMicroseconds;
+        long logMs = unsyncedSince == 0 ? 0 : (nowMicroseconds - unsyncedSince) / 1000;
+        long stuckSince = replica.Loop.ApplyWatch.StuckSinceMicroseconds;
+        long applyMs = stuckSince == 0 ? 0 : (nowMicroseconds - stuckSince) / 1000;
+        raft.IsLogStalled = logMs > Math.Max(hangMs, RaftNode.StalledAfterWrites * node.Wal.WriteTimes.MaxMs);
+        raft.ApplyStuckSinceMs = stuckSince == 0 ? null : stuckSince / 1000;
+
+        long logBehindMs = _logBehind.Update(raft.IsLogBehindCommit, nowMs);
+        long applyBehindMs = _applyBehind.Update(replica.Link.AppliedIndex < AppliedByPeers, nowMs);
+        _stall =
+            raft.IsLogStalled && IsOwnProblem(logMs, logBehindMs) ? NodeProblem.DiskStalled
+            : applyMs > hangMs && IsOwnProblem(applyMs, applyBehindMs) ? NodeProblem.ApplyStalled
+            : NodeProblem.None;
+        if (_stall == NodeProblem.ApplyStalled && node.Reads.GiveUp(replica.Shard))
+            replica.Apply.Post(replica.Apply.Watches.Abandon);
+        _hasWaitedForLeader = _withoutLeader.Update(raft.Leader.IsNone, nowMs) >= node.Options.LeaderWaitMs;
+    }
+
+    /// <summary>Returns the index that this node must have applied to be ready, and any other reason why it is not.</summary>
+    public (LogIndex ReadinessIndex, NodeProblem Problem) Describe(long nowMicroseconds)
+    {
+        RaftNode raft = replica.Raft;
+        _readinessIndex.Update((raft.Leader, raft.Term), raft.KnownCommit, nowMicroseconds, AppliedByPeers);
+        NodeProblem problem =
+            _stall != NodeProblem.None ? _stall
+            : replica.IsStateUnconfirmed ? NodeProblem.StateUnconfirmed
+            : raft.Leader.IsNone ? NodeProblem.NoLeader
+            : raft.CommitWaitMs(nowMicroseconds / 1000) > RequestTimeoutMs ? NodeProblem.NotCommitting
+            : NodeProblem.None;
+        return (_readinessIndex.Index, problem);
+    }
+
+    private LogIndex? AppliedByPeers => replica.Loop.Health.MaxAppliedIndex(replica.Shard);
+
+    /// <summary>A stall that the peers share counts only once requests time out, because no other node would do better.</summary>
+    private bool IsOwnProblem(long stalledMs, long behindPeersMs) =>
+        behindPeersMs > node.Options.ElectionTimeoutMs || stalledMs > RequestTimeoutMs;
+}

@@ -1,0 +1,79 @@
+using RaftQueue.Consensus;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Runtime;
+
+/// <summary>
+/// Moves a shard's leadership away from this node when it is stalled or slow and another voter is not. Leadership moves for
+/// slowness at most once a minute, because under overload every node is slow in turn, and each election adds an outage. A leader
+/// that hangs is replaced regardless. Owned by the replica loop.
+/// </summary>
+internal sealed class SlowLeaderWatch(ShardReplica replica, NodeShared node)
+{
+    private const long CooldownMs = 60_000;
+
+    /// <summary>During the cooldown, a stall counts as a hang after this many election timeouts.</summary>
+    private const long HangTimeouts = 10;
+
+    /// <summary>How long the leader may be behind a peer in applying entries before it transfers its leadership.</summary>
+    private const long MaxBehindMs = 2_000;
+
+    private readonly ConditionTimer _behind = new();
+    private (Term Term, long AtMs)? _lastMove;
+
+    /// <summary>Returns whether the leader of an earlier term gave way for slowness within the last minute.</summary>
+    public bool IsCoolingDown(long nowMs) =>
+        _lastMove is { } move && move.Term < replica.Raft.Term && nowMs - move.AtMs < CooldownMs;
+
+    /// <summary>Records that the leader of <paramref name="term"/> is giving way because it is slow.</summary>
+    public void RecordMove(Term term, long nowMs) => _lastMove = (term, nowMs);
+
+    /// <summary>Called every few dozen milliseconds, in every role.</summary>
+    public void Sweep(long nowMicroseconds)
+    {
+        long nowMs = nowMicroseconds / 1000;
+        RaftNode raft = replica.Raft;
+        if (raft.Role == Role.Leader)
+            StepDownIfStalled(nowMicroseconds, nowMs);
+        bool isBehind = raft.LeaderReady && !raft.IsTransferring && replica.Link.AppliedIndex < replica.Link.View.ReadinessIndex;
+        if (_behind.Update(isBehind, nowMs) >= MaxBehindMs && !IsCoolingDown(nowMs))
+            TransferToFasterVoter(nowMs);
+    }
+
+    private void StepDownIfStalled(long nowMicroseconds, long nowMs)
+    {
+        long logSince = node.Wal.OldestUnsyncedMicroseconds;
+        long applySince = replica.Loop.ApplyWatch.StuckSinceMicroseconds;
+        long logMs = logSince == 0 ? 0 : (nowMicroseconds - logSince) / 1000;
+        long applyMs = applySince == 0 ? 0 : (nowMicroseconds - applySince) / 1000;
+        bool hangs = Math.Max(replica.Raft.IsLogStalled ? logMs : 0, applyMs) > HangTimeouts * node.Options.ElectionTimeoutMs;
+        if (!replica.Raft.ShouldStepDown(logMs, applyMs, nowMs, node.Wal.WriteTimes.MaxMs) || (IsCoolingDown(nowMs) && !hangs))
+            return;
+        AnnounceMove(nowMs);
+        replica.Raft.StepDown(logMs >= applyMs ? "its log disk is stalled" : "its apply loop is stuck", nowMs);
+    }
+
+    private void TransferToFasterVoter(long nowMs)
+    {
+        foreach (MemberInfo voter in replica.Raft.Membership!.Voters)
+        {
+            bool isFaster = replica.Loop.Health.AppliedIndexOf(voter.Id, replica.Shard) > replica.Link.AppliedIndex;
+            if (!isFaster || !IsReadyToLead(voter.Id, nowMs) || !replica.Raft.TransferLeadership(voter.Id, nowMs))
+                continue;
+            node.Log.Warning($"shard {replica.Shard}: transferring leadership to node {voter.Id}, which applies entries faster");
+            AnnounceMove(nowMs);
+            return;
+        }
+    }
+
+    /// <summary>Returns whether a voter could lead and reports no problem.</summary>
+    public bool IsReadyToLead(NodeId voter, long nowMs) =>
+        replica.Loop.Health.ProblemOf(voter) == NodeProblem.None && replica.CouldLead(voter, nowMs);
+
+    private void AnnounceMove(long nowMs)
+    {
+        RecordMove(replica.Raft.Term, nowMs);
+        foreach (NodeId peer in replica.Loop.Peers.ConnectedPeers())
+            NodeMessageCodec.Send(node, peer, replica.Shard, NodeMessageKind.SlowLeader, (ulong)replica.Raft.Term.Value);
+    }
+}

@@ -37,7 +37,7 @@ public sealed partial class RaftQueueClient
             using var reader = new StreamReader(response.Stream!);
             string? id = after;
             string? type = null;
-            while (await ReadLineAsync(reader, cancellationToken).ConfigureAwait(false) is { } line)
+            while (await ReadLineAsync(response, reader, cancellationToken).ConfigureAwait(false) is { } line)
             {
                 if (line.StartsWith("id: ", StringComparison.Ordinal))
                     id = line[4..];
@@ -66,15 +66,16 @@ public sealed partial class RaftQueueClient
     }
 
     /// <summary>
-    /// Reads the next line of the event stream. Returns null if the connection was closed, failed or timed out.
+    /// Reads the next line of the event stream. Returns null if the connection was closed, failed, timed out or was abandoned.
     /// </summary>
-    private static async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancellationToken)
+    private async Task<string?> ReadLineAsync(ApiResponse response, StreamReader reader, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(IdleTimeout);
         try
         {
-            return await reader.ReadLineAsync(timeout.Token).ConfigureAwait(false);
+            Task<string?> read = reader.ReadLineAsync(timeout.Token).AsTask();
+            return await _api.WatchReadAsync(response, read, timeout).ConfigureAwait(false);
         }
         catch (Exception exception)
             when (exception is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)

@@ -33,13 +33,17 @@ public sealed record RaftQueueClientOptions
     /// </summary>
     public string? Source { get; init; }
 
-    /// <summary>The timeout of a single attempt, in addition to any time that the request asks the server to wait.</summary>
-    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(15);
+    /// <summary>
+    /// A fixed timeout for a single attempt, in addition to any time that the request asks the server to wait. By default, the
+    /// timeout is 15 seconds, and grows up to a minute while requests are slow. In both cases, a request leaves a server that is
+    /// silent or not ready after about three seconds if another one is ready.
+    /// </summary>
+    public TimeSpan? RequestTimeout { get; init; }
 
     /// <summary>
-    /// How long an enqueue or another interactive call retries before it fails. The default suits a web request and outlasts a
-    /// leader election. It does not interrupt an attempt in progress (see <see cref="RequestTimeout"/>), and if the first server
-    /// does not respond, a second one is always tried.
+    /// How long an enqueue or another interactive call retries after its first failure. The default suits a web request and
+    /// outlasts a leader election. It does not interrupt an attempt in progress (see <see cref="RequestTimeout"/>), and if the
+    /// first server does not respond, a second one is always tried.
     /// </summary>
     public TimeSpan RetryFor { get; init; } = TimeSpan.FromSeconds(5);
 

@@ -38,8 +38,11 @@ public sealed record WorkerOptions
     /// </summary>
     public TimeSpan? Lease { get; init; }
 
-    /// <summary>How long each lease request waits on the server for a job.</summary>
-    public TimeSpan Wait { get; init; } = TimeSpan.FromSeconds(20);
+    /// <summary>
+    /// How long each lease request waits on the server for a job. With the default, a request on a dead connection times out
+    /// early enough for its repetition to recover a lease of 30 seconds.
+    /// </summary>
+    public TimeSpan Wait { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The worker name that is recorded in each job's attempts. Defaults to the host name and process id.</summary>
     public string Name { get; init; } = $"{Environment.MachineName}-{Environment.ProcessId}";

@@ -9,6 +9,9 @@ internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> respond
 {
     public ConcurrentQueue<FakeRequest> Requests { get; } = new();
 
+    /// <summary>Responds to readiness probes, which are not recorded in <see cref="Requests"/>.</summary>
+    public Func<FakeRequest, HttpResponseMessage> Readiness { get; init; } = _ => Json(200, "{}");
+
     public static Uri First { get; } = new("http://first.test:1/");
 
     public static Uri Second { get; } = new("http://second.test:2/");
@@ -50,8 +53,10 @@ internal sealed class FakeServers(Func<FakeRequest, HttpResponseMessage> respond
             request.Headers.IfMatch.SingleOrDefault()?.Tag,
             request.Headers.TryGetValues("Last-Event-ID", out IEnumerable<string>? after) ? after.Single() : null
         );
-        Requests.Enqueue(seen);
-        HttpResponseMessage response = respond(seen);
+        bool isProbe = seen.Path == "/healthz/ready";
+        if (!isProbe)
+            Requests.Enqueue(seen);
+        HttpResponseMessage response = isProbe ? Readiness(seen) : respond(seen);
         if (ReferenceEquals(response, Silence))
             await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         return response;

@@ -138,11 +138,10 @@ public sealed class HostedWorkerTests
     [InlineData(401, "unauthorized", true, HealthStatus.Unhealthy)]
     public async Task TheHealthCheckNeedsAValidTokenButNoRole(int status, string code, bool isReady, HealthStatus expected)
     {
-        var servers = new FakeServers(request =>
-            request.Path != "/healthz/ready" ? FakeServers.Problem(status, code)
-            : isReady ? FakeServers.Json(200, "{}")
-            : FakeServers.Problem(503, "no_leader")
-        );
+        var servers = new FakeServers(_ => FakeServers.Problem(status, code))
+        {
+            Readiness = _ => isReady ? FakeServers.Json(200, "{}") : FakeServers.Problem(503, "no_leader"),
+        };
         IServiceCollection services = new ServiceCollection().AddRaftQueue(_ => servers.Options(retryFor: TimeSpan.Zero));
         services.AddHealthChecks().AddRaftQueue();
         await using ServiceProvider provider = services.BuildServiceProvider();

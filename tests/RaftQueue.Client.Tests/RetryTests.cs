@@ -318,7 +318,12 @@ public sealed class RetryTests
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
         using var client = new RaftQueueClient(
-            new RaftQueueClientOptions { Servers = [new Uri($"https://{silent.LocalEndpoint}")], RetryFor = TimeSpan.Zero }
+            new RaftQueueClientOptions
+            {
+                Servers = [new Uri($"https://{silent.LocalEndpoint}")],
+                RetryFor = TimeSpan.Zero,
+                RequestTimeout = TimeSpan.FromSeconds(1),
+            }
         );
         RaftQueueException exception = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
         Assert.Equal(("unreachable", false), (exception.Code, exception.IsOutcomeUnknown));

@@ -43,13 +43,14 @@ export function timeoutError(): Error {
 export async function withTimeout<T>(
   timeoutMs: number,
   parent: AbortSignal | undefined,
-  action: (signal: AbortSignal) => Promise<T>,
+  action: (signal: AbortSignal, expire: () => void) => Promise<T>,
 ): Promise<T> {
   const controller = new AbortController();
-  const cancel = after(timeoutMs, () => controller.abort(timeoutError()));
+  const expire = () => controller.abort(timeoutError());
+  const cancel = after(timeoutMs, expire);
   const unsubscribe = onAbort(parent, () => controller.abort(parent?.reason));
   try {
-    return await action(controller.signal);
+    return await action(controller.signal, expire);
   } finally {
     cancel();
     unsubscribe();

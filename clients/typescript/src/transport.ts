@@ -1,6 +1,7 @@
 import { backoffMs, sleep } from "./async.js";
 import { OutcomeUnknownError, RequestError, RequestFailedError, type RequestErrorDetails } from "./errors.js";
 import { rootCause, type Exchange } from "./http/exchange.js";
+import { GrowingTimeout, NodeWatch, PROBE_TIMEOUT_MS, ReadinessProbes } from "./http/failover.js";
 import { fetchExchange } from "./http/fetch.js";
 import { nodeExchange } from "./http/node.js";
 import { requireAtLeast, resolveServers, resolveToken } from "./settings.js";
@@ -20,8 +21,8 @@ export interface ApiRequest {
   isShared?: boolean;
   /** How long the server may hold the request before it responds. */
   waitMs?: number;
-  /** Shortens the timeout of each attempt. */
-  timeoutMs?: number;
+  /** Whether each attempt has the shorter `urgentTimeout`. */
+  isUrgent?: boolean;
   signal?: AbortSignal;
   /** Called for each attempt that failed or was aborted, with whether it may have been applied. */
   onFailedAttempt?: (isAmbiguous: boolean) => void;
@@ -37,10 +38,17 @@ export class Transport {
   /** The `performance.now()` at which a node last responded. */
   lastResponseAt = performance.now();
 
+  /**
+   * The timeout of one attempt at an extension or a release. These requests are small and urgent, so they leave a dead connection
+   * sooner than others do. A node without a leader still has time to respond, which shows that it is alive.
+   */
+  readonly urgentTimeout: GrowingTimeout;
+
   readonly #servers: string[];
   readonly #token: string | undefined;
   readonly #exchange: Exchange;
-  readonly #requestTimeoutMs: number;
+  readonly #probes: ReadinessProbes;
+  readonly #requestTimeout: GrowingTimeout;
   readonly #retryForMs: number;
   #preferred: number;
 
@@ -48,7 +56,10 @@ export class Transport {
     this.#servers = resolveServers(options.servers);
     this.#token = resolveToken(options.token);
     this.#exchange = (options.fetch ? undefined : nodeExchange(this.#servers)) ?? fetchExchange(options.fetch);
-    this.#requestTimeoutMs = requireAtLeast("requestTimeoutMs", options.requestTimeoutMs ?? 15_000, 1);
+    this.#probes = new ReadinessProbes(this.#servers.length, (index, signal) => this.#probe(this.#servers[index]!, signal));
+    const maxTimeoutMs = requireAtLeast("requestTimeoutMs", options.requestTimeoutMs ?? 60_000, 1);
+    this.#requestTimeout = new GrowingTimeout(options.requestTimeoutMs ?? 15_000, maxTimeoutMs);
+    this.urgentTimeout = new GrowingTimeout(Math.min(5_000, maxTimeoutMs), maxTimeoutMs);
     this.#retryForMs = requireAtLeast("retryForMs", options.retryForMs ?? 5_000, 0);
     this.#preferred = Math.floor(Math.random() * this.#servers.length);
   }
@@ -57,13 +68,22 @@ export class Transport {
   async send<T>(request: ApiRequest): Promise<T> {
     validate(request);
     const count = this.#servers.length;
-    const first = this.#preferred;
+    const timeout = request.isUrgent ? this.urgentTimeout : this.#requestTimeout;
+    const { waitMs = 0 } = request;
+    let timeoutMs = 0;
+    let first = this.#preferred;
     let ambiguous: Failure | undefined;
     let deadline: number | undefined;
-    for (let attempt = 0; ; attempt++) {
+    for (let attempt = 0, moves = 0; ; attempt++) {
       request.signal?.throwIfAborted();
       const index = (first + attempt) % count;
-      const outcome = await this.#attempt(request, this.#servers[index]!);
+      // Within a round, only a slow but ready server raises the timeout, so that an outage is reported sooner.
+      if (index === first || this.#probes.wasReady((first + attempt - 1) % count)) timeoutMs = timeout.currentMs;
+      const watch = count > 1 ? new NodeWatch(this.#probes, index, moves) : undefined;
+      const waitEndsAt = performance.now() + waitMs;
+      const outcome = await this.#attempt(request, this.#servers[index]!, timeoutMs + waitMs, watch);
+      const replacement = watch?.replacement;
+      if ("value" in outcome || (isTimeout(outcome) && replacement === undefined)) timeout.record(performance.now() - waitEndsAt);
       if ("value" in outcome) {
         if (attempt > 0) this.#preferred = index;
         return outcome.value as T;
@@ -73,27 +93,47 @@ export class Transport {
       request.onFailedAttempt?.(outcome.ambiguous);
       // The next call starts with another server, also if the caller gave up on this one because it did not respond.
       const final = outcome.status !== undefined && ((outcome.status >= 300 && outcome.status < 500) || outcome.status === 501);
-      if (!final && this.#preferred === index) this.#preferred = (index + 1) % count;
+      if (!final && this.#preferred === index) this.#preferred = replacement ?? (index + 1) % count;
       request.signal?.throwIfAborted();
 
+      deadline ??= performance.now() + this.#retryForMs;
+      if (replacement !== undefined && !final) {
+        // A new round starts with the server that is known to be ready.
+        [first, attempt, moves] = [replacement, -1, moves + 1];
+        continue;
+      }
       const roundContinues = attempt % count < count - 1;
       let pauseMs = outcome.status === undefined && roundContinues ? 0 : backoffMs(Math.floor(attempt / count), 50, 2_000);
-      if (outcome.code === "overloaded") pauseMs = Math.max(pauseMs, outcome.retryAfterMs ?? 0);
-      deadline ??= performance.now() + this.#retryForMs;
+      // The first server may be the only one that is overloaded.
+      if (outcome.code === "overloaded" && (attempt > 0 || !roundContinues))
+        pauseMs = Math.max(pauseMs, outcome.retryAfterMs ?? 0);
       if (final || (attempt >= count - 1 && performance.now() + pauseMs >= deadline)) throw toError(outcome, ambiguous);
       if (pauseMs > 0) await sleep(pauseMs, request.signal);
     }
   }
 
-  async #attempt(request: ApiRequest, server: string): Promise<{ value: unknown } | Failure> {
+  #commonHeaders(): Record<string, string> {
+    return this.#token === undefined ? {} : { Authorization: `Bearer ${this.#token}` };
+  }
+
+  async #probe(server: string, signal: AbortSignal): Promise<number> {
+    const request = { method: "GET", server, path: "healthz/ready", headers: this.#commonHeaders(), body: undefined };
+    const result = await this.#exchange({ ...request, isShared: true, timeoutMs: PROBE_TIMEOUT_MS, signal });
+    return "error" in result ? 0 : result.status;
+  }
+
+  async #attempt(
+    request: ApiRequest,
+    server: string,
+    timeoutMs: number,
+    watch?: NodeWatch,
+  ): Promise<{ value: unknown } | Failure> {
     const { method, path, body, isShared, signal } = request;
-    const headers: Record<string, string> = {};
+    const headers = this.#commonHeaders();
     if (body !== undefined) headers["Content-Type"] = "application/json";
-    if (this.#token !== undefined) headers["Authorization"] = `Bearer ${this.#token}`;
     if (request.idempotencyKey !== undefined) headers["Idempotency-Key"] = request.idempotencyKey;
     if (request.traceparent !== undefined) headers["traceparent"] = request.traceparent;
-    const timeoutMs = Math.min(this.#requestTimeoutMs, request.timeoutMs ?? Infinity) + (request.waitMs ?? 0);
-    const result = await this.#exchange({ method, server, path, headers, body, isShared, timeoutMs, signal });
+    const result = await this.#exchange({ method, server, path, headers, body, isShared, timeoutMs, watch, signal });
     if ("error" in result) {
       const cause = rootCause(result.error);
       const message = `No response from ${server}: ${cause?.message ?? cause}`;
@@ -133,6 +173,10 @@ function validate({ body = "", idempotencyKey }: ApiRequest): void {
       status: 413,
     });
   }
+}
+
+function isTimeout({ cause }: Failure): boolean {
+  return (cause as Error | undefined)?.name === "TimeoutError";
 }
 
 function toError(last: Failure, ambiguous: Failure | undefined): RequestError {

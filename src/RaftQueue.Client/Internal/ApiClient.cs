@@ -1,8 +1,5 @@
-using System.Buffers;
 using System.Net.Http.Headers;
-using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
@@ -11,10 +8,8 @@ namespace RaftQueue.Client;
 /// Sends a request to each server in turn until it gets a final response. A repeatable request must be safe to retry: it is a
 /// read, is naturally idempotent, or carries an Idempotency-Key. Thread-safe.
 /// </summary>
-internal sealed class ApiClient : IDisposable
+internal sealed partial class ApiClient : IDisposable
 {
-    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>
     /// How long to wait, after every server has failed once, before calling <c>OnNoResponse</c> to report that the request is
     /// stalled. If no response arrives at all, <c>SilenceNotificationDelay</c> applies instead.
@@ -22,15 +17,14 @@ internal sealed class ApiClient : IDisposable
     private static readonly TimeSpan FailureNotificationDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SilenceNotificationDelay = TimeSpan.FromSeconds(3);
 
-    /// <summary>The maximum time without data while a long response is downloaded.</summary>
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
-
     private readonly RaftQueueClientOptions _options;
     private readonly Uri[] _servers;
     private readonly HttpClient _http;
 
     /// <summary>The transport to each server for <see cref="BlockingCalls"/>, or null if a custom handler must be used.</summary>
     private readonly BlockingTransport[]? _blocking;
+    private readonly ReadinessProbes _probes;
+    private readonly GrowingTimeout _requestTimeout = new(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(60));
     private int _preferred;
     private long _lastResponseAt = Environment.TickCount64;
 
@@ -41,6 +35,7 @@ internal sealed class ApiClient : IDisposable
         _options = options;
         _servers = [.. options.Servers.Select(ToBaseUri)];
         _preferred = Random.Shared.Next(_servers.Length);
+        _probes = new ReadinessProbes(_servers.Length, Probe);
         _http = new HttpClient(
             options.Handler ?? CreateDefaultHandler(options.CertificateAuthorities),
             disposeHandler: options.Handler is null
@@ -78,7 +73,8 @@ internal sealed class ApiClient : IDisposable
     public async Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancellationToken)
     {
         TimeSpan retryFor = request.IsWorkerRequest ? _options.WorkerRetryFor : _options.RetryFor;
-        long deadline = Environment.TickCount64 + (long)(retryFor + request.Wait).TotalMilliseconds;
+        long waitEndsAt = Environment.TickCount64 + (long)request.Wait.TotalMilliseconds;
+        long? deadline = null;
         ApiResponse? ambiguous = null;
         RaftQueueException? error = null;
         bool notified = false;
@@ -95,15 +91,19 @@ internal sealed class ApiClient : IDisposable
             )
             : null;
         int first = Volatile.Read(ref _preferred);
-        for (int attempt = 0; ; attempt++)
+        TimeSpan timeout = default;
+        for (int attempt = 0, moves = 0; ; attempt++)
         {
             int server = (first + attempt) % _servers.Length;
-            ApiResponse response = await SendOnceAsync(request, server, cancellationToken).ConfigureAwait(false);
-            if (response.IsSuccess || response.Problem?.Code is not null)
-                Volatile.Write(ref _lastResponseAt, Environment.TickCount64);
+            // Within a round, only a slow but ready server raises the timeout, so that an outage is reported sooner.
+            if (server == first || _probes.WasReady((first + attempt - 1) % _servers.Length))
+                timeout = _options.RequestTimeout ?? _requestTimeout.Current;
+            NodeWatch? watch = request.CanMove ? Watch(server, moves) : null;
+            ApiResponse response = await AttemptAsync(request, server, timeout, watch, cancellationToken).ConfigureAwait(false);
             if (response.IsSuccess)
             {
-                Volatile.Write(ref _preferred, server);
+                if (attempt > 0)
+                    Volatile.Write(ref _preferred, server);
                 request.Body?.Release();
                 if (notified)
                     _options.OnRecovered?.Invoke();
@@ -111,15 +111,22 @@ internal sealed class ApiClient : IDisposable
             }
 
             if (request.HasIrrevocableOutput)
-                throw new IOException(
-                    $"The download from {response.Server} is incomplete: {response.Failure}",
-                    response.Exception
-                );
+                throw response.ToIncompleteDownload();
             if (response.IsUnknown && !request.IsRead)
                 ambiguous = response;
             error = response.ToException(ambiguous, _servers, request.IsRead);
             if (response.IsFinal || (ambiguous is null ? request.FailFast : !request.IsRepeatable))
                 throw error;
+
+            // The period starts with the first failure, so that a long poll or a silent server does not use it up.
+            deadline ??= Math.Max(Environment.TickCount64, waitEndsAt) + (long)retryFor.TotalMilliseconds;
+            if (watch?.Replacement is { } replacement)
+            {
+                // A new round starts with the server that is known to be ready.
+                (first, attempt, moves) = (replacement, -1, moves + 1);
+                continue;
+            }
+
             TimeSpan pause = RetryDelay(response, attempt);
             // Never give up after trying only one unresponsive server.
             bool mayGiveUp = response.Status != 0 || attempt > 0 || _servers.Length == 1;
@@ -135,136 +142,56 @@ internal sealed class ApiClient : IDisposable
     public async Task<T> SendAsync<T>(ApiRequest request, JsonTypeInfo<T> type, CancellationToken cancellationToken)
         where T : class => (await SendAsync(request, cancellationToken).ConfigureAwait(false)).Consume(type);
 
-    private async Task<ApiResponse> SendOnceAsync(ApiRequest request, int index, CancellationToken cancellationToken)
+    /// <summary>Awaits a read from a response's stream, and cancels it if the stream should move to another server.</summary>
+    public async Task<T> WatchReadAsync<T>(ApiResponse response, Task<T> read, CancellationTokenSource cancellation)
     {
-        Uri server = _servers[index];
-        TimeSpan timeout = _options.RequestTimeout + request.Wait + request.ProcessingTime;
-        using HttpRequestMessage message = request.ToMessage(server);
+        int server = Array.IndexOf(_servers, response.Server);
+        NodeWatch? watch = Watch(server, moves: 0);
         try
         {
-            if (BlockingCalls.IsActive && _blocking is not null && request is { IsStream: false, Destination: null })
-            {
-                (int status, ArraySegment<byte> body) = _blocking[index].Send(message, timeout, cancellationToken);
-                return WithBody(new ApiResponse(server) { Status = status }, body);
-            }
-
-            Task<ApiResponse> sending = SendThroughHandlerAsync(request, message, server, timeout, cancellationToken);
-
-            // A custom handler is always called asynchronously, because most do not override the synchronous method.
-            if (BlockingCalls.IsActive)
-                BlockingCalls.TryWait(slice => Task.WaitAny([sending], slice) == 0, long.MaxValue, CancellationToken.None);
-            return await sending.ConfigureAwait(false);
+            return await (watch?.WaitAsync(read, cancellation) ?? read).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        finally
         {
-            // The caller may have cancelled because this server is unresponsive, so the next call starts with another one.
-            if (request.Wait == TimeSpan.Zero)
-                Volatile.Write(ref _preferred, (index + 1) % _servers.Length);
-            throw;
-        }
-        catch (Exception exception)
-            when (exception is OperationCanceledException or HttpRequestException or IOException or SocketException)
-        {
-            bool wasConnected = exception switch
-            {
-                // HttpClient does not wrap the SocketException of a connection that is reset right after it was accepted.
-                SocketException => request.WasSent,
-                OperationCanceledException => request.WasSent || request.Body is null,
-                HttpRequestException http => http.HttpRequestError
-                    is not (
-                        HttpRequestError.ConnectionError
-                        or HttpRequestError.NameResolutionError
-                        or HttpRequestError.SecureConnectionError
-                        or HttpRequestError.ProxyTunnelError
-                    ),
-                _ => true,
-            };
-            return new ApiResponse(server) { Exception = exception, WasConnected = wasConnected };
+            if (watch?.Replacement is not null)
+                Avoid(server, watch);
         }
     }
 
-    private async Task<ApiResponse> SendThroughHandlerAsync(
+    private NodeWatch? Watch(int server, int moves) => _servers.Length > 1 ? new NodeWatch(_probes, server, moves) : null;
+
+    /// <summary>Makes later calls start with another server.</summary>
+    private void Avoid(int server, NodeWatch? watch) =>
+        Interlocked.CompareExchange(ref _preferred, watch?.Replacement ?? (server + 1) % _servers.Length, server);
+
+    private int Probe(int server)
+    {
+        var request = new ApiRequest(HttpMethod.Get, "healthz/ready");
+        return BlockingCalls
+            .Run(() => SendOnceAsync(request, server, ReadinessProbes.Timeout, watch: null, CancellationToken.None))
+            .Status;
+    }
+
+    /// <summary>Sends the request to one server, and records what later calls can learn from the result.</summary>
+    private async Task<ApiResponse> AttemptAsync(
         ApiRequest request,
-        HttpRequestMessage message,
-        Uri server,
-        TimeSpan duration,
+        int server,
+        TimeSpan timeout,
+        NodeWatch? watch,
         CancellationToken cancellationToken
     )
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(duration);
-        HttpResponseMessage reply = await _http
-            .SendAsync(message, HttpCompletionOption.ResponseHeadersRead, timeout.Token)
+        long startedAt = Environment.TickCount64;
+        TimeSpan expected = request.Wait + request.ProcessingTime;
+        ApiResponse response = await SendOnceAsync(request, server, timeout + expected, watch, cancellationToken)
             .ConfigureAwait(false);
-        var response = new ApiResponse(server) { Status = (int)reply.StatusCode };
-        if (request.IsStream && response.IsSuccess)
-            return response with { Stream = await reply.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false) };
-        using HttpResponseMessage whole = reply;
-        if (request.Destination is not null && response.IsSuccess)
-        {
-            await CopyAsync(whole, request, timeout).ConfigureAwait(false);
-            return response;
-        }
-
-        return WithBody(response, await ReadBodyAsync(whole.Content, timeout.Token).ConfigureAwait(false));
-    }
-
-    private static ApiResponse WithBody(ApiResponse response, ArraySegment<byte> body) =>
-        response with
-        {
-            Body = body,
-            Problem = response.IsSuccess ? null : ReadProblem(body),
-        };
-
-    /// <summary>Reads a body into an array that is rented from <see cref="ArrayPool{T}.Shared"/>.</summary>
-    public static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancellationToken)
-    {
-        byte[]? whole = content.Headers.ContentLength is null or > int.MaxValue
-            ? await content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)
-            : null;
-        int length = whole?.Length ?? (int)content.Headers.ContentLength!;
-        var body = new ArraySegment<byte>(ArrayPool<byte>.Shared.Rent(length), 0, length);
-        using Stream stream = whole is null
-            ? await content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false)
-            : new MemoryStream(whole);
-        await stream.ReadExactlyAsync(body, cancellationToken).ConfigureAwait(false);
-        return body;
-    }
-
-    /// <summary>Copies the body without an overall time limit. The copy only times out if the server stops sending.</summary>
-    private static async Task CopyAsync(HttpResponseMessage response, ApiRequest request, CancellationTokenSource timeout)
-    {
-        Stream into = request.Destination!;
-        if (into.CanSeek)
-            into.SetLength(0);
-        using Stream body = await response.Content.ReadAsStreamAsync(timeout.Token).ConfigureAwait(false);
-        byte[] buffer = new byte[64 * 1024];
-        while (true)
-        {
-            timeout.CancelAfter(IdleTimeout);
-            int count = await body.ReadAsync(buffer, timeout.Token).ConfigureAwait(false);
-            if (count == 0)
-                return;
-            timeout.CancelAfter(Timeout.InfiniteTimeSpan); // a slow destination is not a silent server
-            request.HasIrrevocableOutput = !into.CanSeek;
-            await into.WriteAsync(buffer.AsMemory(0, count), CancellationToken.None).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>
-    /// Parses the problem details of an error response. Returns null if the body is not valid JSON, for example because a proxy
-    /// generated it. The response is then treated as an error without a code.
-    /// </summary>
-    private static Problem? ReadProblem(ReadOnlySpan<byte> body)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize(body, ClientJson.Default.Problem);
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
+        if (response.IsSuccess || (response.Exception is OperationCanceledException && watch?.Replacement is null))
+            _requestTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - startedAt) - expected);
+        if (response.IsSuccess || response.Problem?.Code is not null)
+            Volatile.Write(ref _lastResponseAt, Environment.TickCount64);
+        if (!response.IsFinal)
+            Avoid(server, watch);
+        return response;
     }
 
     private TimeSpan RetryDelay(ApiResponse response, int attempt)
@@ -278,9 +205,10 @@ internal sealed class ApiClient : IDisposable
             _options.RetryBase.TotalMilliseconds * Math.Pow(2, Math.Min(round, 16))
         );
         TimeSpan pause = TimeSpan.FromMilliseconds(maxDelayMs * (0.5 + Random.Shared.NextDouble() / 2));
-        return response.Problem?.Code == "overloaded" && response.RetryAfter is { } requested && requested > pause
-            ? requested
-            : pause;
+
+        // The first server may be the only one that is overloaded.
+        bool mustWait = response.Problem?.Code == "overloaded" && (attempt > 0 || lastOfRound);
+        return mustWait && response.RetryAfter is { } requested && requested > pause ? requested : pause;
     }
 
     /// <summary>
@@ -289,7 +217,7 @@ internal sealed class ApiClient : IDisposable
     public static SocketsHttpHandler CreateDefaultHandler(X509Certificate2Collection? authorities) =>
         new()
         {
-            ConnectTimeout = ConnectTimeout,
+            ConnectCallback = new Connector().ConnectAsync,
             PooledConnectionLifetime = TimeSpan.FromMinutes(2),
             AllowAutoRedirect = false,
             UseCookies = false,

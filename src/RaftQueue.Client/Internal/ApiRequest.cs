@@ -60,6 +60,11 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// <summary>Whether the request has no side effects, so that its outcome is never ambiguous.</summary>
     public bool IsRead => Method == HttpMethod.Get;
 
+    /// <summary>
+    /// Whether an attempt may be abandoned because its server is not ready. Long work, such as a backup, would start over.
+    /// </summary>
+    public bool CanMove => IsRepeatable && ProcessingTime == TimeSpan.Zero;
+
     public HttpRequestMessage ToMessage(Uri server)
     {
         var message = new HttpRequestMessage(Method, new Uri(server, Path));

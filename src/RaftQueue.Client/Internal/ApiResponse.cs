@@ -96,6 +96,8 @@ internal sealed record ApiResponse(Uri Server)
         };
     }
 
+    public IOException ToIncompleteDownload() => new($"The download from {Server} is incomplete: {Failure}", Exception);
+
     /// <summary>Describes why there was no complete response.</summary>
     public string Failure =>
         Exception is OperationCanceledException ? "the request timed out" : Exception!.GetBaseException().Message;

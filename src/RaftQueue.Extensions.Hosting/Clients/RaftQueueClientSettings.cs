@@ -25,7 +25,7 @@ public sealed class RaftQueueClientSettings
     public string? Source { get; set; }
 
     /// <inheritdoc cref="RaftQueueClientOptions.RequestTimeout"/>
-    public TimeSpan RequestTimeout { get; set; } = Defaults.RequestTimeout;
+    public TimeSpan? RequestTimeout { get; set; }
 
     /// <inheritdoc cref="RaftQueueClientOptions.RetryFor"/>
     public TimeSpan RetryFor { get; set; } = Defaults.RetryFor;

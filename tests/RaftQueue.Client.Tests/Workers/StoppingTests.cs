@@ -29,7 +29,7 @@ public sealed class StoppingTests : IDisposable
         Assert.Equal(2, requests.Length);
         Assert.NotNull(requests[0].Key);
         Assert.Equal(requests[0].Key, requests[1].Key);
-        Assert.Equal(requests[0].Body.Replace("\"waitMs\":20000", "\"waitMs\":0", StringComparison.Ordinal), requests[1].Body);
+        Assert.Equal(requests[0].Body.Replace("\"waitMs\":10000", "\"waitMs\":0", StringComparison.Ordinal), requests[1].Body);
     }
 
     [Fact]

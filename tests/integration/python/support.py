@@ -97,7 +97,8 @@ class Proxy:
             body = await reader.readexactly(int(length[1]) if length else 0)
             path, _, query = head.split()[1].decode().partition("?")
             request = Request(path, query, key and key[1], json.loads(body) if body else None)
-            self.requests.append(request)
+            if path != "/healthz/ready":  # Whether a client sends probes depends on timing.
+                self.requests.append(request)
             action = self._fault(request)
             if isinstance(action, tuple):
                 content = json.dumps(action[1]).encode()

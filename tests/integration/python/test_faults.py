@@ -1,9 +1,12 @@
 """Failover, lost responses, and the difference between a failure and an unknown outcome."""
 
 import asyncio
+import socket
 import ssl
 import subprocess
 import tempfile
+import time
+from unittest.mock import patch
 
 from support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, first, new_name, until
 
@@ -19,6 +22,15 @@ class ClientTests(Case):
         client = self.connect([DEAD_SERVER, frozen.url, leaderless.url, SERVER], request_timeout=2)
         client._session().transport._preferred = 0
         await client.enqueue(self.queue, 1)
+        self.assertEqual([1], self.payloads())
+
+    async def test_the_connection_timeout_does_not_include_the_name_lookup(self):
+        def slow_lookup(host, *arguments, lookup=socket.getaddrinfo):
+            time.sleep(2.2)
+            return lookup("127.0.0.1", *arguments)
+
+        with patch.object(socket, "getaddrinfo", slow_lookup):
+            await self.connect(SERVER.replace("127.0.0.1", "localhost"), retry_for=0).enqueue(self.queue, 1)
         self.assertEqual([1], self.payloads())
 
     async def test_calls_that_wait_for_a_connection_to_a_frozen_node_are_not_sent(self):

@@ -32,6 +32,14 @@ describe("a client", { concurrency: true }, () => {
     assert.equal((await jobsIn(queue)).length, calls);
   });
 
+  test("leaves a frozen node without waiting for a timeout, also with a custom fetch", async (t) => {
+    const frozen = await startProxy(t, () => new Promise(() => {}));
+    await until(async () => {
+      await new RaftQueue({ servers: [frozen.url, server], requestTimeoutMs: Infinity, fetch }).enqueue(uniqueName(), {});
+      return frozen.requests.length > 0;
+    });
+  });
+
   test("repeats a batch whose response was lost, with the same key and body", async (t) => {
     const proxy = await startProxy(
       t,

@@ -5,18 +5,66 @@ The coroutines of this module block instead of suspending. They exist so that th
 
 import contextlib
 import http.client
+import io
 import os
+import socket
 import ssl
 import time
 import weakref
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
-from ._connections import KEEP_ALIVE_SECONDS, NoResponseError, Request, connect_timeout, is_readable
-from ._transport import Transport
+from ._connections import KEEP_ALIVE_SECONDS, NoResponseError, Request, is_readable, new_connect_timeout
+from ._failover import CHECK_INTERVAL_SECONDS, NodeWatch
 
 _T = TypeVar("_T")
+
+
+class _WatchedSocket:
+    """The part of a socket that `http.client` uses. Operations time out at `deadline`, or when `watch` leaves the node."""
+
+    def __init__(self, connected: socket.socket) -> None:
+        connected.settimeout(CHECK_INTERVAL_SECONDS)
+        self.deadline = 0.0
+        self.watch: NodeWatch | None = None
+        self.socket = connected
+        self.fileno, self.close = connected.fileno, connected.close
+
+    def sendall(self, data: bytes) -> None:
+        rest = memoryview(data)
+        while rest:
+            rest = rest[self.transfer(self.socket.send, rest) :]
+
+    def makefile(self, mode: str) -> io.BufferedReader:
+        return io.BufferedReader(_Reader(self))
+
+    def transfer(self, operation: Callable[[memoryview], int], buffer: memoryview) -> int:
+        while True:
+            try:
+                return operation(buffer)
+            except TimeoutError:
+                if time.monotonic() >= self.deadline or (self.watch and self.watch.should_leave()):
+                    raise
+
+
+class _Reader(io.RawIOBase):
+    """Replaces a socket's own file object, which cannot be read again after a timeout."""
+
+    def __init__(self, source: _WatchedSocket) -> None:
+        self._source = source
+        # `http.client` may close the socket before it reads the body, and relies on a file object to keep it open.
+        self._file = source.socket.makefile("rb", buffering=0)
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        return self._source.transfer(self._source.socket.recv_into, buffer)
+
+    def close(self) -> None:
+        self._file.close()
+        super().close()
 
 
 class BlockingConnection:
@@ -30,20 +78,20 @@ class BlockingConnection:
         self._http = (
             http.client.HTTPSConnection(address, context=tls) if url.scheme == "https" else http.client.HTTPConnection(address)
         )
+        self._connect_timeout = new_connect_timeout()
         self._process_id = 0
         self._responded_at = 0.0
         weakref.finalize(self, self._http.close).atexit = False
 
-    async def send(self, request: Request, timeout_seconds: float, wait_seconds: float) -> tuple[int, bytes]:
+    async def send(
+        self, request: Request, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
+    ) -> tuple[int, bytes]:
         sent = False
         try:
             if not self._is_reusable:
-                self._http.close()
-                self._http.timeout = connect_timeout(timeout_seconds)
-                self._http.connect()
-                self._process_id = os.getpid()
+                self._reconnect(min(self._connect_timeout.current_seconds, timeout_seconds))
             sent = True
-            return self._exchange(request, timeout_seconds + wait_seconds)
+            return self._exchange(request, timeout_seconds + wait_seconds, watch)
         except BaseException as cause:
             self._http.close()  # After KeyboardInterrupt too, the next request must not receive this one's response.
             if isinstance(cause, OSError | http.client.HTTPException | ValueError):
@@ -63,8 +111,19 @@ class BlockingConnection:
             and not is_readable(self._http.sock.fileno())
         )
 
-    def _exchange(self, request: Request, timeout_seconds: float) -> tuple[int, bytes]:
-        self._http.sock.settimeout(timeout_seconds)
+    def _reconnect(self, timeout_seconds: float) -> None:
+        self._http.close()
+        self._http.timeout = timeout_seconds
+        try:
+            self._http.connect()
+        except TimeoutError:
+            self._connect_timeout.record(timeout_seconds)
+            raise
+        self._http.sock = _WatchedSocket(self._http.sock)
+        self._process_id = os.getpid()
+
+    def _exchange(self, request: Request, timeout_seconds: float, watch: NodeWatch | None) -> tuple[int, bytes]:
+        self._http.sock.deadline, self._http.sock.watch = time.monotonic() + timeout_seconds, watch
         # A node may reject a large request and close the connection before it has read the body.
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
             self._http.request(request.method, self._prefix + request.path, request.body, request.headers)
@@ -72,14 +131,6 @@ class BlockingConnection:
             content = response.read()
         self._responded_at = time.monotonic()
         return response.status, content
-
-
-class BlockingTransport(Transport):
-    def _connect(self, server: str) -> BlockingConnection:
-        return BlockingConnection(server, self._cluster.tls)
-
-    async def _pause(self, seconds: float) -> None:
-        time.sleep(seconds)
 
 
 def run_blocking(call: Coroutine[Any, Any, _T]) -> _T:

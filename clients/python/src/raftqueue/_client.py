@@ -18,7 +18,7 @@ from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse
 from ._options import Duration, JobOptions, NewJob, encode, encode_list, milliseconds, seconds, without_none
 from ._tasks.enqueued_task import EnqueuedTask
 from ._tasks.task_call import TaskCall, resolve, typed
-from ._transport import DEFAULT_TIMEOUT_SECONDS, Cluster, Transport, new_key, path_of
+from ._transport import Cluster, Transport, new_key, path_of
 
 _T = TypeVar("_T")
 
@@ -64,7 +64,7 @@ class AsyncClient(Management):
         token: The access token. The default is `RAFTQUEUE_TOKEN`, or the content of the file `RAFTQUEUE_TOKEN_FILE`.
         ca_file: A PEM file with the certificate authorities to trust instead of the system's. The default is
             `RAFTQUEUE_CA`.
-        request_timeout: How long to wait for one node's response.
+        request_timeout: How long to wait for one node's response. By default 15 seconds, and longer while requests are slow.
         retry_for: How long to retry after a request's first failure. Every node is tried at least once.
         middleware: Runs around each call of `enqueue` and `enqueue_many`.
     """
@@ -75,15 +75,15 @@ class AsyncClient(Management):
         *,
         token: str | None = None,
         ca_file: str | os.PathLike[str] | None = None,
-        request_timeout: Duration = DEFAULT_TIMEOUT_SECONDS,
+        request_timeout: Duration | None = None,
         retry_for: Duration = 5,
         middleware: Sequence[Middleware] = (),
     ) -> None:
         self._middleware = checked(middleware)
         self._cluster = Cluster(servers, token, ca_file)
-        self._timeout_seconds = seconds(request_timeout)
+        self._timeout_seconds = None if request_timeout is None else seconds(request_timeout)
         self._retry_seconds = seconds(retry_for)
-        if self._timeout_seconds <= 0 or self._retry_seconds < 0:
+        if (self._timeout_seconds is not None and self._timeout_seconds <= 0) or self._retry_seconds < 0:
             raise ValueError("request_timeout must be positive, and retry_for must not be negative.")
         self._sessions: dict[asyncio.AbstractEventLoop, Session] = {}
 

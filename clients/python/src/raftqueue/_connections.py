@@ -14,12 +14,12 @@ from typing import Any, Protocol
 
 import aiohttp
 
+from ._failover import GrowingTimeout, NodeWatch
+
 _SLOTS = 32
 _MAX_SLOT_SECONDS = 1.0
-_CONNECT_TIMEOUT_SECONDS = 2.0
 KEEP_ALIVE_SECONDS = 5.0
 _MAX_PLAIN_BODY_BYTES = 1 << 20
-_NO_TIMEOUT = aiohttp.ClientTimeout(total=None)
 _Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
 
 
@@ -47,7 +47,9 @@ class NoResponseError(Exception):
 
 
 class Sender(Protocol):
-    async def send(self, request: Request, timeout_seconds: float, wait_seconds: float) -> tuple[int, bytes]:
+    async def send(
+        self, request: Request, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
+    ) -> tuple[int, bytes]:
         """Returns the status and the body of the response. The node may hold the request for a further `wait_seconds`."""
 
     async def aclose(self) -> None: ...
@@ -59,14 +61,13 @@ class _Connection(aiohttp.TCPConnector):
     def __init__(self, tls: ssl.SSLContext) -> None:
         super().__init__(ssl=tls, resolver=aiohttp.ThreadedResolver(), use_dns_cache=False, keepalive_timeout=KEEP_ALIVE_SECONDS)
         self.sent = False
-        self._connect_seconds = 0.0
         self._stream: asyncio.Transport | None = None
 
     def __del__(self, *_: Any) -> None:
         """Closing a client is optional, so this does not log an error as the base class does. `Connections` cleans up."""
 
     async def exchange(self, server: str, request: Request, connect_seconds: float) -> tuple[int, bytes]:
-        self.sent, self._connect_seconds = False, connect_seconds
+        self.sent = False
         headers, body = request.headers, request.body
         data: bytes | AsyncIterator[bytes] | None = body
         if body is not None and len(body) > _MAX_PLAIN_BODY_BYTES:  # aiohttp warns about a large body that is not a stream.
@@ -76,7 +77,7 @@ class _Connection(aiohttp.TCPConnector):
             connector=self,
             connector_owner=False,
             cookie_jar=aiohttp.DummyCookieJar(),
-            timeout=_NO_TIMEOUT,
+            timeout=aiohttp.ClientTimeout(total=None, sock_connect=connect_seconds),
             skip_auto_headers=("Accept-Encoding", "Content-Type"),
         )
         url = server + request.path
@@ -87,8 +88,7 @@ class _Connection(aiohttp.TCPConnector):
         if self.sent:
             # Newer versions of aiohttp repeat a PUT or DELETE whose connection broke, which would hide its unknown outcome.
             raise aiohttp.ServerDisconnectedError
-        async with asyncio.timeout(self._connect_seconds):
-            connection = await super().connect(*arguments, **options)
+        connection = await super().connect(*arguments, **options)
         self.sent, self._stream = True, connection.transport
         return connection
 
@@ -113,17 +113,20 @@ class Connections:
     def __init__(self, server: str, tls: ssl.SSLContext) -> None:
         self._server = re.sub("//[^/]*@", "//", server, count=1)  # aiohttp would send a user name instead of the token.
         self._tls = tls
+        self._connect_timeout = new_connect_timeout()
         self._slots = asyncio.Semaphore(_SLOTS)
         self._idle: list[_Connection] = []
         self._max_idle = _SLOTS
         self._responded_at = -math.inf
         self._finalizer: weakref.finalize | None = None
 
-    async def send(self, request: Request, timeout_seconds: float, wait_seconds: float) -> tuple[int, bytes]:
+    async def send(
+        self, request: Request, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
+    ) -> tuple[int, bytes]:
         if wait_seconds:  # Long polls take no slot, because they would delay all other requests.
-            return await self._exchange(request, timeout_seconds + wait_seconds)
-        while not await self._acquire_slot(timeout_seconds):
-            if time.monotonic() - self._responded_at >= timeout_seconds:
+            return await self._exchange(request, timeout_seconds + wait_seconds, watch)
+        while not await self._acquire_slot(timeout_seconds, watch):
+            if time.monotonic() - self._responded_at >= timeout_seconds or (watch and watch.should_leave()):
                 raise NoResponseError(f"{self._server} did not respond to earlier requests.", sent=False)
         held = [self._slots]
 
@@ -134,7 +137,7 @@ class Connections:
         # A slow request, such as one that waits for room in a queue, delays the others only for a limited time.
         timer = asyncio.get_running_loop().call_later(_MAX_SLOT_SECONDS, release)
         try:
-            return await self._exchange(request, timeout_seconds)
+            return await self._exchange(request, timeout_seconds, watch)
         finally:
             timer.cancel()
             release()
@@ -145,23 +148,26 @@ class Connections:
         _abort_all(self._idle)
         await asyncio.sleep(0)  # The event loop closes the sockets in its next iteration.
 
-    async def _acquire_slot(self, timeout_seconds: float) -> bool:
+    async def _acquire_slot(self, timeout_seconds: float, watch: NodeWatch | None) -> bool:
         if not self._slots.locked():
             return await self._slots.acquire()
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(timeout_seconds):
+            async with _watched_timeout(timeout_seconds, watch):
                 return await self._slots.acquire()
         return False
 
-    async def _exchange(self, request: Request, timeout_seconds: float) -> tuple[int, bytes]:
+    async def _exchange(self, request: Request, timeout_seconds: float, watch: NodeWatch | None) -> tuple[int, bytes]:
         connection, keep = self._take(), False
+        connect_seconds = self._connect_timeout.current_seconds
         try:
-            async with asyncio.timeout(timeout_seconds):
-                response = await connection.exchange(self._server, request, connect_timeout(timeout_seconds))
+            async with _watched_timeout(timeout_seconds, watch):
+                response = await connection.exchange(self._server, request, connect_seconds)
             self._responded_at = time.monotonic()
             keep = len(self._idle) < self._max_idle
             return response
         except Exception as cause:  # aiohttp also lets the exceptions of ssl and of its parser through.
+            if isinstance(cause, TimeoutError) and not connection.sent:
+                self._connect_timeout.record(connect_seconds)
             raise NoResponseError.caused_by(cause, self._server, sent=connection.sent) from cause
         finally:
             if keep:
@@ -180,8 +186,30 @@ class Connections:
         return _Connection(self._tls)
 
 
-def connect_timeout(timeout_seconds: float) -> float:
-    return min(_CONNECT_TIMEOUT_SECONDS, timeout_seconds / 2)
+def new_connect_timeout() -> GrowingTimeout:
+    """Returns the timeout for connecting to one address. It starts after the name lookup."""
+    return GrowingTimeout(2, 8)
+
+
+@contextlib.asynccontextmanager
+async def _watched_timeout(seconds: float, watch: NodeWatch | None) -> AsyncIterator[None]:
+    """Like `asyncio.timeout`, but also expires when the request should move to another node."""
+    loop = asyncio.get_running_loop()
+
+    def check(watch: NodeWatch) -> None:
+        nonlocal timer
+        if not watch.should_leave():
+            timer = loop.call_later(watch.seconds_until_check, check, watch)
+        elif not timeout.expired():
+            timeout.reschedule(loop.time())
+
+    timer = loop.call_later(watch.seconds_until_check, check, watch) if watch else None
+    try:
+        async with asyncio.timeout(seconds) as timeout:
+            yield
+    finally:
+        if timer:
+            timer.cancel()
 
 
 def is_readable(descriptor: int) -> bool:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from ._dispatcher import Dispatcher
 from ._errors import OutcomeUnknownError, RaftQueueError, is_rejection
-from ._leases import URGENT_TIMEOUT_SECONDS
+from ._failover import GrowingTimeout
 from ._models import Json
 from ._options import encode
 from ._outbox import Outcome, encode_finish, settle
@@ -13,7 +13,8 @@ from ._state import WorkerState
 from ._transport import backoff_seconds, new_key
 
 _MAX_JOBS = 1000
-_POLL_MS = 20_000
+# A poll on a dead connection times out early enough for its repetition to recover a default lease of 30 seconds.
+_POLL_MS = 10_000
 _SHORT_POLL_MS = 1_000
 
 
@@ -72,7 +73,7 @@ class LeaseLoop:
         """Passes on the jobs that were granted to a request whose response did not arrive."""
         while request := self._unanswered:
             try:
-                self._accept(request, await self._send(request, 0, URGENT_TIMEOUT_SECONDS))
+                self._accept(request, await self._send(request, 0, self._api.urgent_timeout))
             except RaftQueueError as error:
                 if is_rejection(error) or (error.status == 0 and not isinstance(error, OutcomeUnknownError)):
                     raise  # Waiting helps during an election, but not if no node is reachable.
@@ -121,10 +122,10 @@ class LeaseLoop:
         self._accept(request, reply)
         return float(reply.get("retryAfterMs", 0) / 1000)
 
-    async def _send(self, request: _Request, wait_ms: int, timeout_seconds: float | None) -> Json:
+    async def _send(self, request: _Request, wait_ms: int, timeout: GrowingTimeout | None) -> Json:
         body, wait_seconds = request.body(wait_ms), wait_ms / 1000
         return await self._api.transport.request(
-            "POST", "/v1/leases", body, key=request.key, wait_seconds=wait_seconds, timeout_seconds=timeout_seconds
+            "POST", "/v1/leases", body, key=request.key, wait_seconds=wait_seconds, timeout=timeout
         )
 
     def _accept(self, request: _Request, reply: Json) -> None:

@@ -7,6 +7,7 @@ from datetime import datetime
 
 from ._batcher import Batcher
 from ._errors import OutcomeUnknownError, PermanentError, RaftQueueError, is_rejection
+from ._failover import GrowingTimeout
 from ._logs import logger
 from ._models import Json
 from ._options import encode, encode_list
@@ -19,7 +20,7 @@ _WARNING_INTERVAL_SECONDS = 30.0
 
 # Extensions and releases are small and urgent, so they leave a frozen node sooner than other requests. The timeout is still
 # long enough for the response of a node that has no leader, which shows that the node is alive.
-URGENT_TIMEOUT_SECONDS = 5.0
+_URGENT_TIMEOUT_SECONDS = 5.0
 
 
 class LeaseApi:
@@ -28,6 +29,7 @@ class LeaseApi:
     def __init__(self, transport: Transport, outbox: Outbox) -> None:
         self.transport = transport
         self.outbox = outbox
+        self.urgent_timeout = GrowingTimeout(_URGENT_TIMEOUT_SECONDS, 60)
         self._batcher = Batcher(self._send_batch, idempotent=True)
         self._warned_at = -math.inf
 
@@ -50,10 +52,8 @@ class LeaseApi:
             logger.warning("A request failed and will be retried: %s", str(error) or "No node responded in time.")
 
     async def _send_batch(self, verb: str, items: list[bytes], elapsed_seconds: float) -> list[Json]:
-        timeout = URGENT_TIMEOUT_SECONDS if verb in ("extend", "release") else None
-        reply = await self.transport.request(
-            "POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout_seconds=timeout
-        )
+        timeout = self.urgent_timeout if verb in ("extend", "release") else None
+        reply = await self.transport.request("POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout=timeout)
         return list(reply["results"])
 
 
@@ -95,7 +95,17 @@ class Lease:
     @property
     def _is_abandoned(self) -> bool:
         """Whether the lease has expired and no node has responded for a further lease duration."""
-        return time.monotonic() >= max(self._expires_at, self._api.transport.last_response_at) + self._duration_seconds
+        return self._seconds_until_abandoned <= 0
+
+    @property
+    def _seconds_until_abandoned(self) -> float:
+        return max(self._expires_at, self._api.transport.last_response_at) + self._duration_seconds - time.monotonic()
+
+    @property
+    def _extension_timeout_seconds(self) -> float:
+        """Outlasts one attempt, but its growth does not delay the cancellation of a handler whose lease is abandoned."""
+        grown = min(1.5 * self._api.urgent_timeout.current_seconds, self._seconds_until_abandoned)
+        return max(1.5 * _URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3, grown)
 
     async def maintain(self) -> bool:
         """Extends the lease if that is due or there is something to report. Returns False if the lease is lost."""
@@ -147,7 +157,7 @@ class Lease:
         if with_logs and (logs := job._logs.batch(final=final)):
             report["logs"] = logs
         try:
-            async with asyncio.timeout(max(1.5 * URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3)):
+            async with asyncio.timeout(self._extension_timeout_seconds):
                 result = await self._send_extension(item | report | self._unsent_state)
         except (RaftQueueError, TimeoutError) as error:
             self._api.warn(error)

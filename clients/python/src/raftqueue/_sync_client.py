@@ -8,7 +8,7 @@ import threading
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar, Unpack, overload
 
-from ._blocking import BlockingTransport, run_blocking
+from ._blocking import run_blocking
 from ._client import AsyncClient, Session
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
@@ -17,7 +17,7 @@ from ._options import Duration, JobOptions, NewJob, encode
 from ._tasks.enqueued_task import EnqueuedTask
 from ._tasks.task_call import TaskCall, resolve, typed
 from ._threads import background_loop
-from ._transport import DEFAULT_TIMEOUT_SECONDS
+from ._transport import BlockingTransport
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -99,7 +99,7 @@ class Client:
         *,
         token: str | None = None,
         ca_file: str | os.PathLike[str] | None = None,
-        request_timeout: Duration = DEFAULT_TIMEOUT_SECONDS,
+        request_timeout: Duration | None = None,
         retry_for: Duration = 5,
         middleware: Sequence[Middleware] = (),
     ) -> None:

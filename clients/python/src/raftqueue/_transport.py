@@ -1,7 +1,6 @@
 """Sends requests to the nodes of a cluster, with failover."""
 
 import asyncio
-import itertools
 import json
 import os
 import random
@@ -16,6 +15,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 from urllib.parse import quote, urlsplit
 
+from ._blocking import BlockingConnection, run_blocking
 from ._connections import Connections, NoResponseError, Request, Sender
 from ._errors import (
     AccessDeniedError,
@@ -27,10 +27,10 @@ from ._errors import (
     RequestFailedError,
     UniqueConflictError,
 )
+from ._failover import PROBE_TIMEOUT_SECONDS, GrowingTimeout, NodeWatch, ReadinessProbes
 from ._models import Json
 from ._threads import in_background
 
-DEFAULT_TIMEOUT_SECONDS = 15.0
 _HEADER_VALUE = re.compile(r"[!-~]([ -~]*[!-~])?")
 _ERROR_TYPES = {
     "unauthorized": AccessDeniedError,
@@ -94,10 +94,11 @@ class _Failure:
 class Transport:
     """The connections of one event loop. Every request must be safe to repeat: a read, idempotent, or sent with a key."""
 
-    def __init__(self, cluster: Cluster, *, timeout_seconds: float, retry_seconds: float) -> None:
+    def __init__(self, cluster: Cluster, *, timeout_seconds: float | None, retry_seconds: float) -> None:
         self.last_response_at = time.monotonic()
         self._cluster = cluster
-        self._timeout_seconds = timeout_seconds
+        self._timeout = GrowingTimeout(15, 60) if timeout_seconds is None else GrowingTimeout(timeout_seconds, timeout_seconds)
+        self._probes = _probes_of(cluster)
         self._retry_seconds = retry_seconds
         self._preferred = random.randrange(len(cluster.servers))
         self._connections: dict[str, Sender] = {}
@@ -114,7 +115,7 @@ class Transport:
         *,
         key: str | None = None,
         wait_seconds: float = 0,
-        timeout_seconds: float | None = None,
+        timeout: GrowingTimeout | None = None,
         trace_parent: str | None = None,
     ) -> Json:
         """Tries the nodes in turn until one gives a final response, or all were tried and the retry period has elapsed.
@@ -131,17 +132,27 @@ class Transport:
             headers["Idempotency-Key"] = key
         if trace_parent is not None:
             headers["traceparent"] = trace_parent
-        request = Request(method, path, headers, body)
-        servers, first = cluster.servers, self._preferred
+        return await self._send(Request(method, path, headers, body), cluster.servers, timeout or self._timeout, wait_seconds)
+
+    async def _send(self, request: Request, servers: list[str], timeout: GrowingTimeout, wait_seconds: float) -> Json:
+        first, attempt, moves = self._preferred, 0, 0
         deadline: float | None = None
         ambiguous: RaftQueueError | None = None
-        for attempt in itertools.count():
+        while True:
             index = (first + attempt) % len(servers)
-            reply = await self._attempt(request, servers[index], timeout_seconds or self._timeout_seconds, wait_seconds)
+            # Within a round, only a slow but ready node raises the timeout, so that an outage is reported sooner.
+            if attempt % len(servers) == 0 or self._probes.was_ready((index - 1) % len(servers)):
+                timeout_seconds = timeout.current_seconds
+            watch = NodeWatch(self._probes, index, moves) if len(servers) > 1 else None
+            wait_ends_at = time.monotonic() + wait_seconds
+            reply = await self._attempt(request, servers[index], timeout_seconds, wait_seconds, watch)
+            duration_seconds = time.monotonic() - wait_ends_at
             if not isinstance(reply, _Failure):
-                self._preferred = index
+                timeout.record(duration_seconds)
+                if attempt > 0:
+                    self._preferred = index
                 return reply
-            if reply.ambiguous and method != "GET":
+            if reply.ambiguous and request.method != "GET":
                 ambiguous = reply.error
             is_final = 300 <= reply.error.status < 500 or reply.error.status == 501
             if self._preferred == index and (not is_final or reply.error.code == "invalid_response"):
@@ -150,12 +161,20 @@ class Transport:
                 break
             # The period starts with the first failure, so that a long poll or a frozen node does not use it up.
             deadline = deadline or time.monotonic() + self._retry_seconds
-            rounds, position = divmod(attempt + 1, len(servers))
-            pause = max(backoff_seconds(rounds) if position == 0 else 0, reply.retry_after_seconds)
+            if watch and watch.replacement is not None:  # A new round starts with the node that is known to be ready.
+                first, attempt, moves = watch.replacement, 0, moves + 1
+                self._preferred = first
+                continue
+            if isinstance(reply.error.__cause__, TimeoutError):
+                timeout.record(duration_seconds)
+            attempt += 1
+            rounds, position = divmod(attempt, len(servers))
+            pause = backoff_seconds(rounds) if position == 0 else 0
+            if attempt > 1 or position == 0:  # The first node may be the only one that is overloaded.
+                pause = max(pause, reply.retry_after_seconds)
             if rounds > 0 and time.monotonic() + pause >= deadline:
                 break
             await self._pause(pause)
-        assert isinstance(reply, _Failure)
         raise reply.error if ambiguous is None else _unknown_outcome(ambiguous, reply.error)
 
     def _connect(self, server: str) -> Sender:
@@ -164,11 +183,13 @@ class Transport:
     async def _pause(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    async def _attempt(self, request: Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
+    async def _attempt(
+        self, request: Request, server: str, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
+    ) -> Json | _Failure:
         if server not in self._connections:
             self._connections[server] = self._connect(server)
         try:
-            status, content = await self._connections[server].send(request, timeout_seconds, wait_seconds)
+            status, content = await self._connections[server].send(request, timeout_seconds, wait_seconds, watch)
         except NoResponseError as failure:
             error = RequestFailedError(str(failure), code="unreachable")
             error.__cause__ = failure.__cause__
@@ -191,8 +212,35 @@ class BackgroundTransport(Transport):
     async def aclose(self) -> None:
         await in_background(super().aclose())
 
-    async def _attempt(self, request: Request, server: str, timeout_seconds: float, wait_seconds: float) -> Json | _Failure:
-        return await in_background(super()._attempt(request, server, timeout_seconds, wait_seconds))
+    async def _attempt(
+        self, request: Request, server: str, timeout_seconds: float, wait_seconds: float, watch: NodeWatch | None
+    ) -> Json | _Failure:
+        return await in_background(super()._attempt(request, server, timeout_seconds, wait_seconds, watch))
+
+
+class BlockingTransport(Transport):
+    """Sends requests on the calling thread. Its coroutines never suspend."""
+
+    def _connect(self, server: str) -> BlockingConnection:
+        return BlockingConnection(server, self._cluster.tls)
+
+    async def _pause(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+
+def _probes_of(cluster: Cluster) -> ReadinessProbes:
+    request = Request("GET", "/healthz/ready", cluster.headers, None)
+    connections: dict[int, BlockingConnection] = {}
+
+    def probe(index: int) -> int:
+        if index not in connections:
+            connections[index] = BlockingConnection(cluster.servers[index], cluster.tls)
+        try:
+            return run_blocking(connections[index].send(request, PROBE_TIMEOUT_SECONDS, 0, None))[0]
+        except NoResponseError:
+            return 0
+
+    return ReadinessProbes(len(cluster.servers), probe)
 
 
 def _decode(content: bytes) -> Json | None:

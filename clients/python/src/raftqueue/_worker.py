@@ -24,7 +24,7 @@ from ._process.signals import handle_signals, restore_signals
 from ._state import WorkerState
 from ._tasks.task import Task
 from ._threads import DaemonExecutor
-from ._transport import DEFAULT_TIMEOUT_SECONDS, BackgroundTransport, Cluster
+from ._transport import BackgroundTransport, Cluster
 
 _H = TypeVar("_H", bound=Handler)
 _B = TypeVar("_B", bound=BatchFunction)
@@ -230,7 +230,7 @@ class Worker:
 
     async def _serve(self) -> None:
         state, concurrency = self._state, self._concurrency
-        transport = BackgroundTransport(self._cluster, timeout_seconds=DEFAULT_TIMEOUT_SECONDS, retry_seconds=0)
+        transport = BackgroundTransport(self._cluster, timeout_seconds=None, retry_seconds=0)
         invoker = Invoker(concurrency)
         dispatcher = Dispatcher(transport, invoker, state, self._handlers, self._capture, concurrency, self._max_prefetch)
         leases = LeaseLoop(dispatcher, state, {"worker": f"{socket.gethostname()}-{os.getpid()}", **self._request})

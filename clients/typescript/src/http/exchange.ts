@@ -1,3 +1,5 @@
+import type { NodeWatch } from "./failover.js";
+
 export interface HttpRequest {
   method: string;
   /** The base URL of the server, with a trailing slash. */
@@ -8,6 +10,8 @@ export interface HttpRequest {
   /** Whether the request has the jobs of several callers. */
   isShared: boolean | undefined;
   timeoutMs: number;
+  /** Makes the request time out early if it should move to another server. */
+  watch?: NodeWatch;
   signal: AbortSignal | undefined;
 }
 

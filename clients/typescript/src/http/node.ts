@@ -1,16 +1,18 @@
 import type { Agent, ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { after, onAbort, timeoutError } from "../async.js";
 import { failedToConnect, type Exchange, type HttpRequest, type HttpResult } from "./exchange.js";
+import { GrowingTimeout } from "./failover.js";
 
 /** Shorter than the idle timeouts of common servers and proxies, so that a request rarely meets a connection that is closing. */
 const IDLE_TIMEOUT_MS = 4_000;
-const CONNECT_TIMEOUT_MS = 10_000;
 
 interface Endpoint {
   send(options: RequestOptions): ClientRequest;
   agent: Agent;
   hostname: string;
   url: URL;
+  /** Covers the name lookup, the connection and the TLS handshake. */
+  connectTimeout: GrowingTimeout;
 }
 
 /** All clients share their connections. An agent unreferences idle sockets, so they do not keep the process alive. */
@@ -31,10 +33,11 @@ function toEndpoint(url: URL): Endpoint {
   // Bundlers do not resolve these calls, unlike imports.
   const http = url.protocol === "https:" ? process.getBuiltinModule("node:https") : process.getBuiltinModule("node:http");
   const agent = (agents[url.protocol] ??= new http.Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS }));
-  return { send: (options) => http.request(options), agent, hostname: url.hostname.replace(/^\[|\]$/g, ""), url };
+  const connectTimeout = new GrowingTimeout(10_000, 60_000);
+  return { send: (options) => http.request(options), agent, hostname: url.hostname.replace(/^\[|\]$/g, ""), url, connectTimeout };
 }
 
-function exchange({ send, agent, hostname, url }: Endpoint, request: HttpRequest): Promise<HttpResult> {
+function exchange({ send, agent, hostname, url, connectTimeout }: Endpoint, request: HttpRequest): Promise<HttpResult> {
   const { method, headers, body, signal } = request;
   return new Promise((resolve) => {
     const outgoing = send({ agent, hostname, port: url.port, method, path: url.pathname + request.path, headers });
@@ -48,7 +51,7 @@ function exchange({ send, agent, hostname, url }: Endpoint, request: HttpRequest
 
     function settle(result: HttpResult): void {
       isSettled = true;
-      for (const cleanup of cleanups) cleanup();
+      for (const cleanup of cleanups.splice(0)) cleanup();
       resolve(result);
     }
 
@@ -59,7 +62,11 @@ function exchange({ send, agent, hostname, url }: Endpoint, request: HttpRequest
     }
 
     if (!isConnected) {
-      const cancel = after(CONNECT_TIMEOUT_MS, () => fail(new Error("The connection attempt timed out.")));
+      const { currentMs } = connectTimeout;
+      const cancel = after(currentMs, () => {
+        connectTimeout.record(currentMs);
+        fail(new Error("The connection attempt timed out."));
+      });
       cleanups.push(cancel);
       onConnected(outgoing, url, () => {
         isConnected = true;
@@ -70,6 +77,7 @@ function exchange({ send, agent, hostname, url }: Endpoint, request: HttpRequest
     outgoing.on("response", (incoming) => read(incoming, settle, fail));
     outgoing.end(body);
     cleanups.push(after(request.timeoutMs, () => fail(timeoutError())));
+    if (request.watch) cleanups.push(request.watch.start(() => fail(timeoutError())));
     if (signal) cleanups.push(onAbort(signal, () => fail(signal.reason)));
   });
 }

@@ -17,7 +17,10 @@ export interface ClientOptions<Jobs = AnyJobs> {
    * `node:http` and `node:https` in Node.js, and the global `fetch` in other runtimes.
    */
   fetch?: (url: string, init: FetchInit) => Promise<{ status: number; text(): Promise<string> }>;
-  /** The timeout of one attempt, in addition to any time that the request asks the server to wait. Default: 15,000. */
+  /**
+   * A fixed timeout for one attempt, in addition to any time that the request asks the server to wait. By default, the timeout is
+   * 15,000, and grows up to 60,000 while requests are slow.
+   */
   requestTimeoutMs?: number;
   /** How long a call is retried after its first failure. Every server is tried at least once. Default: 5,000. */
   retryForMs?: number;

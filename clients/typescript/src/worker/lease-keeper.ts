@@ -9,7 +9,7 @@ const REPORT_INTERVAL_MS = 1_000;
 const EXPIRED_RETRY_MS = 500;
 
 /** Long enough for a request to move on from a node that does not respond. */
-const CALL_TIMEOUT_MS = 8_000;
+const MIN_CALL_TIMEOUT_MS = 8_000;
 
 /**
  * Extends a job's lease while its handler runs, and sends its progress and log lines. Extensions continue after the lease has
@@ -48,7 +48,16 @@ export class LeaseKeeper {
 
   /** Whether the lease has expired and no node has responded for a further lease duration, so the job may run elsewhere. */
   get isAbandoned(): boolean {
-    return performance.now() >= Math.max(this.#expiresAt, this.#worker.transport.lastResponseAt) + this.#leaseMs;
+    return this.#untilAbandonedMs <= 0;
+  }
+
+  get #untilAbandonedMs(): number {
+    return Math.max(this.#expiresAt, this.#worker.transport.lastResponseAt) + this.#leaseMs - performance.now();
+  }
+
+  /** Outlasts one attempt, but its growth does not delay aborting a handler whose lease is abandoned. */
+  get #callTimeoutMs(): number {
+    return Math.max(MIN_CALL_TIMEOUT_MS, Math.min(1.5 * this.#worker.transport.urgentTimeout.currentMs, this.#untilAbandonedMs));
   }
 
   start(): void {
@@ -144,7 +153,7 @@ export class LeaseKeeper {
     const { leases, deadline } = this.#worker;
     const item = { token: this.#job.lease.token, leaseMs: this.#leaseMs, ...fields };
     const sentAt = performance.now();
-    const result = await withTimeout(CALL_TIMEOUT_MS, deadline, (signal) => leases.send("extend", item, signal));
+    const result = await withTimeout(this.#callTimeoutMs, deadline, (signal) => leases.send("extend", item, signal));
     if (result.status !== "ok") return result;
     this.#isDenied = false;
     this.#expiresAt = sentAt + (result.remainingMs ?? this.#leaseMs);

@@ -3,12 +3,6 @@ import type { RequestError } from "../errors.js";
 import { isRejection, type Transport } from "../transport.js";
 import type { Job } from "../types/jobs.js";
 
-/**
- * The timeout of one attempt at an extension or a release. These requests are small and urgent, so they move on to another node
- * sooner than others do. A node without a leader still has time to respond, which shows that it is alive.
- */
-export const URGENT_TIMEOUT_MS = 5_000;
-
 export type Verb = "ack" | "nack" | "reschedule" | "release" | "extend";
 
 export interface LeasedJob extends Job {
@@ -50,11 +44,11 @@ export class LeaseOperations {
   }
 
   #createBatcher(verb: Verb): Batcher<LeaseResult> {
-    const timeoutMs = verb === "extend" || verb === "release" ? URGENT_TIMEOUT_MS : undefined;
+    const isUrgent = verb === "extend" || verb === "release";
     return new Batcher({
       send: async (items, signal) => {
         const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
-        return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, timeoutMs, signal })).results;
+        return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal })).results;
       },
       // A proxy's 413 has an unknown outcome, which does not matter for idempotent items.
       canSplit: (error) => (isRejection(error) && error.status !== 401) || (error as RequestError).status === 413,

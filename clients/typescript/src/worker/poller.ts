@@ -2,11 +2,13 @@ import { backoffMs, sleep } from "../async.js";
 import { RequestError } from "../errors.js";
 import { isRejection, type ApiRequest, type Transport } from "../transport.js";
 import type { Logger, WorkerOptions } from "../types/worker.js";
-import { URGENT_TIMEOUT_MS, type LeasedJob, type LeaseResult } from "./leases.js";
+import type { LeasedJob, LeaseResult } from "./leases.js";
 import type { Finish } from "./outbox.js";
 
 /** The limit of `maxJobs` and `prefetch` together. */
 export const MAX_JOBS = 1_000;
+
+/** A poll on a dead connection times out early enough for its repetition to recover a default lease of 30 seconds. */
 const WAIT_MS = 10_000;
 
 /** A request without a key cannot be repeated to learn what it was granted, so it is short, and a shutdown waits for it. */
@@ -116,7 +118,7 @@ export class Poller {
   async #recoverGrant(demand: Demand, idempotencyKey: string): Promise<LeasedJob[]> {
     const { logger, deadline } = this.#options;
     try {
-      return (await this.#send(demand, { waitMs: 0, timeoutMs: URGENT_TIMEOUT_MS, signal: deadline, idempotencyKey })).jobs;
+      return (await this.#send(demand, { waitMs: 0, isUrgent: true, signal: deadline, idempotencyKey })).jobs;
     } catch (error) {
       // An invalid request, such as one for queues of several shards, cannot have been granted anything.
       if (error instanceof RequestError && error.code === "invalid_request") return [];

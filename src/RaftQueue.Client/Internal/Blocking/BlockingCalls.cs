@@ -7,8 +7,8 @@ namespace RaftQueue.Client;
 /// </summary>
 internal static class BlockingCalls
 {
-    /// <summary>The longest time for which a wait that cannot be interrupted ignores a cancellation.</summary>
-    private const long MaxSliceMs = 500;
+    /// <summary>The longest time for which a wait that cannot be interrupted ignores a cancellation or its watch.</summary>
+    private const long MaxSliceMs = NodeWatch.CheckIntervalMs;
 
     [ThreadStatic]
     private static Scope? s_current;

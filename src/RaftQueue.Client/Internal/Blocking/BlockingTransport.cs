@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -22,6 +21,7 @@ internal sealed class BlockingTransport(Uri server, HttpRequestHeaders defaultHe
     /// <summary>How long a connection is reused. A new connection picks up changes in DNS.</summary>
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(1);
 
+    private readonly Connector _connector = new();
     private readonly Lock _lock = new();
     private readonly Stack<Connection> _idle = new();
     private readonly HashSet<Connection> _busy = [];
@@ -32,13 +32,15 @@ internal sealed class BlockingTransport(Uri server, HttpRequestHeaders defaultHe
     public (int Status, ArraySegment<byte> Body) Send(
         HttpRequestMessage message,
         TimeSpan timeout,
+        NodeWatch? watch,
         CancellationToken cancellationToken
     )
     {
         ObjectDisposedException.ThrowIf(_isDisposed, typeof(RaftQueueClient));
         cancellationToken.ThrowIfCancellationRequested();
         long deadline = BlockingCalls.DeadlineAfter(timeout);
-        Connection connection = TakeIdle() ?? Connect(deadline, cancellationToken);
+        Connection connection = TakeIdle() ?? Connect(deadline, watch, cancellationToken);
+        connection.Socket.Watch = watch;
         (connection.Socket.Deadline, connection.Socket.CancellationToken) = (deadline, cancellationToken);
         lock (_lock)
             _busy.Add(connection);
@@ -102,14 +104,12 @@ internal sealed class BlockingTransport(Uri server, HttpRequestHeaders defaultHe
         }
     }
 
-    private Connection Connect(long deadline, CancellationToken cancellationToken)
+    private Connection Connect(long deadline, NodeWatch? watch, CancellationToken cancellationToken)
     {
         Stream? stream = null;
         try
         {
-            IPAddress[] addresses = Dns.GetHostAddresses(server.IdnHost);
-            deadline = Math.Min(deadline, BlockingCalls.DeadlineAfter(ApiClient.ConnectTimeout));
-            var socket = SocketStream.Connect(addresses, server.Port, deadline, cancellationToken);
+            SocketStream socket = _connector.Connect(server, deadline, watch, cancellationToken);
             stream = socket;
             if (server.Scheme == Uri.UriSchemeHttps)
             {

@@ -18,33 +18,33 @@ internal sealed class SocketStream : SequentialStream
     /// <summary>The <see cref="Environment.TickCount64"/> at which operations time out.</summary>
     public long Deadline { get; set; }
 
+    /// <summary>Makes operations time out early if the request should move to another server.</summary>
+    public NodeWatch? Watch { get; set; }
+
     public CancellationToken CancellationToken { get; set; }
 
     /// <summary>Whether the peer has neither closed the connection nor sent anything that is still unread.</summary>
     public bool IsIdle => !_socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);
 
-    /// <summary>Connects to the first of the addresses that accepts the connection.</summary>
-    /// <exception cref="SocketException">No address accepted the connection.</exception>
-    public static SocketStream Connect(IPAddress[] addresses, int port, long deadline, CancellationToken cancellationToken)
+    /// <exception cref="SocketException">The connection failed.</exception>
+    public static SocketStream Connect(IPEndPoint endPoint, long deadline, NodeWatch? watch, CancellationToken cancellationToken)
     {
-        foreach ((int index, IPAddress address) in addresses.Index())
+        var stream = new SocketStream(endPoint.AddressFamily)
         {
-            SocketStream? stream = null;
-            try
-            {
-                stream = new SocketStream(address.AddressFamily) { Deadline = deadline, CancellationToken = cancellationToken };
-                stream.Connect(new IPEndPoint(address, port));
-                return stream;
-            }
-            catch (Exception exception)
-            {
-                stream?.Dispose();
-                if (exception is not SocketException || index == addresses.Length - 1)
-                    throw;
-            }
+            Deadline = deadline,
+            Watch = watch,
+            CancellationToken = cancellationToken,
+        };
+        try
+        {
+            stream.Connect(endPoint);
+            return stream;
         }
-
-        throw new SocketException((int)SocketError.HostNotFound);
+        catch
+        {
+            stream.Dispose();
+            throw;
+        }
     }
 
     /// <summary>Closes both directions, which ends a read that another thread is waiting in.</summary>
@@ -128,7 +128,12 @@ internal sealed class SocketStream : SequentialStream
 
     private void Wait(Func<TimeSpan, bool> isReady)
     {
-        if (!BlockingCalls.TryWait(isReady, Deadline, CancellationToken))
+        bool hasEnded = BlockingCalls.TryWait(
+            slice => isReady(slice) || Watch?.ShouldLeave() == true,
+            Deadline,
+            CancellationToken
+        );
+        if (!hasEnded || Watch?.Replacement is not null)
             throw new OperationCanceledException(CancellationToken);
     }
 }

@@ -16,6 +16,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     /// </summary>
     private const double MinCallTimeoutMs = 5000;
 
+    private readonly GrowingTimeout _callTimeout = new(TimeSpan.FromMilliseconds(MinCallTimeoutMs), TimeSpan.FromSeconds(60));
+
     // Also the monitor that guards the other fields.
     private readonly HashSet<RunningJob> _jobs = [];
     private bool _hasThread;
@@ -50,9 +52,16 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
         }
     }
 
-    /// <summary>Returns the timeout of a request that extends these jobs' leases.</summary>
-    public static TimeSpan CallTimeoutOf(IEnumerable<RunningJob> jobs) =>
-        TimeSpan.FromMilliseconds(Math.Max(MinCallTimeoutMs, jobs.Min(job => job.IntervalMs)));
+    /// <summary>
+    /// Returns the timeout of a request that extends these jobs' leases. Its growth does not delay the cancellation of a handler
+    /// whose lease is abandoned.
+    /// </summary>
+    public TimeSpan CallTimeoutOf(RunningJob[] jobs)
+    {
+        double minMs = Math.Max(MinCallTimeoutMs, jobs.Min(job => job.IntervalMs));
+        double grownMs = Math.Min(_callTimeout.Current.TotalMilliseconds, jobs.Min(job => job.UntilAbandonedMs));
+        return TimeSpan.FromMilliseconds(Math.Max(minMs, grownMs));
+    }
 
     private void Run()
     {
@@ -112,6 +121,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
                 timeout => client.Extensions.SendAsync(extends, canBeSplit: jobs.Length > 1, timeout),
                 CallTimeoutOf(jobs)
             );
+            _callTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - sentAt));
             foreach ((RunningJob job, Extend extend, LeaseResult result) in jobs.Zip(extends, results))
                 job.OnExtended(extend, result, sentAt);
         }
@@ -123,7 +133,9 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
         }
         catch (Exception exception) when (exception is RaftQueueException or OperationCanceledException)
         {
-            // After a timeout, the next extension uses another connection and server.
+            // After a timeout, the next extension uses another connection and server, and has more time.
+            if (exception is OperationCanceledException)
+                _callTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - sentAt));
             foreach ((RunningJob job, Extend extend) in jobs.Zip(extends))
                 job.OnNotExtended(extend, exception as RaftQueueException);
         }

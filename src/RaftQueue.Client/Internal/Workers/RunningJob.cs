@@ -72,8 +72,10 @@ internal sealed partial class RunningJob : IDisposable
     /// Whether the lease has expired and no node has responded for a full lease duration since, so the job may be running
     /// elsewhere.
     /// </summary>
-    public bool IsAbandoned =>
-        Environment.TickCount64 >= Math.Max(Volatile.Read(ref _expiresAt), _client.LastResponseAt) + _duration.TotalMilliseconds;
+    public bool IsAbandoned => UntilAbandonedMs <= 0;
+
+    public double UntilAbandonedMs =>
+        Math.Max(Volatile.Read(ref _expiresAt), _client.LastResponseAt) + _duration.TotalMilliseconds - Environment.TickCount64;
 
     /// <summary>
     /// Records the handler's outcome. From now on, extensions only keep the lease until that outcome has been reported. The task
@@ -183,7 +185,7 @@ internal sealed partial class RunningJob : IDisposable
         // An extension in flight carries older progress, which must not arrive last.
         await _extending.WaitAsync(MaxExtensionWait, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(LeaseKeeper.CallTimeoutOf([this]));
+        timeout.CancelAfter(_keeper.CallTimeoutOf([this]));
         try
         {
             var extend = new Extend(Run.Token, _duration, Run.Progress) { Logs = Run.Logs?.NextBatch() };

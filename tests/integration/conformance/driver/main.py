@@ -14,6 +14,7 @@ import handler_scenarios
 import prefetch_scenarios
 import producer_scenarios
 import quota_scenarios
+import sick_node_scenarios
 import timing_scenarios
 import worker_scenarios
 from cluster import Cluster
@@ -24,6 +25,7 @@ from waiting import Failure
 
 SUITE = Path(__file__).resolve().parent.parent
 SCENARIOS = [
+    *sick_node_scenarios.SCENARIOS,
     *producer_scenarios.SCENARIOS,
     *quota_scenarios.SCENARIOS,
     *worker_scenarios.SCENARIOS,

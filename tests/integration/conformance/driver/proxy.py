@@ -8,21 +8,32 @@ import select
 import socket
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 # What a rule can return. It can also return None to let the exchange proceed, and `before` can return a (status, body) response.
 DROP = "close the connection"
 HOLD = "stay silent until the client closes the connection"
+STALL = "send the start of a response, and then stay silent"
+
+
+@dataclass
+class Delay:
+    """What the rule `after` returns to withhold the response until a condition holds."""
+
+    is_over: Callable[[], bool]
 
 
 @dataclass
 class Exchange:
     path: str
     request: dict
+    key: str | None
     status: int = 0
     response: dict | None = None
     requested_at: float = field(default_factory=time.time)
     answered_at: float = 0
+    outlasted_delay: bool = False
 
     @property
     def is_lease(self):
@@ -64,6 +75,7 @@ class Proxy:
 
     The rule `before` sees a request before the node does, and the rule `after` sees the node's response before the client does.
     `requests` has every exchange from its arrival, and `exchanges` has those that the node has answered.
+    Readiness probes bypass all of these: they are recorded in `probes`, and `readiness` is the action for them.
     """
 
     def __init__(self, port, node_port):
@@ -71,6 +83,8 @@ class Proxy:
         self.port = port
         self.node_port = node_port
         self.before = self.after = lambda exchange: None
+        self.readiness = None
+        self.probes = []
         self.requests = []
         self.exchanges = []
         self.lock = threading.Lock()
@@ -141,7 +155,13 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(length)
         if len(body) < length:
             raise ConnectionAbortedError
-        exchange = Exchange(self.path.partition("?")[0], json.loads(body or "{}"))
+        exchange = Exchange(self.path.partition("?")[0], json.loads(body or "{}"), self.headers["Idempotency-Key"])
+        if exchange.path == "/healthz/ready":
+            proxy.probes.append(exchange)
+            if (action := proxy.readiness) is None:
+                self._forward(exchange, body)
+            self._perform(action, exchange)
+            return
         with proxy.lock:
             proxy.requests.append(exchange)
             action = proxy.before(exchange)
@@ -149,15 +169,25 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             self._forward(exchange, body)
             with proxy.lock:
                 proxy.exchanges.append(exchange)
-                action = proxy.after(exchange) or (exchange.status, exchange.response)
-        if action == HOLD:
-            self.rfile.read()
-        if action in (DROP, HOLD):
-            self.close_connection = True
-        else:
-            self._respond(*action)
+                action = proxy.after(exchange)
+        self._perform(action, exchange)
 
     do_GET = do_POST
+
+    def _perform(self, action, exchange):
+        if isinstance(action, Delay):
+            while not action.is_over():
+                if select.select([self.connection], [], [], 0.1)[0]:
+                    raise ConnectionAbortedError
+            action, exchange.outlasted_delay = None, True
+        if action == STALL:
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{")
+        if action in (HOLD, STALL):
+            self.rfile.read()
+        if action in (DROP, HOLD, STALL):
+            self.close_connection = True
+        else:
+            self._respond(*action or (exchange.status, exchange.response))
 
     def _forward(self, exchange, body):
         node = http.client.HTTPConnection("127.0.0.1", self.server.node_port)

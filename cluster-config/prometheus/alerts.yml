@@ -31,7 +31,7 @@ groups:
           summary: Cluster {{ $labels.raftqueue_cluster }} has no leader for {{ $value }} of its shards.
           runbook: docs/operations/runbooks.md#3-there-is-no-leader
 
-      # The value is the number of reachable voters beyond a majority. It is the leader's count or, if no leader is scraped,
+      # The value is the number of healthy voters beyond a majority. It is the leader's count or, if no leader is scraped,
       # the highest count of any node. A cluster with one voter has no redundancy to lose.
       - alert: RaftQueueRedundancyLost
         expr: |
@@ -55,7 +55,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A node of cluster {{ $labels.raftqueue_cluster }} cannot reach {{ $value }} of the voters.
+          summary: A node of cluster {{ $labels.raftqueue_cluster }} finds {{ $value }} of the voters unreachable or unhealthy.
           runbook: docs/operations/runbooks.md#4-redundancy-is-lost
 
       - alert: RaftQueueNodeNotReady
@@ -66,6 +66,48 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} is running but not ready.
           runbook: docs/operations/runbooks.md#5-a-node-is-not-ready
+
+      # The average keeps the alert active while a problem comes and goes. A state in doubt has its own alert.
+      - alert: RaftQueueNodeUnhealthy
+        expr: |
+          max by (raftqueue_cluster, node_id, reason) (
+            avg_over_time(raftqueue_member_problem{reason!="state_unconfirmed"}[3m])
+          ) > 0.2
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node_id }} of cluster {{ $labels.raftqueue_cluster }} is unhealthy ({{ $labels.reason }}).
+          runbook: docs/operations/runbooks.md#19-a-node-is-unhealthy
+
+      # A sync that never returns is not measured. RaftQueueNodeUnhealthy covers that case.
+      - alert: RaftQueueSlowFsync
+        expr: rate(raftqueue_log_fsync_duration_seconds_sum[5m]) / rate(raftqueue_log_fsync_duration_seconds_count[5m]) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} takes {{ $value | humanizeDuration }} on average to sync its log.
+          runbook: docs/operations/runbooks.md#20-the-disk-is-slow
+
+      # These two wait for longer than their range, so that a single burst, such as a rolling restart, does not fire them.
+      - alert: RaftQueueFrequentLeaderChanges
+        expr: max by (raftqueue_cluster) (increase(raftqueue_shard_leader_changes_total[10m])) > 3
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The leader of a shard of cluster {{ $labels.raftqueue_cluster }} changed {{ $value | printf "%.0f" }} times in 10 minutes.
+          runbook: docs/operations/runbooks.md#21-the-leader-changes-frequently
+
+      - alert: RaftQueueFrequentReconnections
+        expr: increase(raftqueue_peer_reconnections_total[10m]) > 3
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.instance }} of cluster {{ $labels.raftqueue_cluster }} keeps losing its connection to node {{ $labels.node_id }}.
+          runbook: docs/operations/runbooks.md#22-nodes-reconnect-frequently
 
       - alert: RaftQueueStateInDoubt
         expr: max without (shard) (raftqueue_shard_in_doubt) == 1

@@ -9,16 +9,30 @@ namespace RaftQueue.Runtime;
 internal sealed class NodeLoop(string name, ILoopBody body, IClock clock, Action<Exception> failed) : ILoopBody
 {
     private const long WindowMicroseconds = 60_000_000;
+    private const long NotRunning = long.MaxValue;
 
     private long _longest;
     private long _longestAt;
+    private long _runningSince = NotRunning;
 
-    /// <summary>The loop's name and the duration of its longest recent iteration. May be read from any thread.</summary>
-    public LoopStatus Status => new(name, IsOld(clock.MonotonicMicroseconds) ? 0 : Volatile.Read(ref _longest));
+    /// <summary>
+    /// The loop's name and the duration of its longest recent iteration. The running iteration counts too, because a hung loop
+    /// never finishes it. May be read from any thread.
+    /// </summary>
+    public LoopStatus Status
+    {
+        get
+        {
+            long now = clock.MonotonicMicroseconds;
+            long running = now - Math.Min(now, Volatile.Read(ref _runningSince));
+            return new LoopStatus(name, Math.Max(running, IsOld(now) ? 0 : Volatile.Read(ref _longest)));
+        }
+    }
 
     public long RunOnce()
     {
         long begin = clock.MonotonicMicroseconds;
+        Volatile.Write(ref _runningSince, begin);
         try
         {
             return body.RunOnce();
@@ -31,6 +45,7 @@ internal sealed class NodeLoop(string name, ILoopBody body, IClock clock, Action
         finally
         {
             RecordIteration(begin, clock.MonotonicMicroseconds);
+            Volatile.Write(ref _runningSince, NotRunning);
         }
     }
 

@@ -5,6 +5,7 @@ namespace RaftQueue.Runtime.Tests;
 public sealed class NodeLoopTests : IClock, ILoopBody
 {
     private long _turnMs;
+    private Action? _duringTurn;
 
     public long MonotonicMicroseconds { get; private set; } = 5_000_000;
 
@@ -29,9 +30,21 @@ public sealed class NodeLoopTests : IClock, ILoopBody
         }
     }
 
+    [Fact]
+    public void ATurnCountsBeforeItEnds()
+    {
+        var loop = new NodeLoop("log", this, this, _ => { });
+        LoopStatus? whileHung = null;
+        _turnMs = 70_000;
+        _duringTurn = () => whileHung = loop.Status;
+        loop.RunOnce();
+        Assert.Equal(new LoopStatus("log", 70_000_000), whileHung);
+    }
+
     long ILoopBody.RunOnce()
     {
         MonotonicMicroseconds += _turnMs * 1000;
+        _duringTurn?.Invoke();
         return ILoopBody.Never;
     }
 }

@@ -47,9 +47,9 @@ next_step() {
 others_vote() { # others_vote POD WITNESS: prints the reason if it fails
   local missing
   missing="$(kube exec "$2" --container raftqueue -- /opt/raftqueue/raftqueue cluster --json | jq -er --arg id "${1##*-}" '
-    [.shards[].members[] | select((.id | tostring) != $id and (.role != "voter" or (.reachable | not))) | "node \(.id)"]
+    [.shards[].members[] | select((.id | tostring) != $id and (.role != "voter" or (.reachable | not) or .problem)) | "node \(.id)"]
     | unique | join(", ")')" || { echo "$2 to report the membership"; return 1; }
-  [ -z "$missing" ] || { echo "$missing to become a reachable voter"; return 1; }
+  [ -z "$missing" ] || { echo "$missing to become a healthy voter"; return 1; }
 }
 
 evict() { # evict POD UID: unlike a deletion, an eviction respects the disruption budget. Prints the reason if it fails.

@@ -21,7 +21,7 @@ update_waits_for_learner() {
     done
     kubectl rollout restart statefulset/raftqueue' || return 1
   start_update await_cluster
-  await_update "waiting for node 9 to become a reachable voter" && [ "$(pod_ids 1 2 3)" = "$before" ] &&
+  await_update "waiting for node 9 to become a healthy voter" && [ "$(pod_ids 1 2 3)" = "$before" ] &&
     session 'raftqueue cluster remove 9' && finish_update
 }
 

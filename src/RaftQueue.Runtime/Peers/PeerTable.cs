@@ -14,6 +14,7 @@ internal sealed class PeerTable(NodeShared node)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, PeerAddress> _callers = [];
+    private readonly Dictionary<NodeId, long> _reconnections = [];
     private readonly Dictionary<NodeId, Handshake> _connected = [];
     private readonly Dictionary<NodeId, byte> _maxClusterVersions = [];
 
@@ -32,7 +33,18 @@ internal sealed class PeerTable(NodeShared node)
     {
         _maxClusterVersions[peer] = theirs.MaxClusterVersion;
         lock (_gate)
+        {
             _connected[peer] = theirs;
+            if (!_reconnections.TryAdd(peer, 0))
+                _reconnections[peer]++;
+        }
+    }
+
+    /// <summary>Returns the number of connections with a peer after the first one. May be called from any thread.</summary>
+    public long ReconnectionsOf(NodeId peer)
+    {
+        lock (_gate)
+            return _reconnections.GetValueOrDefault(peer);
     }
 
     /// <summary>

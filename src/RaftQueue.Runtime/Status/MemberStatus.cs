@@ -11,6 +11,9 @@ public sealed record MemberStatus(NodeId Id, string Http, bool IsVoter, LogIndex
     /// <summary>The release that the member runs, or null if it is not reachable.</summary>
     public string? Version { get; init; }
 
+    /// <summary>How often the connection with the member was established again since this node started.</summary>
+    public long Reconnections { get; init; }
+
     /// <summary>The newest cluster version that the member supports, or null if it is not reachable.</summary>
     public byte? MaxClusterVersion { get; init; }
 }

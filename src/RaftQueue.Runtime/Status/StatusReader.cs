@@ -94,6 +94,7 @@ internal static class StatusReader
         {
             Problem = isSelf ? HealthReports.OwnProblem(parts.Replica) : parts.Replica.Health.ProblemOf(member.Id),
             Version = isSelf ? Release.Version : peerHandshake?.ReleaseVersion,
+            Reconnections = parts.Replica.Peers.ReconnectionsOf(member.Id),
             MaxClusterVersion = isSelf ? parts.Shared.Options.MaxClusterVersion : peerHandshake?.MaxClusterVersion,
         };
     }

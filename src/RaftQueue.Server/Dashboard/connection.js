@@ -49,7 +49,7 @@ export const ViewAt = ({ cluster, member, children }) =>
 function successor(cluster) {
   if (!cluster || !isDirect(cluster)) return null;
   const [{ members, leader }] = cluster.shards;
-  const others = members.filter((member) => member.id !== cluster.nodeId && member.reachable);
+  const others = members.filter((member) => member.id !== cluster.nodeId && member.reachable && member.problem !== 'silent');
   return others.find((member) => member.id === leader) ?? others[0] ?? null;
 }
 

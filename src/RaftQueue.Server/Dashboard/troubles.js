@@ -6,14 +6,25 @@ const unresponsiveAfterMs = 3000;
 const dayMs = 86_400_000;
 const list = new Intl.ListFormat('en');
 
+// Explains the `problem` that a member of the cluster reports.
+const problems = {
+  no_leader: { reason: 'it knows no leader', advice: 'Check the network between it and the leader.' },
+  behind: { reason: 'it is behind the leader', advice: 'Catch-up is automatic. If this persists, check its disk and CPU.' },
+  state_unconfirmed: { reason: 'its state is in doubt', advice: 'Start any node that is down, so that a majority can decide.' },
+  disk_stalled: { reason: 'its log disk is stalled', advice: 'Check its disk, and replace the disk if it does not recover.' },
+  apply_stalled: { reason: 'it has stopped applying entries', advice: 'Check its disk and CPU.' },
+  not_committing: { reason: 'writes are not being committed', advice: 'Check the disks of all nodes and the network.' },
+  stopping: { reason: 'it is stopping', advice: 'Start it again when it has stopped.' },
+};
+
+/** Returns { reason, advice }. An open page can outlive an upgrade of the node, so the problem may be unknown. */
+export const describeProblem = (problem) => problems[problem] ?? { reason: problem, advice: 'Check its log.' };
+
 export const nodes = (members) => list.format(members.map((member) => `node ${member.id}`));
 
-/**
- * Whether a member is responsive. A hung member stays connected but sends nothing, which only the leader can detect because only
- * the leader receives messages from every member.
- */
+/** Whether a member is responsive. A hung member stays connected but sends nothing. */
 export const isResponsive = (shard, member) =>
-  member.reachable && !(shard.role === 'leader' && member.lagMs > unresponsiveAfterMs);
+  member.reachable && member.problem !== 'silent' && !(shard.role === 'leader' && member.lagMs > unresponsiveAfterMs);
 
 /** Returns { title, advice, bad } for each problem. A problem that affects several shards is listed once. */
 export function troubles(cluster) {
@@ -48,10 +59,22 @@ export function troubles(cluster) {
           'If all nodes are running, they resolve this within a minute. Do not delete any data directory.',
       );
     }
+    for (const member of shard.members.filter((member) => needsOwnNotice(cluster, shard, member))) {
+      const { reason, advice } = describeProblem(member.problem);
+      add(`Node ${member.id} is not ready: ${reason}.`, `${advice} Do not stop another node until it has recovered.`);
+    }
     for (const trouble of [...availabilityProblems(shard, scope, here), ...recoveryProblems(shard, here)]) add(...trouble);
   }
   for (const trouble of capacityProblems(cluster)) add(...trouble);
   return [...found.values()];
+}
+
+/** Whether a member reports a problem that no other notice explains. */
+function needsOwnNotice(cluster, shard, member) {
+  if (!member.problem || !isResponsive(shard, member)) return false;
+  if (member.problem === 'no_leader') return cluster.shards.every(({ leader }) => leader !== null);
+  if (member.problem === 'state_unconfirmed') return member.id !== cluster.nodeId;
+  return !(member.problem === 'behind' && member.role === 'learner');
 }
 
 function availabilityProblems(shard, scope, here) {
@@ -76,10 +99,14 @@ function availabilityProblems(shard, scope, here) {
       'An election normally takes about a second. If this persists, check the node logs.',
     ]);
   if (unresponsive.length > 0) {
+    const healthy = voters.filter((member) => isResponsive(shard, member) && !member.problem).length;
     found.push([
       `${nodes(unresponsive).replace('n', 'N')} ${unresponsive.length > 1 ? 'are' : 'is'} not responding.`,
-      `${start} Catch-up is automatic. The other nodes continue to serve requests` +
-        `${spare === 0 ? ', but one more failure will make the cluster unavailable' : ''}.`,
+      `${start} Catch-up is automatic. ` +
+        (healthy < needed
+          ? 'Requests may fail, because the healthy nodes are not a majority.'
+          : 'The other nodes continue to serve requests' +
+            `${healthy === needed ? ', but one more failure will make the cluster unavailable' : ''}.`),
     ]);
   }
   const learners = shard.members.filter((member) => member.role === 'learner');

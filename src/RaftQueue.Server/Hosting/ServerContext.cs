@@ -75,7 +75,10 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public bool IsAboutToStop => _isAboutToStop;
 
     /// <summary>Gets whether a load balancer should send requests to this node.</summary>
-    public bool IsReady => node.IsReady && !_isAboutToStop && !_stopping.IsCancellationRequested;
+    public bool IsReady => NodeProblem == NodeProblem.None;
+
+    /// <summary>Gets the reason why this node is not ready.</summary>
+    public NodeProblem NodeProblem => _isAboutToStop || _stopping.IsCancellationRequested ? NodeProblem.Stopping : node.Problem;
 
     /// <summary>Returns whether a connection is within the limit and its token's share, and records a refusal if not.</summary>
     public bool MayBeginWork(OpenConnection connection)

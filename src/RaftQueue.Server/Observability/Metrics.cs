@@ -46,6 +46,8 @@ internal static class Metrics
     {
         if (instrument == QueueMetrics.Jobs)
             return QueueMetrics.MaxNames * JobStates.Count;
+        if (instrument == MemberMetrics.Problem)
+            return MemberMetrics.MaxProblemSeries;
         if (StartsWithAny("raftqueue.quota."))
             return QuotaMetrics.MaxSeries;
         if (StartsWithAny("raftqueue.queue.", "raftqueue.job.", "http.server.request."))

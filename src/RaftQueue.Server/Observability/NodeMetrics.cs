@@ -53,9 +53,10 @@ internal static class NodeMetrics
             "raftqueue.loop.longest_turn",
             () => status().Loops.Select(loop => Of("loop", loop.Name, loop.LongestTurnMicroseconds / 1e6)),
             "s",
-            "Duration of the longest loop iteration in the last minute."
+            "Duration of the longest loop iteration in the last minute, including the running one."
         );
 
+        MemberMetrics.Add(meter, status);
         var shards = new ShardInstruments(meter, status);
         AddReplicationMetrics(shards);
         AddQuorumMetrics(shards);
@@ -101,6 +102,12 @@ internal static class NodeMetrics
             shard => shard.Leader.IsNone ? 0 : 1,
             "1 if this node knows a leader of the shard."
         );
+        shards.Counter(
+            "raftqueue.shard.leader_changes",
+            "{change}",
+            shard => shard.LeaderChanges,
+            "Leader changes that this node has seen."
+        );
         shards.Gauge(
             "raftqueue.shard.voters",
             "{node}",
@@ -111,16 +118,18 @@ internal static class NodeMetrics
             "raftqueue.shard.voters_reachable",
             "{node}",
             shard => shard.Members.Count(member => member.IsVoter && IsResponding(shard, member)),
-            "Voters that this node is connected to, including itself. The leader omits those that do not respond."
+            "Healthy voters that this node is connected to, including itself. The leader omits those that do not respond."
         );
     }
 
     /// <summary>
-    /// The connection to a hung process stays open. Only the leader can detect such a member, which has either fallen silent or
-    /// acknowledged nothing in the leader's term.
+    /// An open connection does not prove that a member adds redundancy. It may have a problem or, as only the leader knows, have
+    /// stopped answering heartbeats or acknowledged nothing in the leader's term.
     /// </summary>
     private static bool IsResponding(ShardStatus shard, MemberStatus member) =>
-        member.Reachable && (shard.Role != "leader" || (member.LagMs <= MaxSilenceMs && member.MatchIndex.Value > 0));
+        member.Reachable
+        && member.Problem == NodeProblem.None
+        && (shard.Role != "leader" || (member.LagMs <= MaxSilenceMs && member.MatchIndex.Value > 0));
 
     private static void AddTimerMetrics(ShardInstruments shards)
     {

@@ -150,7 +150,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         return true;
     }
 
-    public void Sync() => Sync(_segments.Newest);
+    public void Sync() => TimedSync(_segments.Newest);
 
     /// <summary>Notifies the listener of every shard that had entries in the last batch.</summary>
     public void ReportPersisted(IWalListener? listener)
@@ -290,7 +290,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
         // Sync the old segment first, because recovery treats the new segment's header as proof that the old one is fully synced.
         if (!IsSynced)
-            Sync(old);
+            TimedSync(old);
         Segment segment = _segments.Newest;
         _segmentHeader = new SegmentHeader(segment.Sequence, segment.Bytes, _end).Encode();
         _end = new WalPosition(segment.Sequence, SegmentHeader.Size);
@@ -312,6 +312,13 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
         NeedsMark = true;
         IsMarked = false;
         IdleSince = clock.MonotonicMicroseconds;
+    }
+
+    private void TimedSync(Segment segment)
+    {
+        long begin = clock.MonotonicMicroseconds;
+        Sync(segment);
+        StorageMetrics.RecordLogSync(clock.MonotonicMicroseconds - begin);
     }
 
     private void Sync(Segment segment)

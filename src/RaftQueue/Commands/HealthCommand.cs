@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftQueue.Client;
 using RaftQueue.Output;
@@ -63,11 +64,29 @@ internal static class HealthCommand
             if (response.IsSuccessStatusCode)
                 return (true, "ready");
             string hint = response.StatusCode == HttpStatusCode.Unauthorized ? $"; {ClientSettings.TokenHint}" : "";
-            return (false, $"not ready: {(int)response.StatusCode}{hint}");
+            return (false, $"not ready: {await ReasonAsync(response)}{hint}");
         }
         catch (Exception exception) when (exception is HttpRequestException or SocketException or TaskCanceledException)
         {
             return (false, exception.InnerException is AuthenticationException untrusted ? untrusted.Message : exception.Message);
+        }
+    }
+
+    /// <summary>Returns the reason that the node gave for a 503 response, or else the status code.</summary>
+    private static async Task<string> ReasonAsync(HttpResponseMessage response)
+    {
+        string status = $"{(int)response.StatusCode}";
+        if (response.StatusCode != HttpStatusCode.ServiceUnavailable)
+            return status;
+        try
+        {
+            return JsonSerializer.Deserialize(await response.Content.ReadAsByteArrayAsync(), ClientJson.Default.Problem)?.Detail
+                ?? status;
+        }
+        catch (JsonException)
+        {
+            // A proxy in front of the node sends its own error page.
+            return status;
         }
     }
 }

@@ -46,8 +46,9 @@ internal static class TopScreen
             {
                 string role = Role(shard, member) + (cluster.Shards.Count > 1 ? $" of shard {shard.Id}" : "");
                 bool isKnown = shard.Role == "leader" || member.Id == cluster.NodeId;
-                Text lag = !member.Reachable
-                    ? new Text("unreachable", Color.Red)
+                Text lag =
+                    !member.Reachable ? new Text("unreachable", Color.Red)
+                    : member.Problem is { } problem ? new Text(problem, Color.Red)
                     : new Text(isKnown && member.Lag is { } time ? $"{time.TotalMilliseconds:0} ms" : "-");
                 table.AddRow(
                     new Text($"{member.Id}"),

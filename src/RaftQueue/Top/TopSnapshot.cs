@@ -46,6 +46,7 @@ internal sealed record TopSnapshot(IReadOnlyList<QueueRates> Queues, IReadOnlyLi
                         ["role"] = TopScreen.Role(shard, member),
                         ["http"] = member.Http,
                         ["reachable"] = member.Reachable,
+                        ["problem"] = member.Problem,
                         ["lagMs"] = member.Lag?.TotalMilliseconds,
                     })
                 )

@@ -63,6 +63,8 @@ public sealed class PlatformTests : IDisposable
         Run.Signal(_node!.Id, Run.SigTerm);
         await ReadLogUntilAsync("ShutdownDelayMs");
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await StatusAsync("/healthz/ready"));
+        Run.Result health = await Run.ToEndAsync("health", $"{_http.BaseAddress}");
+        Assert.StartsWith("not ready: Node 1 reports stopping: ", health.Output, StringComparison.Ordinal);
         using HttpResponseMessage enqueued = await _http.PostAsJsonAsync("/v1/queues/mail/jobs", new { payload = 1 });
         Assert.Equal((HttpStatusCode.Created, true), (enqueued.StatusCode, enqueued.Headers.ConnectionClose));
         Run.Signal(_node.Id, Run.SigTerm);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
 using static RaftQueue.Dashboard.Tests.SecuredCluster;
@@ -32,6 +33,8 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
             await page.GetByRole(AriaRole.Link, new() { Name = $"view on node {leader}" }).ClickAsync();
             await Expect(page).ToHaveURLAsync(new Uri(_cluster.Http(leader), "#/cluster").AbsoluteUri);
             await Expect(Node(others[0])).ToContainTextAsync("Up to date");
+
+            await ExpectStalledDiskAsync(page, others[1]);
 
             Run.Signal(_cluster.ProcessOf(others[1]), Run.SigKill);
             await Expect(Node(others[1])).ToContainTextAsync("not responding");
@@ -78,5 +81,17 @@ public sealed class KilledNodeTests(Chromium chromium) : IAsyncLifetime
                 await page.EvaluateAsync<string>("document.cookie + Object.values(sessionStorage) + Object.values(localStorage)")
             );
         });
+    }
+
+    /// <summary>Temporarily modifies the cluster's status so that a node reports a stalled disk, and checks the page.</summary>
+    private async Task ExpectStalledDiskAsync(IPage page, int node)
+    {
+        JsonNode status = JsonNode.Parse((await _cluster.GetAsync("v1/cluster")).GetRawText())!;
+        status["shards"]![0]!["members"]!.AsArray().Single(member => (int)member!["id"]! == node)!["problem"] = "disk_stalled";
+        await page.RouteAsync("**/v1/cluster", route => route.FulfillAsync(new() { Json = status }));
+        await Expect(page.GetByText($"Node {node} is not ready: its log disk is stalled.")).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "stalled" })).ToContainTextAsync($"Node {node}");
+        await Expect(page.GetByText("All nodes are responding.")).ToHaveCountAsync(0);
+        await page.UnrouteAllAsync(new() { Behavior = UnrouteBehavior.Wait });
     }
 }

@@ -117,15 +117,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, raftqueue_cluster: four }
             exp_annotations:
-              summary: A node of cluster four cannot reach 1 of the voters.
+              summary: A node of cluster four finds 1 of the voters unreachable or unhealthy.
               runbook: docs/operations/runbooks.md#4-redundancy-is-lost
           - exp_labels: { severity: warning, raftqueue_cluster: five }
             exp_annotations:
-              summary: A node of cluster five cannot reach 1 of the voters.
+              summary: A node of cluster five finds 1 of the voters unreachable or unhealthy.
               runbook: docs/operations/runbooks.md#4-redundancy-is-lost
           - exp_labels: { severity: warning, raftqueue_cluster: a }
             exp_annotations:
-              summary: A node of cluster a cannot reach 2 of the voters.
+              summary: A node of cluster a finds 2 of the voters unreachable or unhealthy.
               runbook: docs/operations/runbooks.md#4-redundancy-is-lost
 
   - name: redundancy follows the leader's view

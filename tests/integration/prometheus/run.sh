@@ -34,6 +34,8 @@ eventually() { await 120 holds "$@"; } # eventually CHECK [ARGUMENT…]
 
 firing() { echo "ALERTS{alertname=\"RaftQueue$1\", alertstate=\"firing\", raftqueue_cluster=\"production\"}"; } # firing ALERT
 
+cluster_shows() { quietly raftqueue cluster && grep -qE "$1" "$scratch/output"; } # cluster_shows PATTERN
+
 create_certificates() {
   local request=(env -C "$scratch" openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
   "${request[@]}" -days 365 -subj /CN=authority -keyout ca.key -out ca.crt &&
@@ -151,6 +153,10 @@ check "RaftQueueNodeDown names the node" \
   eventually returns "$(firing NodeDown) and on (instance) up{instance=\"127.0.0.1:$((port + 3))\"}"
 start_node 3
 check "RaftQueueRedundancyLost ends after the node is restarted" eventually returns "$redundant"
+check "the reconnection is counted" eventually returns 'raftqueue_peer_reconnections_total{node_id="3"} > 0'
+kill -STOP "${pids[node2]}"
+check "a frozen node is named" eventually returns 'raftqueue_member_problem{node_id="2", reason="silent"} == 1'
+check "raftqueue cluster names it too" await 120 cluster_shows '^ +2 +voter .* silent'
 kill_process node2
 kill_process node3
 check "KEDA's query returns nothing while no node is ready" \

@@ -19,6 +19,9 @@ public sealed record ClusterMember
 
     public bool Reachable { get; init; }
 
+    /// <summary>Why the member is unhealthy, such as <c>disk_stalled</c>, or null if it is healthy or not reachable.</summary>
+    public string? Problem { get; init; }
+
     /// <summary>The release that the member runs, or null if it is not reachable.</summary>
     public string? Version { get; init; }
 

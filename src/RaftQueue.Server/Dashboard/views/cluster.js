@@ -5,7 +5,7 @@ import { Capacity, capacityProblems } from '../capacity.js';
 import { ViewAt } from '../connection.js';
 import { count, duration } from '../format.js';
 import { Empty, Failure, Heading } from '../parts.js';
-import { isResponsive, troubles } from '../troubles.js';
+import { describeProblem, isResponsive, troubles } from '../troubles.js';
 
 export function Cluster() {
   const { data: cluster, error } = useLive('cluster', 1000);
@@ -66,7 +66,13 @@ function Node({ cluster, shard, member, isLost }) {
         : isOwn && shard.role === 'candidate'
           ? 'candidate'
           : 'follower';
-  const look = isUnresponsive ? 'silent' : isOwn && shard.inDoubt ? 'differs' : role;
+  const look = isUnresponsive
+    ? 'silent'
+    : isOwn && shard.inDoubt
+      ? 'differs'
+      : member.problem && role !== 'learner'
+        ? 'unready'
+        : role;
   return html`
     <li class="node ${look}">
       <span class="disc" aria-hidden="true">${member.id}</span>
@@ -76,7 +82,9 @@ function Node({ cluster, shard, member, isLost }) {
         <div>${
           isUnresponsive
             ? html`<span class="alarm">${member.lagMs > 0 ? `No response for ${duration(member.lagMs)}` : 'Unreachable'}</span>`
-            : progress(shard, member, isOwn)
+            : look === 'unready'
+              ? html`<span class="alarm">Not ready: ${describeProblem(member.problem).reason}</span>`
+              : progress(shard, member, isOwn)
         }</div>
         <small>${
           isOwn

@@ -110,6 +110,7 @@ internal static class ClusterEndpoints
                 ["matchIndex"] = member.MatchIndex.Value,
                 ["lagMs"] = member.LagMs,
                 ["reachable"] = member.Reachable,
+                ["problem"] = member.Problem == NodeProblem.None ? null : member.Problem.Name(),
                 ["version"] = member.Version,
                 ["maxClusterVersion"] = (int?)member.MaxClusterVersion,
             }),

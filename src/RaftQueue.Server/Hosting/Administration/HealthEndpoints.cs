@@ -21,17 +21,17 @@ internal static class HealthEndpoints
                 context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "live" })
             )
         );
-        routes.MapGetAndHead(
-            "/healthz/ready",
-            server.Handle(AccessPolicy.Public, WorkLane.Status, static context =>
-                context.Server.IsReady
-                    ? context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "ready" })
-                    : Task.FromResult<Problem?>(
-                        context.Server.IsRemoved
-                            ? Outcomes.NotApplied(NotAppliedReason.Removed)
-                            : new Problem(ProblemCode.NoLeader, "This node is not ready to serve all requests.")
-                    )
-            )
-        );
+        routes.MapGetAndHead("/healthz/ready", server.Handle(AccessPolicy.Public, WorkLane.Status, GetReadinessAsync));
+    }
+
+    private static async Task<Problem?> GetReadinessAsync(RequestContext context)
+    {
+        ServerContext server = context.Server;
+        NodeProblem problem = server.NodeProblem;
+        if (problem == NodeProblem.None)
+            return await context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["status"] = "ready" });
+        return server.IsRemoved
+            ? Outcomes.NotApplied(NotAppliedReason.Removed)
+            : new Problem(ProblemCode.NoLeader, $"Node {server.Options.NodeId} reports {problem.Name()}: {problem.Describe()}.");
     }
 }

@@ -71,7 +71,7 @@ internal static class ClusterCommand
             ShardInfo? atLeader = views
                 .SelectMany(node => node.Shards)
                 .FirstOrDefault(other => other.Id == shard.Id && other.Role == "leader");
-            var table = new TextTable("  NODE", "ROLE", "HTTP", "MATCH", "LAG", "REACHABLE", "VERSION");
+            var table = new TextTable("  NODE", "ROLE", "HTTP", "MATCH", "LAG", "REACHABLE", "VERSION", "PROBLEM");
             foreach (ClusterMember member in shard.Members)
             {
                 ClusterMember? known =
@@ -83,7 +83,8 @@ internal static class ClusterCommand
                     known?.MatchIndex is { } match ? $"{match}" : "-",
                     known is { Reachable: true, Lag: { } lag } ? $"{lag.TotalMilliseconds:0} ms" : "-",
                     member.Reachable ? "yes" : new Cell("no", ConsoleColor.Red),
-                    member.Version ?? "-"
+                    member.Version ?? "-",
+                    member.Problem is { } problem ? new Cell(problem, ConsoleColor.Red) : "-"
                 );
             }
 

@@ -84,6 +84,16 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task TheSyncsOfTheLogAreMeasured()
+    {
+        const string Series = "raftqueue_log_fsync_duration_seconds_count{}";
+        await node.Http.PostAsync("/v1/queues/synced/jobs", "{}");
+        double before = await ValueAsync(Series);
+        await node.Http.PostAsync("/v1/queues/synced/jobs", "{}");
+        Assert.True(await ValueAsync(Series) > before);
+    }
+
+    [Fact]
     public async Task APausedQueueIsReported()
     {
         await node.Http.PostAsync("/v1/queues/resting/jobs", "{}");

@@ -78,6 +78,10 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
             },
             healthy with
             {
+                Problem = NodeProblem.DiskStalled,
+            },
+            healthy with
+            {
                 IsVoter = false,
             },
         ];
@@ -88,8 +92,26 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
                 Shards = [status.Shards[0] with { Role = role, Members = members }],
             }
         );
-        Assert.Equal(5, measured["raftqueue.shard.voters shard=2"]);
+        Assert.Equal(6, measured["raftqueue.shard.voters shard=2"]);
         Assert.Equal(reachable, measured["raftqueue.shard.voters_reachable shard=2"]);
+    }
+
+    [Fact]
+    public void AnUnhealthyMemberIsNamedWithItsReason()
+    {
+        var healthy = new MemberStatus(new NodeId(7), "", IsVoter: true, new LogIndex(15), LagMs: 0, Reachable: true);
+        MemberStatus stalled = healthy with { Id = new NodeId(8), Problem = NodeProblem.DiskStalled, Reconnections = 4 };
+        NodeStatus status = Status(null, inDoubt: false);
+        status = status with { Shards = [status.Shards[0] with { Members = [healthy, stalled], LeaderChanges = 3 }] };
+
+        JsonArray members = Cluster(status)["shards"]![0]!["members"]!.AsArray();
+        Assert.Equal([null, "disk_stalled"], members.Select(member => (string?)member!["problem"]));
+        Dictionary<string, double> measured = Measure(status);
+        Assert.Equal(1, measured["raftqueue.member.problem node_id=8 reason=disk_stalled"]);
+        Assert.Equal(0, measured["raftqueue.member.problem node_id=8 reason=behind"]);
+        Assert.Equal(0, measured["raftqueue.member.problem node_id=7 reason=disk_stalled"]);
+        Assert.Equal(4, measured["raftqueue.peer.reconnections node_id=8"]);
+        Assert.Equal(3, measured["raftqueue.shard.leader_changes shard=2"]);
     }
 
     [Fact]
@@ -140,7 +162,8 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
         var measured = new Dictionary<string, double>();
         using var listener = new MeterListener();
         listener.SetMeasurementEventCallback<double>(
-            (instrument, value, tags, _) => measured[$"{instrument.Name} {tags[0].Key}={tags[0].Value}"] = value
+            (instrument, value, tags, _) =>
+                measured[$"{instrument.Name} {string.Join(' ', tags.ToArray().Select(tag => $"{tag.Key}={tag.Value}"))}"] = value
         );
         listener.InstrumentPublished = (instrument, _) =>
         {

@@ -119,11 +119,11 @@ class BlockingConnection:
         except TimeoutError:
             self._connect_timeout.record(timeout_seconds)
             raise
-        self._http.sock = _WatchedSocket(self._http.sock)
+        self._http.sock = self._socket = _WatchedSocket(self._http.sock)
         self._process_id = os.getpid()
 
     def _exchange(self, request: Request, timeout_seconds: float, watch: NodeWatch | None) -> tuple[int, bytes]:
-        self._http.sock.deadline, self._http.sock.watch = time.monotonic() + timeout_seconds, watch
+        self._socket.deadline, self._socket.watch = time.monotonic() + timeout_seconds, watch
         # A node may reject a large request and close the connection before it has read the body.
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
             self._http.request(request.method, self._prefix + request.path, request.body, request.headers)

@@ -195,6 +195,7 @@ def new_connect_timeout() -> GrowingTimeout:
 async def _watched_timeout(seconds: float, watch: NodeWatch | None) -> AsyncIterator[None]:
     """Like `asyncio.timeout`, but also expires when the request should move to another node."""
     loop = asyncio.get_running_loop()
+    timer: asyncio.TimerHandle | None
 
     def check(watch: NodeWatch) -> None:
         nonlocal timer

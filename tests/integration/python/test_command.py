@@ -18,6 +18,7 @@ worker = raftqueue.Worker(os.environ["QUEUE"], concurrency=1, max_prefetch=0, le
 @worker.handler("hold")
 def hold(job):
     assert sys.stdin.read() == ""
+    pathlib.Path(job.id).touch()
     while not pathlib.Path("finish").exists():
         job.raise_if_cancelled()
         time.sleep(0.02)
@@ -79,7 +80,8 @@ class CommandCase(Case):
     async def hold_jobs(self, processes):
         ids = await self.enqueue_all(range(processes), type="hold")
         await self.start_command(APPLICATION, processes)
-        await until(lambda: all(api("GET", f"jobs/{job_id}")["state"] == "leased" for job_id in ids))
+        # A stopping worker releases a job that is leased but has not started.
+        await until(lambda: all((self.directory / job_id).exists() for job_id in ids))
         return ids
 
 

@@ -47,7 +47,8 @@ next_step() {
 others_vote() { # others_vote POD WITNESS: prints the reason if it fails
   local missing
   missing="$(kube exec "$2" --container raftqueue -- /opt/raftqueue/raftqueue cluster --json | jq -er --arg id "${1##*-}" '
-    [.shards[].members[] | select((.id | tostring) != $id and (.role != "voter" or (.reachable | not) or .problem)) | "node \(.id)"]
+    [.shards[].members[] | select((.id | tostring) != $id and (.role != "voter" or (.reachable | not) or .problem))
+      | "node \(.id)"]
     | unique | join(", ")')" || { echo "$2 to report the membership"; return 1; }
   [ -z "$missing" ] || { echo "$missing to become a healthy voter"; return 1; }
 }

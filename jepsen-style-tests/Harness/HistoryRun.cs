@@ -50,6 +50,9 @@ internal sealed class HistoryRun : IDisposable
 
     public SharedHistory Calls { get; } = new();
 
+    /// <summary>Whether the log is replayed on the reference model, which is too slow for millions of jobs.</summary>
+    public bool ReplaysLog { get; set; } = true;
+
     /// <summary>
     /// Stops the clients, drains the queues, kills the nodes and checks the history. Call this after the last fault.
     /// </summary>
@@ -148,14 +151,14 @@ internal sealed class HistoryRun : IDisposable
         foreach (ClusterNode node in _cluster.All)
         {
             // Skip a node whose log no longer starts at index 1, because a checkpoint has replaced its beginning.
-            if (LogFiles.Read(node.DataDirectory) is not { } log)
+            if (!ReplaysLog || LogFiles.Read(node.DataDirectory) is not { } log)
                 continue;
             _verdict.Check($"{_name}: the log of node {node.Id} contains every entry up to {last}", log.Count >= last);
             logs.Add(node.Id, [.. log.TakeWhile(entry => entry.Index.Value <= last)]);
         }
 
         if (logs.Count == 0)
-            Console.WriteLine($"{_name}: no node has its complete log any more, so responses are checked without it");
+            Console.WriteLine($"{_name}: the log is incomplete or too large to replay, so responses are checked without it");
         PrintSummary(history.Operations, finalJobs, last);
         IReadOnlyList<(string Property, string? Finding)> findings =
         [

@@ -50,8 +50,7 @@ case "$nodes" in 3 | 5) ;; *) abort "--nodes must be 3 or 5, not '$nodes'" ;; es
 
 work="$(mktemp -d)"
 publish="$work/program"
-net="raftqueue-$$"
-namespaces=()
+. jepsen-style-tests/Harness/network.sh
 harness=""
 if "$with_compose"; then
   scratch="$work"
@@ -60,37 +59,14 @@ fi
 
 clean_up() {
   trap '' INT TERM
-  local name pids
   [ -z "$harness" ] || { kill -9 "$harness" && wait "$harness"; } 2>/dev/null
-  for name in "${namespaces[@]}"; do
-    # Every process in the namespace was started by this script. A paused node cannot notice that its standard input was closed.
-    pids="$(ip netns pids "$name")"
-    # shellcheck disable=SC2086
-    [ -z "$pids" ] || kill -9 $pids 2>/dev/null
-    ip netns delete "$name"
-  done
+  remove_network
   if "$with_compose"; then remove_containers; fi
   rm -rf "$work"
 }
 trap clean_up EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-
-create_namespace() { # create_namespace NAME
-  ip netns add "$1" && namespaces+=("$1") && ip -n "$1" link set lo up
-}
-
-# The clients and a bridge share one namespace. Each node has its own namespace, connected to the bridge by a veth pair.
-create_network() {
-  create_namespace "$net" && ip -n "$net" link add bridge type bridge && ip -n "$net" addr add 10.0.0.254/24 dev bridge \
-    && ip -n "$net" link set bridge up || return 1
-  local node
-  for ((node = 1; node <= nodes; node++)); do
-    create_namespace "$net-$node" && ip -n "$net" link add "node$node" type veth peer name eth0 netns "$net-$node" \
-      && ip -n "$net" link set "node$node" master bridge up && ip -n "$net-$node" addr add "10.0.0.$node/24" dev eth0 \
-      && ip -n "$net-$node" link set eth0 up || return 1
-  done
-}
 
 echo "building"
 { dotnet build -c Release -v q -nologo jepsen-style-tests/faults/partition && tests/scripts/publish.sh "$publish"; } \
@@ -101,7 +77,7 @@ if "$with_compose"; then
   start=()
   options=(--compose "docker compose" "${options[@]}")
 else
-  create_network || abort "could not create the network"
+  create_network "$nodes" || abort "could not create the network"
   start=(ip netns exec "$net")
   options=(--network "$net" --program "$publish/raftqueue" "${options[@]}")
 fi

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace RaftQueue.Partition;
+namespace RaftQueue.Harness;
 
 internal static class Tool
 {

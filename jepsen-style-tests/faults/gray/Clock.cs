@@ -1,0 +1,37 @@
+using System.Diagnostics;
+
+namespace RaftQueue.Gray;
+
+/// <summary>The suite's monotonic time. All times and durations are in seconds.</summary>
+internal static class Clock
+{
+    public const int TimeoutSeconds = 120;
+
+    public static double Now => Stopwatch.GetElapsedTime(0).TotalSeconds;
+
+    public static void Sleep(double seconds) => Thread.Sleep(TimeSpan.FromSeconds(Math.Max(0, seconds)));
+
+    public static bool Until(Func<bool> condition, double timeoutSeconds = TimeoutSeconds)
+    {
+        for (double end = Now + timeoutSeconds; !condition(); Sleep(0.1))
+        {
+            if (Now > end)
+                return false;
+        }
+
+        return true;
+    }
+
+    public static void Await(string what, Func<bool> condition)
+    {
+        if (!Until(condition))
+            throw new TimeoutException($"Timed out waiting until {what}.");
+    }
+
+    /// <summary>Returns the longest interval without an event, including one that is still open at the end.</summary>
+    public static double LongestGap(IEnumerable<double> events, double start, double end)
+    {
+        double[] times = [start, .. events.Where(time => time > start && time < end).Order(), end];
+        return times.Zip(times[1..], (earlier, later) => later - earlier).Max();
+    }
+}

@@ -14,6 +14,7 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
 
     private readonly SplitMix64 _random = new(seed);
     private readonly List<Loop> _loops = [];
+    private Loop? _running;
 
     /// <summary>Gets the earliest time at which a loop is due, or <see cref="ILoopBody.Never"/> if none is scheduled.</summary>
     public long NextDueMicroseconds
@@ -120,6 +121,35 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
         }
     }
 
+    /// <summary>
+    /// Lets the loops with this name call <see cref="Block"/>. <see cref="StopAll"/> must be called in the end.
+    /// </summary>
+    public void AllowBlocking(string name)
+    {
+        foreach (Loop loop in _loops.Where(loop => loop.ToString() == name))
+            loop.Coroutine ??= new Coroutine(loop.RunBody);
+    }
+
+    /// <summary>
+    /// Blocks the calling loop in the middle of its iteration while the others run, as a slow system call does. The caller must
+    /// hold no lock. A loop for which <see cref="AllowBlocking"/> was not called instead pauses after its iteration.
+    /// </summary>
+    public void Block(long microseconds)
+    {
+        if (_running is not { } loop)
+            return;
+        long now = clock.MonotonicMicroseconds;
+        loop.Hold(now, Math.Max(now, loop.HeldUntil) + microseconds);
+        loop.Coroutine?.Suspend();
+    }
+
+    /// <summary>Stops all loops, including blocked ones, as the end of the process does.</summary>
+    public void StopAll()
+    {
+        foreach (Loop loop in _loops.ToArray())
+            loop.Stop();
+    }
+
     /// <summary>Runs one iteration of a loop that is due. Returns false if no loop is due.</summary>
     public bool RunSlice()
     {
@@ -141,7 +171,9 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
             Slices++;
             Digest = SplitMix64.Mix(Digest ^ (ulong)now) + (ulong)loop.Number;
             LastLoop = loop.ToString();
+            _running = loop;
             loop.Run(now);
+            _running = null;
             break;
         }
 
@@ -181,6 +213,8 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
 
         public long SlowUntil { get; set; }
 
+        public Coroutine? Coroutine { get; set; }
+
         public long RunsAt => _isStalled ? HeldUntil : DueAt;
 
         public void Run(long now)
@@ -189,16 +223,24 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
             {
                 _isStalled = false;
                 host.StallChanged?.Invoke(name, false);
-                if (DueAt > now)
+                if (DueAt > now && Coroutine?.IsSuspended != true)
                     return;
             }
 
             Slices++;
+            if (Coroutine is null)
+                RunBody();
+            else
+                Coroutine.Run();
+            if (now < SlowUntil && now + SliceMicroseconds > HeldUntil)
+                Hold(now, now + SliceMicroseconds);
+        }
+
+        public void RunBody()
+        {
             DueAt = ILoopBody.Never;
             long next = body.RunOnce();
             DueAt = Math.Min(DueAt, next);
-            if (now < SlowUntil && now + SliceMicroseconds > HeldUntil)
-                Hold(now, now + SliceMicroseconds);
         }
 
         public void Hold(long now, long until)
@@ -213,7 +255,11 @@ public sealed class ManualLoopHost(IClock clock, ulong seed) : ILoopHost
 
         public void Wake() => DueAt = 0;
 
-        public void Stop() => host._loops.Remove(this);
+        public void Stop()
+        {
+            if (host._loops.Remove(this))
+                Coroutine?.Dispose();
+        }
 
         public override string ToString() => name;
     }

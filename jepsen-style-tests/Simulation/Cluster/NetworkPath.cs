@@ -38,6 +38,9 @@ internal sealed class NetworkPath(NodeId from, NodeId to, SplitMix64 random)
     /// <summary>The kind of consensus message that this path drops, or null for none.</summary>
     public MessageKind? LosesKind { get; set; }
 
+    /// <summary>The additional one-way delay of all traffic.</summary>
+    public long DelayMs { get; set; }
+
     /// <summary>Traffic is held back until this time, then delivered.</summary>
     public long CloggedUntil { get; set; }
 }

@@ -359,6 +359,7 @@ internal sealed class SimulatedNetwork(FakeClock clock, RandomStreams streams, L
         if (Conditions.BytesPerMs > 0)
             stream.SendingUntil = Now + (length * 1000L / Conditions.BytesPerMs);
         long arrival = Math.Max(Now, stream.SendingUntil) + MinLatency + path.Random.NextBelow(LatencySpread);
+        arrival += path.DelayMs * 1000;
         if (Conditions.LatePerMille > 0 && !path.IsCalm && path.Random.NextBelow(1000) < Conditions.LatePerMille)
         {
             arrival += path.Random.NextBelow(Conditions.LateMs * 1000L);

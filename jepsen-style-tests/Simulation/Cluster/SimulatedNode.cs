@@ -41,6 +41,18 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     public void Pause(long ms) =>
         PausedUntilMicroseconds = Math.Max(PausedUntilMicroseconds, clock.MonotonicMicroseconds + (ms * 1000));
 
+    /// <summary>Makes every sync of the running process take the time that <paramref name="latencyMs"/> returns.</summary>
+    public void DelaySyncs(Func<long> latencyMs)
+    {
+        ManualLoopHost loops = Loops!;
+        loops.AllowBlocking(Loop.Log);
+        Disk.BeforeSync = () =>
+        {
+            if (Loops == loops && latencyMs() is > 0 and long ms)
+                loops.Block(ms * 1000);
+        };
+    }
+
     /// <summary>Ends any pause or sleep.</summary>
     public void Wake()
     {
@@ -131,6 +143,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
         {
             _pastSlices += _loops?.Slices ?? 0;
             _pastDigest = SplitMix64.Mix(_pastDigest ^ (_loops?.Digest ?? 0));
+            _loops?.StopAll();
             _loops = value;
         }
     }

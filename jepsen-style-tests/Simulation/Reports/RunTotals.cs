@@ -48,13 +48,18 @@ internal sealed class RunTotals
     /// </summary>
     public ModelBacklog Behind { get; } = new();
 
-    public void Add(SeedOutcome outcome)
+    public void Count(bool hasPassed)
     {
-        Tally.Add(outcome.Tally);
-        if (outcome.Passed)
+        if (hasPassed)
             Passed++;
         else
             Failed++;
+    }
+
+    public void Add(SeedOutcome outcome)
+    {
+        Tally.Add(outcome.Tally);
+        Count(outcome.Passed);
         if (outcome.IsProperty)
             Properties++;
         SimulatedHours += outcome.SimulatedSeconds / 3600;

@@ -61,18 +61,23 @@ internal static class RunProperty
             return false;
         }
 
+        Prop.ForAll(mayMixReleases ? Runs : RunsOfOneRelease, Holds).Check(ConfigOf(replay));
+        return found;
+    }
+
+    /// <summary>Returns the configuration of a silent check of the one case that a replay number generates.</summary>
+    public static Config ConfigOf(ulong replay)
+    {
         // Derive FsCheck's size parameter, which controls the number of faults, from the seed. Each check has only one run, so
         // FsCheck would not vary the size itself.
         int size = 1 + (int)(replay % MaxSize);
         // FsCheck's seed is a pair of numbers, of which the second must be odd.
-        Config config = Config
+        return Config
             .Quick.WithMaxTest(1)
             .WithStartSize(size)
             .WithEndSize(size)
             .WithRunner(Silent.Instance)
             .WithReplay(replay, (2 * replay) + 1);
-        Prop.ForAll(mayMixReleases ? Runs : RunsOfOneRelease, Holds).Check(config);
-        return found;
     }
 
     /// <summary>

@@ -20,6 +20,12 @@ internal sealed class LeaderWatch(SimulatedCluster cluster, IReadOnlyList<Commit
 
     private const long DefaultElectionTimeoutMs = 300;
 
+    /// <summary>
+    /// Leadership moves for slowness at most once a minute. Within that minute, a leader must step down only once its stall has
+    /// lasted this many election timeouts, which makes it a hang.
+    /// </summary>
+    private const long HangTimeouts = 10;
+
     private const long MaxLateMs = 200;
 
     /// <summary>
@@ -94,11 +100,15 @@ internal sealed class LeaderWatch(SimulatedCluster cluster, IReadOnlyList<Commit
         if (Math.Min(log, apply) == long.MaxValue)
             return;
         long since = Math.Max(Math.Min(log, apply), node.PausedUntilMicroseconds);
-        long extraTimeoutMs = node.Node!.Parts.Shared.Options.ElectionTimeoutMs - DefaultElectionTimeoutMs;
+        long timeoutMs = node.Node!.Parts.Shared.Options.ElectionTimeoutMs;
+        if (_rivals.Since(node, replica, since, nowMicroseconds) / 1000 is not { } dueSinceMs)
+            return;
+        if (replica.SlowLeader.IsCoolingDown((node.Clock.MonotonicMicroseconds / 1000) - MaxStuckMs))
+            dueSinceMs = Math.Max(dueSinceMs, (since / 1000) + (HangTimeouts * timeoutMs));
         _checker.ObserveProgress(
             replica.Shard,
             node.Id,
-            (_rivals.Since(node, replica, since, nowMicroseconds) / 1000) + extraTimeoutMs,
+            dueSinceMs + timeoutMs - DefaultElectionTimeoutMs,
             nowMicroseconds / 1000
         );
     }

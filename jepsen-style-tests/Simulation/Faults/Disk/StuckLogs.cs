@@ -15,10 +15,9 @@ internal sealed class StuckLogs
     public long? Since(SimulatedNode leader, ShardReplica replica, long nowMicroseconds)
     {
         (NodeId, ShardId) key = (leader.Id, replica.Shard);
-        if (
-            leader.Loops!.StalledSince(Loop.Log) is not { } stalledSince
-            || IsStored(leader, replica.Shard, replica.Raft.LastIndex)
-        )
+        // A disk whose syncs are all slow does not hang. It holds the leader back only if the others commit without it.
+        LogIndex awaited = leader.Disk.BeforeSync is null ? replica.Raft.LastIndex : replica.Raft.CommitIndex;
+        if (leader.Loops!.StalledSince(Loop.Log) is not { } stalledSince || IsStored(leader, replica.Shard, awaited))
         {
             _heldSince.Remove(key);
             return null;

@@ -121,7 +121,9 @@ internal sealed class Elections
     /// than that part, so it grows with each term that has added no entry to the log.
     /// </summary>
     private int Doublings =>
-        _state.Leader.IsNone ? (int)Math.Clamp(_state.Term.Value - _state.Log.LastTerm.Value - TermsBeforeBackoff, 0, MaxDoublings) : 0;
+        _state.Leader.IsNone
+            ? (int)Math.Clamp(_state.Term.Value - _state.Log.LastTerm.Value - TermsBeforeBackoff, 0, MaxDoublings)
+            : 0;
 
     /// <summary>
     /// Whether this node should campaign although it is still fetching its state machine. It cannot serve requests, but after a
@@ -303,8 +305,8 @@ internal sealed class Elections
     }
 
     /// <summary>
-    /// Called when the hard state becomes durable. The election timer restarts, because a vote or a request for votes is sent only
-    /// now. A candidate's vote for itself also counts only from now on.
+    /// Called when the hard state becomes durable. The election timer restarts, because a vote or a request for votes is sent
+    /// only now. A candidate's vote for itself also counts only from now on.
     /// </summary>
     public void HardStatePersisted()
     {
@@ -377,10 +379,11 @@ internal sealed class Elections
 
     private void LoseRound()
     {
+        // A lost pre-vote disturbs no other node, so only a lost election backs off.
+        bool isQuick = _lostRounds < QuickRetries && (_state.Role == Role.PreCandidate || Doublings == 0);
         _state.SetRole(Role.Follower, NodeId.None);
         _preVotes.Clear();
         _lostRounds++;
-        bool isQuick = _lostRounds <= QuickRetries && Doublings == 0;
         SetDeadline(isQuick ? RetryMinMs + _state.Random.NextBelow(RetrySpreadMs + 1) : RandomTimeout());
     }
 
@@ -412,7 +415,8 @@ internal sealed class Elections
 
     private bool IsSoleVoter() => _state.IsVoter && OtherVoters().Count == 0;
 
-    private long RandomTimeout() => _state.Options.ElectionTimeoutMs + _state.Random.NextBelow(_state.Options.ElectionTimeoutMs << Doublings);
+    private long RandomTimeout() =>
+        _state.Options.ElectionTimeoutMs + _state.Random.NextBelow(_state.Options.ElectionTimeoutMs << Doublings);
 
     private void SetDeadline(long fromNow) => DeadlineMs = Math.Max(_state.NowMs + fromNow, _suppressedUntilMs);
 }

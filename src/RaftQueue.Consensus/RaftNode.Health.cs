@@ -11,7 +11,9 @@ public sealed partial class RaftNode
     /// </summary>
     public const int StalledAfterWrites = 6;
 
-    /// <summary>How long recent entries took from their arrival in the local log until this node learned of their commit.</summary>
+    /// <summary>
+    /// How long recent entries took from their arrival in the local log until this node learned of their commit.
+    /// </summary>
     public RecentDurations CommitTimes => _state.CommitTimer.Times;
 
     /// <summary>Whether the other nodes have committed entries that are not yet durable on this node.</summary>

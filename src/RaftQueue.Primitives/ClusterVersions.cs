@@ -72,6 +72,9 @@ public static class ClusterVersions
     /// <summary>The version that introduced resume states, external jobs, and references and waits in a lease's calls.</summary>
     public const byte LongJobs = 2;
 
+    /// <summary>The version from which a tick reports how long commits take.</summary>
+    public const byte CommitTimes = 2;
+
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 

@@ -10,6 +10,8 @@ namespace RaftQueue.Checkers.Model;
 public sealed partial class JobModel
 {
     private const long ClaimMs = 3_000;
+
+    private int _commitMs; // as reported by the last tick
     private const long MaxRateWaitMs = 5_000;
     private const int MaxLinesExamined = 32;
 
@@ -44,7 +46,7 @@ public sealed partial class JobModel
             return;
         foreach (ModelJob rival in rivals)
             DropClaims(rival);
-        Claim(nominee, Now + ClaimMs);
+        Claim(nominee, Now + ClaimMs + (3L * _commitMs));
     }
 
     /// <summary>

@@ -46,7 +46,7 @@ public sealed partial class JobModel
         int wanted = 1 + (body.Length / 32);
         if (type == CommandType.Tick)
         {
-            Require.Readable(TickCommand.TryRead(body, out int percent));
+            Require.Readable(TickCommand.TryRead(body, out int percent, out _commitMs));
             wanted = 10 * percent;
             _running.FindAll(operation => operation.DoneAt is null).ForEach(operation => operation.Ticks++);
         }

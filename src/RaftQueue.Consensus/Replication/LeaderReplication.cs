@@ -221,12 +221,15 @@ internal sealed class LeaderReplication
     }
 
     /// <summary>
-    /// Returns whether the peer has stayed ahead of the leader's log for longer than an equally slow disk could. Disks sync out of
-    /// phase, so such a disk is ahead for up to one write, which is at most half of the time that the leader's entry waits.
+    /// Returns whether the peer has stayed ahead of the leader's log for longer than an equally slow disk could. Disks sync out
+    /// of phase, so such a disk is ahead for up to one write, which is at most half of the time that the leader's entry waits.
     /// </summary>
     private bool HasFasterDisk(Progress peer, long logStuckMs, long recentWriteMs)
     {
-        long phaseMs = Math.Min(2 * recentWriteMs, logStuckMs * 2 / 3);
+        long phaseMs = 2 * recentWriteMs;
+        // While the others cannot commit without this disk, a successor would wait for it too, so its usual pace must suffice.
+        if (_state.CommitIndex > _state.Log.Durable)
+            phaseMs = Math.Min(phaseMs, logStuckMs * 2 / 3);
         return _state.NowMs - peer.AheadSinceMs > Math.Max(phaseMs, _state.Options.ElectionTimeoutMs * 2 / 3);
     }
 

@@ -299,10 +299,14 @@ public sealed partial class JobStore
         return ResultCode.Ok;
     }
 
+    /// <summary>The commit time that the last <see cref="TickCommand"/> reported.</summary>
+    public int CommitMs => Root.CommitMs;
+
     private ResultCode ApplyTick(ReadOnlySpan<byte> body)
     {
-        if (!TickCommand.TryRead(body, out int percent))
+        if (!TickCommand.TryRead(body, out int percent, out int commitMs))
             return ResultCode.InvalidCommand;
+        Root.CommitMs = commitMs;
         _entry.AllowTimers(JobLimits.TimersPerEntry * percent / TickCommand.StandardPercent);
         _entry.RequestStep(percent);
         _entry.Output.TickPercent = percent;

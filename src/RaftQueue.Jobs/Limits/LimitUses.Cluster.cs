@@ -171,7 +171,7 @@ internal sealed partial class LimitUses
             Name = name,
             Started = use.Started,
             Released = Math.Max(0, use.Borrowed - use.Running) - use.Spare,
-            Unused = use.Spare > 0 && now >= use.BorrowedAt + KeepSparesMs(use, name) ? use.Spare : 0,
+            Unused = use.Spare > 0 && now >= use.BorrowedAt + KeepSparesMs(use, name) + state.LeaseDelayMs ? use.Spare : 0,
         };
         use.Borrowed -= report.Released + report.Unused;
         use.Spare -= report.Unused;

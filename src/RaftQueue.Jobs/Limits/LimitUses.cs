@@ -222,7 +222,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             return offer;
         }
 
-        ScheduleCheck(limit, slot, TryFindWaiting(limit, FirstShard - 1, out _) ? now + OwnTurnMs : now);
+        ScheduleCheck(limit, slot, TryFindWaiting(limit, FirstShard - 1, out _) ? now + OwnTurnMs + state.LeaseDelayMs : now);
         return offer with { Queue = new PageNumber((uint)waiting.Minor), IsWholeQueue = waiting.Value == 1 };
     }
 

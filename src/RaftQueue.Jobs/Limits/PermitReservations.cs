@@ -73,7 +73,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
                 DropClaims(rival);
         }
 
-        Claim(slot, job, _entry.Now + ClaimMs);
+        Claim(slot, job, _entry.Now + ClaimMs + _state.LeaseDelayMs);
     }
 
     /// <summary>

@@ -92,6 +92,9 @@ internal struct RootPage
     /// </summary>
     public ulong FirstCountedSequence;
 
+    /// <summary>How long a commit takes according to the last tick, or 0 if commits are fast.</summary>
+    public int CommitMs;
+
     public static RootPage Create(PageStore pages, ShardId shard)
     {
         Invariant.That(Marshal.SizeOf<RootPage>() <= SettingsField, "the root fields do not overlap the settings");

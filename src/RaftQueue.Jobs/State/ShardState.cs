@@ -72,6 +72,12 @@ internal sealed class ShardState
 
     public ref RootPage Root => ref _root;
 
+    /// <summary>
+    /// The time to add to every period in which permits are kept for a lease request. The leader proposes that request only after
+    /// it has committed and applied the entry that made the permits available.
+    /// </summary>
+    public long LeaseDelayMs => 3L * Root.CommitMs;
+
     public Timers Timers { get; }
 
     public JobTable Jobs { get; }

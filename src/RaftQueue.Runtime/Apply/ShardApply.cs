@@ -341,6 +341,7 @@ internal sealed class ShardApply
             return;
         if (_node.Replies.TryTake(Shard, result.RequestNumber, out PendingRequest? request))
         {
+            request.Admission?.RecordApplied((_node.Clock.MonotonicMicroseconds - request.ArrivedMicroseconds) / 1000);
             request.Complete(
                 result.Code == ResultCode.DuplicateRequest
                     ? CommandOutcome.Unknown(Shard)
@@ -452,6 +453,7 @@ internal sealed class ShardApply
             ClusterVersion = Store.ClusterVersion,
             IdempotencyKeys = (Store.IdempotencyKeyCount, Store.Settings.MaxIdempotencyKeys),
             Settings = Store.Settings,
+            CommitMs = Store.CommitMs,
             Tables = Store.Usage,
             DeliveryPausedUntilMs = Store.DeliveryPausedUntilMs,
             StartedCheckpointIndex = _startedCheckpointIndex,

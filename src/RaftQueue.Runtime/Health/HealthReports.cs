@@ -1,5 +1,8 @@
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
+using RaftQueue.Transport;
 
 namespace RaftQueue.Runtime;
 
@@ -19,7 +22,9 @@ internal sealed class HealthReports(NodeShared node)
     private readonly Dictionary<NodeId, (long SinceMs, NodeProblem Logged)> _unready = [];
     private (NodeProblem Problem, long AtMs) _sent;
 
-    /// <summary>Returns this node's problem. If the shards have several, the higher value is the likelier cause. Thread-safe.</summary>
+    /// <summary>
+    /// Returns this node's problem. If the shards have several, the higher value is the likelier cause. Thread-safe.
+    /// </summary>
     public static NodeProblem OwnProblem(ReplicaLoop loop) =>
         loop.Stopping is not null ? NodeProblem.Stopping : (NodeProblem)loop.Shards.Max(static shard => (int)shard.Link.Problem);
 
@@ -42,13 +47,15 @@ internal sealed class HealthReports(NodeShared node)
     }
 
     /// <summary>Records a peer's report. Returns false if the report is malformed.</summary>
-    public bool TryReceive(NodeId peer, ulong[] numbers, long nowMicroseconds)
+    public bool TryReceive(NodeId peer, ulong code, ReadOnlySpan<byte> indexes, long nowMicroseconds)
     {
-        if (numbers.Length <= node.Options.Shards)
+        if (indexes.Length < node.Options.Shards * sizeof(long))
             return false;
         // A problem that only a newer release knows still means that the peer is not ready.
-        NodeProblem problem = numbers[0] <= (ulong)NodeProblem.Stopping ? (NodeProblem)numbers[0] : NodeProblem.Behind;
-        LogIndex[] applied = Array.ConvertAll(numbers[1..], static index => new LogIndex(long.CreateSaturating(index)));
+        NodeProblem problem = code <= (ulong)NodeProblem.Stopping ? (NodeProblem)code : NodeProblem.Behind;
+        var applied = new LogIndex[node.Options.Shards];
+        for (int shard = 0; shard < applied.Length; shard++)
+            applied[shard] = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(indexes[(shard * sizeof(long))..]));
         _reports[peer] = new Report(problem, applied, nowMicroseconds / 1000);
         return true;
     }
@@ -67,10 +74,18 @@ internal sealed class HealthReports(NodeShared node)
             return;
         _sent = (problem, nowMs);
         Log(node.Self, problem, nowMs);
-        ulong[] numbers = [(ulong)problem, .. loop.Shards.Select(static shard => (ulong)shard.Link.AppliedIndex.Value)];
+        using var report = new PooledBuffer();
+        NodeMessageCodec.Write(report, NodeMessageKind.Health, (ulong)problem);
+        foreach (ShardReplica shard in loop.Shards)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(report.GetSpan(sizeof(long)), shard.Link.AppliedIndex.Value);
+            report.Advance(sizeof(long));
+        }
+
+        NodeMessageCodec.EndData(report);
         foreach (NodeId peer in loop.Peers.ConnectedPeers())
         {
-            NodeMessageCodec.Send(node, peer, default, NodeMessageKind.Health, numbers);
+            node.Network.Send(peer, FrameKind.Forward, default, urgent: true, report.WrittenSpan);
             Log(peer, ProblemOf(peer), nowMs);
         }
     }

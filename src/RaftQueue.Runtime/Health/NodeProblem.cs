@@ -5,7 +5,9 @@ public enum NodeProblem
 {
     None = 0,
 
-    /// <summary>The node has not applied entries that were committed when it found its leader, or that a peer applied seconds ago.</summary>
+    /// <summary>
+    /// The node has not applied entries that were committed when it found its leader, or that a peer applied seconds ago.
+    /// </summary>
     Behind = 1,
 
     /// <summary>The node knows a leader, but an entry has not been committed within the request timeout.</summary>

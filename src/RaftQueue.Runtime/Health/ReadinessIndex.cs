@@ -26,7 +26,12 @@ internal sealed class ReadinessIndex
     /// <param name="appliedByPeers">
     /// The highest index that a peer has applied, if known. It limits the index, so that equally slow nodes all stay ready.
     /// </param>
-    public void Update((NodeId Leader, Term Term) leadership, LogIndex committed, long nowMicroseconds, LogIndex? appliedByPeers = null)
+    public void Update(
+        (NodeId Leader, Term Term) leadership,
+        LogIndex committed,
+        long nowMicroseconds,
+        LogIndex? appliedByPeers = null
+    )
     {
         if (leadership != _leadership || Index == LogIndex.Zero)
         {

@@ -15,8 +15,8 @@ internal sealed class SlowLeaderWatch(ShardReplica replica, NodeShared node)
     /// <summary>During the cooldown, a stall counts as a hang after this many election timeouts.</summary>
     private const long HangTimeouts = 10;
 
-    /// <summary>How long the leader may be behind a peer in applying entries before it transfers its leadership.</summary>
-    private const long MaxBehindMs = 2_000;
+    /// <summary>For how many election timeouts the leader may be behind a peer in applying entries.</summary>
+    private const long BehindTimeouts = 6;
 
     private readonly ConditionTimer _behind = new();
     private (Term Term, long AtMs)? _lastMove;
@@ -36,7 +36,7 @@ internal sealed class SlowLeaderWatch(ShardReplica replica, NodeShared node)
         if (raft.Role == Role.Leader)
             StepDownIfStalled(nowMicroseconds, nowMs);
         bool isBehind = raft.LeaderReady && !raft.IsTransferring && replica.Link.AppliedIndex < replica.Link.View.ReadinessIndex;
-        if (_behind.Update(isBehind, nowMs) >= MaxBehindMs && !IsCoolingDown(nowMs))
+        if (_behind.Update(isBehind, nowMs) >= BehindTimeouts * node.Options.ElectionTimeoutMs && !IsCoolingDown(nowMs))
             TransferToFasterVoter(nowMs);
     }
 

@@ -87,7 +87,9 @@ internal enum NodeMessageKind : byte
     /// <summary>To the leader: the response to an <c>UpgradePoll</c>. Payload: its number u64.</summary>
     UpgradePollReply = 19,
 
-    /// <summary>To all peers, periodically. Payload: the <see cref="NodeProblem"/> u64, then each shard's applied index i64.</summary>
+    /// <summary>
+    /// To all peers, periodically. Payload: the <see cref="NodeProblem"/> u64, then each shard's applied index i64.
+    /// </summary>
     Health = 20,
 
     /// <summary>To all peers: the sender is giving up its leadership because it is slow. Payload: its term i64.</summary>

@@ -38,7 +38,9 @@ internal sealed class ReadTable(int maxReads)
             _reads.Remove(read);
     }
 
-    /// <summary>Completes a shard's reads as behind, because the apply loop, which would run or expire them, is stalled.</summary>
+    /// <summary>
+    /// Completes a shard's reads as behind, because the apply loop, which would run or expire them, is stalled.
+    /// </summary>
     /// <returns>Whether there were any.</returns>
     public bool GiveUp(ShardId shard)
     {

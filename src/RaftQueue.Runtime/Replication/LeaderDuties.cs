@@ -1,5 +1,6 @@
 using RaftQueue.Consensus;
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
@@ -11,6 +12,7 @@ namespace RaftQueue.Runtime;
 internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
 {
     private const long TickSpacingMicroseconds = 10_000;
+    private const int SlowCommitMs = 10;
     private const long CorrectMicroseconds = 100_000;
     private const long BalanceMicroseconds = 5_000_000;
     private const long StayMicroseconds = 3_600_000_000;
@@ -162,23 +164,36 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     {
         bool hasDueTimer = applied.NextDueMs <= replica.NextStampMs() && nowMicroseconds >= NextTimerTickAt;
         if (!applied.HasDueWork)
-            return hasDueTimer;
+            return hasDueTimer || IsCommitTimeOutdated(applied);
         return (hasDueTimer || nowMicroseconds >= NextStepAt(applied)) && replica.Proposals.CanProposeAlone;
     }
+
+    /// <summary>Returns the commit time for the next tick. Only named limits depend on it, and only if it is long.</summary>
+    private int CommitMsToReport(AppliedView applied)
+    {
+        long commitMs = replica.Raft.CommitTimes.MinMs;
+        bool isNeeded =
+            commitMs >= SlowCommitMs && applied is { Tables.Limits: > 0, ClusterVersion: >= ClusterVersions.CommitTimes };
+        return isNeeded ? (int)Math.Min(commitMs, TickCommand.MaxCommitMs) : 0;
+    }
+
+    private bool IsCommitTimeOutdated(AppliedView applied) =>
+        CommitMsToReport(applied) is var commitMs && (commitMs > 2 * applied.CommitMs || 4 * commitMs < applied.CommitMs);
 
     /// <summary>Proposes the next step of unfinished background work, or a tick for the timers that have become due.</summary>
     private void Tick(AppliedView applied, long nowMicroseconds)
     {
         replica.Link.TickedAtMicroseconds = nowMicroseconds;
         _tickIndex = replica.Raft.LastIndex.Next;
+        int commitMs = CommitMsToReport(applied);
         if (applied.HasDueWork)
         {
             replica.FollowerSteps.Proposed(_tickIndex, nowMicroseconds);
-            replica.Proposals.ProposeAlone(CommandType.Tick, CommandBodies.Tick(applied.Pace.Percent), nowMicroseconds);
+            replica.Proposals.ProposeAlone(CommandType.Tick, CommandBodies.Tick(applied.Pace.Percent, commitMs), nowMicroseconds);
         }
         else
         {
-            replica.Proposals.AddOwn(CommandType.Tick, CommandBodies.Empty);
+            replica.Proposals.AddOwn(CommandType.Tick, CommandBodies.Tick(TickCommand.StandardPercent, commitMs));
         }
     }
 
@@ -255,7 +270,9 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         if (node.Options.Shards == 1 || replica.Raft.Membership is not { IsJoint: false } membership)
             return;
         NodeId preferred = membership.Voters[replica.Shard.Value % membership.Voters.Count].Id;
-        if (preferred == node.Self)
+        // While disks are slow, an election is a long outage, which balance is not worth.
+        long slowestMs = Math.Max(node.Wal.WriteTimes.MinMs, replica.Raft.CommitWaitMs(nowMs));
+        if (preferred == node.Self || slowestMs > node.Options.ElectionTimeoutMs / 2)
             return;
         // Hand leadership to the shard's preferred leader. The pause before the next attempt doubles each time, so that an
         // unhealthy node that keeps losing leadership is not made leader over and over.

@@ -137,6 +137,9 @@ internal sealed record AppliedView(
 
     public ReplicatedSettings Settings { get; init; } = DefaultSettings;
 
+    /// <inheritdoc cref="JobStore.CommitMs"/>
+    public int CommitMs { get; init; }
+
     public TableUsage Tables { get; init; }
 
     /// <summary>The number of stored idempotency keys and their limit.</summary>

@@ -12,7 +12,8 @@ internal static class CommandBodies
     /// </summary>
     public static ReadOnlyMemory<byte> Empty { get; } = Write(static writer => EmptyCommand.Write(writer));
 
-    public static ReadOnlyMemory<byte> Tick(int percent) => Write(writer => TickCommand.Write(writer, percent));
+    public static ReadOnlyMemory<byte> Tick(int percent, int commitMs) =>
+        Write(writer => TickCommand.Write(writer, percent, commitMs));
 
     public static ReadOnlyMemory<byte> Settings(ReplicatedSettings settings) =>
         Write(writer => SettingsCommand.Write(writer, settings));

@@ -43,6 +43,9 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// <summary>The <see cref="AccessToken.ShareName"/> of the caller, or null if it is exempt from shares.</summary>
     public string? ShareName { get; init; }
 
+    /// <summary>The admission control that counts this request until it completes, or null if it is exempt.</summary>
+    public DelayAdmission? Admission { get; set; }
+
     public required long ArrivedMicroseconds { get; init; }
 
     /// <summary>For lease requests, the monotonic time until which an empty response is delayed.</summary>
@@ -93,6 +96,7 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
         TaskCompletionSource<CommandOutcome>? completion = _completion;
         Invariant.That(completion is not null, "a request is completed only once");
         _completion = null;
+        Admission?.Release(ShareName);
         completion.SetResult(outcome);
     }
 }

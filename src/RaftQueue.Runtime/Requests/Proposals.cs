@@ -142,7 +142,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         return Interlocked.Exchange(ref _batchDeadline, until) != 0 && until == 0;
     }
 
-    private long BatchMicroseconds => Math.Max(MinBatchMicroseconds, replica.Raft.CommitTimes.MinMs * 1000 / EntriesPerCommitTime);
+    private long BatchMicroseconds =>
+        Math.Max(MinBatchMicroseconds, replica.Raft.CommitTimes.MinMs * 1000 / EntriesPerCommitTime);
 
     private bool IsBatching(long nowMicroseconds) =>
         nowMicroseconds < _proposedAt + BatchMicroseconds

@@ -130,7 +130,9 @@ public sealed class HungLeaderScenarioTests
     public void TheDiskStatusOfAnUnreachableVoterExpires()
     {
         _lab[3].IsLogStalled = true;
-        _lab.Advance(60);
+        _lab.StuckDisks.Add(1);
+        _lab.Propose(1);
+        _lab.Advance(TimeoutMs);
         _lab.Cut(1, 3);
         _lab[3].IsLogStalled = false;
         Assert.False(StepsDownForLog());

@@ -114,7 +114,13 @@ public sealed class SlowPeerTests
 
     private static TestNode Dial(RawListener listener, Func<string, IPAddress[]> resolve, int connectTimeoutMs = TimeoutMs)
     {
-        var node = new TestNode(1, options: options => options with { ResolveHost = resolve, ConnectTimeoutMs = connectTimeoutMs });
+        var node = new TestNode(1, options: options =>
+            options with
+            {
+                ResolveHost = resolve,
+                ConnectTimeoutMs = connectTimeoutMs,
+            }
+        );
         node.Network.UpdatePeers([new PeerAddress(new NodeId(2), $"node2.invalid:{listener.Port}")]);
         node.Network.Start(node.Handler);
         return node;

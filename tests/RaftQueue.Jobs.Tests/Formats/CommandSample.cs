@@ -108,7 +108,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
         return type switch
         {
             CommandType.Settings => [new(Bodies.Settings(Settings with { MaxQueues = 77 }))],
-            CommandType.Tick => [new(Bodies.Tick(400))],
+            CommandType.Tick => [new(Bodies.Tick(400, commitMs: 2_000))],
             CommandType.Checkpoint => [new(Bodies.Empty())],
             CommandType.PutQueue => [new(Bodies.PutQueue(Held, false, patch.Write)) { ResultLists = ["/3/1/9"] }],
             CommandType.Pause or CommandType.Resume => [new(Bodies.Operation(Held)) { ResultLists = ["/3/1/9"] }],

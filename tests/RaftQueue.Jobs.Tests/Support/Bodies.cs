@@ -318,7 +318,8 @@ public static class Bodies
     public static byte[] Settings(ReplicatedSettings settings) =>
         Command.Encode((in MessagePackWriter writer) => SettingsCommand.Write(writer, settings));
 
-    public static byte[] Tick(int percent) => Command.Encode((in MessagePackWriter writer) => TickCommand.Write(writer, percent));
+    public static byte[] Tick(int percent, int commitMs = 0) =>
+        Command.Encode((in MessagePackWriter writer) => TickCommand.Write(writer, percent, commitMs));
 
     public static byte[] Empty() => Command.Encode((in MessagePackWriter writer) => EmptyCommand.Write(writer));
 

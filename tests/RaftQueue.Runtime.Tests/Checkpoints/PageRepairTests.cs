@@ -61,6 +61,8 @@ public sealed class PageRepairTests
         (SimulatedNode leader, SimulatedNode sender, SimulatedNode receiver) = Roles(cluster);
         int flipped = Corrupt(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
+        // The receiver must connect to the sender before the leader offers its own checkpoint.
+        cluster.Network.Clog(leader.Id, receiver.Id, cluster.Clock.MonotonicMicroseconds + 10_000);
         cluster.Start(receiver);
         cluster.RunUntil(
             () => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" },
@@ -226,6 +228,8 @@ public sealed class PageRepairTests
         (SimulatedNode leader, SimulatedNode sender, SimulatedNode receiver) = Roles(cluster);
         Corrupt(sender.Disk);
         cluster.Network.Cut(sender.Id, leader.Id);
+        // The receiver must connect to the sender before the leader offers its own checkpoint.
+        cluster.Network.Clog(leader.Id, receiver.Id, cluster.Clock.MonotonicMicroseconds + 10_000);
         cluster.Start(receiver);
         cluster.RunUntil(
             () => sender.Node!.Status().Shards[0].Repair is { Phase: "waiting" },

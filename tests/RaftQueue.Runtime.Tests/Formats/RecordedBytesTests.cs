@@ -33,6 +33,8 @@ public sealed class RecordedBytesTests
         (NodeMessageKind.StepApplied, 1, false, "110100000000" + One),
         (NodeMessageKind.UpgradePoll, 1, false, "120100000000" + One),
         (NodeMessageKind.UpgradePollReply, 1, false, "130100000000" + One),
+        (NodeMessageKind.Health, 1, true, "140102000000" + One + "abcd"),
+        (NodeMessageKind.SlowLeader, 1, false, "150100000000" + One),
     ];
 
     [Fact]

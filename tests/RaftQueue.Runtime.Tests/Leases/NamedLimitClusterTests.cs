@@ -221,6 +221,27 @@ public sealed class NamedLimitClusterTests : IDisposable
         Assert.InRange(_startsMs.Count - before, 8, 10);
     }
 
+    [Theory]
+    [InlineData(2_000, new[] { 1 })]
+    [InlineData(200, new[] { 0, 1, 2 })]
+    [InlineData(2_000, new[] { 0, 1, 2 })]
+    public void BorrowedPermitsAreUsedWhenCommitsAreSlow(int syncMs, int[] shards)
+    {
+        SetLimit(Api, new Limit(1, null, IsClusterWide: true));
+        foreach (int shard in shards)
+            AddWorkers(Fill(shard, 100, [Api]), workers: 1, maxJobs: 1, waitMs: 20_000, runMs: 0);
+        _cluster.Nodes.ForEach(node => node.DelaySyncs(() => syncMs));
+        // Other work keeps the time in each log moving, which makes permits expire.
+        for (int round = 0; round < 300 && _workers.Exists(worker => worker.Started < 2); round++)
+        {
+            foreach (int shard in shards)
+                _ = _cluster.EnqueueAsync(_cluster.Nodes[0], NameIn(shard, "other"), "1").AsTask();
+            Work(syncMs / 3);
+        }
+
+        Assert.All(_workers, worker => Assert.InRange(worker.Started, 2, 100));
+    }
+
     private static string NameIn(int shard, string prefix) =>
         Enumerable.Range(0, 100).Select(i => $"{prefix}{i}").First(name => ShardOf(name).Value == shard);
 

@@ -38,6 +38,7 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
     private readonly string _holder = $"{Environment.MachineName} {Environment.ProcessId} {Guid.NewGuid()}";
     private readonly RelayLog _log = new(logger);
     private readonly Dictionary<string, long> _heldUntil = new(StringComparer.Ordinal);
+    private readonly LeaseDuration _leaseDuration = new();
     private bool _mayHoldLease;
 
     /// <summary>
@@ -84,7 +85,7 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
         await using DbConnection connection = await database.OpenConnectionAsync(stoppingToken).ConfigureAwait(false);
         SqlDialect dialect = await SqlDialect.DetectAsync(connection, stoppingToken).ConfigureAwait(false);
         var table = new OutboxTable(connection, dialect);
-        using var lease = new RelayLease(connection, dialect, _holder);
+        using var lease = new RelayLease(connection, dialect, _holder, _leaseDuration);
         _mayHoldLease = true; // the statement can take effect even if the call fails
         if (await lease.TryAcquireAsync(abort).ConfigureAwait(false))
         {
@@ -107,7 +108,7 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
         {
             await using DbConnection connection = await database.OpenConnectionAsync(timeout.Token).ConfigureAwait(false);
             SqlDialect dialect = await SqlDialect.DetectAsync(connection, timeout.Token).ConfigureAwait(false);
-            using var lease = new RelayLease(connection, dialect, _holder);
+            using var lease = new RelayLease(connection, dialect, _holder, _leaseDuration);
             await lease.ReleaseAsync(timeout.Token).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is OperationCanceledException || IsDatabaseFailure(exception))

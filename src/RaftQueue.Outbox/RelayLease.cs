@@ -8,16 +8,15 @@ namespace RaftQueue.Outbox;
 /// database's clock. Relays can still overlap for one request per queue, which the cluster deduplicates.
 /// </summary>
 /// <param name="holder">Identifies the relay. It must differ between any two relays.</param>
-internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, string holder) : IDisposable
+internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, string holder, LeaseDuration duration) : IDisposable
 {
     public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(2);
 
-    private const int DurationSeconds = 10;
-
     /// <summary>Serializes the use of the connection, because the lease is checked for several queues concurrently.</summary>
     private readonly SemaphoreSlim _gate = new(1);
-    private readonly string _expiry = $"{dialect.Now} + interval '{DurationSeconds}' second";
     private long _renewedAt;
+
+    private string Expiry => $"{dialect.Now} + interval '{duration.Seconds}' second";
 
     public void Dispose() => _gate.Dispose();
 
@@ -29,12 +28,12 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
     {
         _renewedAt = Stopwatch.GetTimestamp();
         string takeOver =
-            $"update raftqueue_outbox_lease set holder = @holder, expires_at = {_expiry} "
+            $"update raftqueue_outbox_lease set holder = @holder, expires_at = {Expiry} "
             + $"where id = 1 and (holder = @holder or expires_at <= {dialect.Now})";
         // The schema does not insert the row, because schema dumps and test cleanups would omit or delete it.
         string create =
             $"{dialect.InsertIfAbsent} into raftqueue_outbox_lease (id, holder, expires_at) "
-            + $"values (1, @holder, {_expiry}) {dialect.OnConflict}";
+            + $"values (1, @holder, {Expiry}) {dialect.OnConflict}";
         return await TryWriteAsync(takeOver, cancellationToken).ConfigureAwait(false)
             || await TryWriteAsync(create, cancellationToken).ConfigureAwait(false);
     }
@@ -55,9 +54,12 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
                 return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is not null;
             }
 
+            long previous = _renewedAt;
             _renewedAt = Stopwatch.GetTimestamp();
-            string renew = $"update raftqueue_outbox_lease set expires_at = {_expiry} where {IsOurs}";
-            return await TryWriteAsync(renew, cancellationToken).ConfigureAwait(false);
+            string renew = $"update raftqueue_outbox_lease set expires_at = {Expiry} where {IsOurs}";
+            bool isKept = await TryWriteAsync(renew, cancellationToken).ConfigureAwait(false);
+            duration.Observe(Stopwatch.GetElapsedTime(previous), Environment.TickCount64);
+            return isKept;
         }
         finally
         {

@@ -5,13 +5,20 @@ namespace RaftQueue.Faktory.Protocol;
 
 internal sealed class LineReader(PipeReader input)
 {
+    /// <summary>The amount of data that counts as progress. A client cannot hold a buffer by sending single bytes.</summary>
+    public const int ProgressBytes = 64 * 1024;
+
     /// <summary>
-    /// The line that <see cref="ReadAsync"/> read, without its terminator. For a line that is too long, this is only the prefix.
+    /// The line that was read last, without its terminator. For a line that is too long, this is only the prefix.
     /// </summary>
     public byte[] Line { get; private set; } = [];
 
     /// <summary>Reads the next line, up to <paramref name="maxBytes"/> bytes.</summary>
-    public async ValueTask<LineState> ReadAsync(int maxBytes, CancellationToken cancellationToken)
+    public ValueTask<LineState> ReadAsync(int maxBytes, CancellationToken cancellationToken) =>
+        ReadAsync(maxBytes, onProgress: null, cancellationToken);
+
+    /// <summary>Reads the next line, and reports each <see cref="ProgressBytes"/> that arrive before its end.</summary>
+    public async ValueTask<LineState> ReadAsync(int maxBytes, Action? onProgress, CancellationToken cancellationToken)
     {
         long searched = 0;
         while (true)
@@ -36,6 +43,8 @@ internal sealed class LineReader(PipeReader input)
                 return LineState.Complete;
             }
 
+            if (buffer.Length / ProgressBytes > searched / ProgressBytes)
+                onProgress?.Invoke();
             searched = buffer.Length;
             input.AdvanceTo(buffer.Start, buffer.End);
             if (read.IsCompleted)

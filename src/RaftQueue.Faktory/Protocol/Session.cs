@@ -172,7 +172,9 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
         timeout.CancelAfter(LineTimeout);
         try
         {
-            bool isComplete = maxBytes > 0 && await _lines.ReadAsync(maxBytes, timeout.Token) == LineState.Complete;
+            bool isComplete =
+                maxBytes > 0
+                && await _lines.ReadAsync(maxBytes, () => timeout.CancelAfter(LineTimeout), timeout.Token) == LineState.Complete;
             if (!isComplete)
                 await _lines.SkipAsync(timeout.Token);
             // Parsing a long line is slow, and must not block the other connections on this thread.
@@ -187,13 +189,19 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
 
     /// <summary>
     /// Writes with a timeout, because a client that does not read its responses would otherwise hold its connection forever.
+    /// The timeout applies to each part of a long response, so that it can cross a slow link.
     /// </summary>
     private async ValueTask SendAsync(ReadOnlyMemory<byte> response)
     {
-        ValueTask<FlushResult> sent = client.Transport.Output.WriteAsync(response);
-        if (sent.IsCompletedSuccessfully)
-            sent.GetAwaiter().GetResult();
-        else
-            await sent.AsTask().WaitAsync(LineTimeout);
+        while (!response.IsEmpty)
+        {
+            int length = Math.Min(response.Length, LineReader.ProgressBytes);
+            ValueTask<FlushResult> sent = client.Transport.Output.WriteAsync(response[..length]);
+            response = response[length..];
+            if (sent.IsCompletedSuccessfully)
+                sent.GetAwaiter().GetResult();
+            else
+                await sent.AsTask().WaitAsync(LineTimeout);
+        }
     }
 }

@@ -27,25 +27,25 @@ internal sealed class BackupCutter(NodeParts parts)
     /// </summary>
     private const long MaxPauseMs = 30_000;
 
-    /// <summary>
-    /// The time limit for obtaining consistent checkpoints of all shards, including all attempts and the time to write the
-    /// checkpoints.
-    /// </summary>
-    private const long MaxCutMs = 10 * 60_000;
+    /// <summary>How long a backup waits while this node writes no part of any checkpoint.</summary>
+    private const long MaxStallMs = 10 * 60_000;
 
     private readonly ShardId[] _shards = [.. parts.Applies.Select(apply => apply.Shard)];
     private readonly ulong _holder = SplitMix64.Mix(parts.Shared.Incarnation.Value ^ parts.Shared.NextRequestNumber());
-    private long _deadlineMs;
+    private readonly List<ShardId> _paused = [];
+    private long _startedMs;
 
     /// <summary>Why <see cref="TakeAsync"/> returned null.</summary>
     public NotAppliedReason Failure { get; private set; }
 
     private long NowMs => parts.Shared.Clock.MonotonicMicroseconds / 1000;
 
+    private long StalledMs => NowMs - Math.Max(_startedMs, parts.Pages.Checkpoints.ProgressAtMicroseconds / 1000);
+
     public async Task<BackupCut?> TakeAsync(CancellationToken cancellationToken)
     {
-        _deadlineMs = NowMs + MaxCutMs;
-        for (int attempt = 0; attempt < MaxAttempts && NowMs < _deadlineMs; attempt++)
+        _startedMs = NowMs;
+        for (int attempt = 0; attempt < MaxAttempts && StalledMs < MaxStallMs; attempt++)
         {
             Marks? marks = await TryStartCheckpointsAsync(cancellationToken).ConfigureAwait(false);
             if (marks is not null && await TryOpenAsync(marks, cancellationToken).ConfigureAwait(false) is { } cut)
@@ -69,6 +69,7 @@ internal sealed class BackupCutter(NodeParts parts)
     private async Task<Marks?> TryStartCheckpointsAsync(CancellationToken cancellationToken)
     {
         ShardId[] pending = _shards;
+        _paused.AddRange(_shards);
         long endMs = NowMs + MaxPauseMs;
         try
         {
@@ -96,14 +97,32 @@ internal sealed class BackupCutter(NodeParts parts)
                 if (await PauseAsync(pending, cancellationToken).ConfigureAwait(false) is null)
                     return null;
             }
-
-            Failure = NotAppliedReason.CannotRespond;
-            return null;
         }
         finally
         {
             Resume(pending);
         }
+
+        await AwaitEarlierCheckpointsAsync(cancellationToken).ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>
+    /// Waits, with delivery resumed, for the checkpoints that are being written. Sets <see cref="Failure"/> if they stall.
+    /// </summary>
+    private async Task AwaitEarlierCheckpointsAsync(CancellationToken cancellationToken)
+    {
+        // This includes the checkpoints that the failed attempt started, which would otherwise block the next one.
+        ShardId[] shards = _shards;
+        while (StalledMs < MaxPauseMs)
+        {
+            shards = Array.FindAll(shards, parts.Pages.Checkpoints.IsBusy);
+            if (shards.Length == 0)
+                return;
+            await DelayAsync(PollMs, cancellationToken).ConfigureAwait(false);
+        }
+
+        Failure = NotAppliedReason.CannotRespond;
     }
 
     /// <summary>
@@ -116,7 +135,7 @@ internal sealed class BackupCutter(NodeParts parts)
         bool isComplete = false;
         try
         {
-            while (NowMs < _deadlineMs)
+            while (StalledMs < MaxStallMs)
             {
                 foreach (ShardId shard in _shards.Where(shard => cut[shard] is null))
                 {
@@ -152,7 +171,23 @@ internal sealed class BackupCutter(NodeParts parts)
     private void Resume(ShardId[] shards)
     {
         foreach (ShardId shard in shards)
+        {
+            _paused.Remove(shard);
             _ = Submit(shard, CommandType.PauseDelivery, PauseBody(durationMs: 0));
+        }
+    }
+
+    /// <summary>Renews the pauses until the commands complete, because a slow commit can outlast a pause.</summary>
+    private async Task<CommandOutcome[]> RenewUntilAsync(Task<CommandOutcome[]> commands, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            Task first = await Task.WhenAny(commands, DelayAsync(RenewMs, cancellationToken)).ConfigureAwait(false);
+            if (first == commands || first.IsCanceled)
+                return await commands.WaitAsync(cancellationToken).ConfigureAwait(false);
+            foreach (ShardId shard in _paused)
+                _ = Submit(shard, CommandType.PauseDelivery, PauseBody(PauseDeliveryCommand.MaxDurationMs));
+        }
     }
 
     /// <summary>
@@ -166,7 +201,7 @@ internal sealed class BackupCutter(NodeParts parts)
     )
     {
         Task<CommandOutcome[]> all = Task.WhenAll(shards.Select(shard => Submit(shard, type, body)));
-        CommandOutcome[] outcomes = await all.WaitAsync(cancellationToken).ConfigureAwait(false);
+        CommandOutcome[] outcomes = await RenewUntilAsync(all, cancellationToken).ConfigureAwait(false);
         foreach (CommandOutcome outcome in outcomes)
         {
             if (outcome.Kind == OutcomeKind.NotApplied)

@@ -14,8 +14,14 @@ internal sealed class CheckpointLoop(NodeShared node, ReplicaLoop replicas, Chec
     private readonly List<(ICheckpointJob Job, long At)> _scheduled = [];
     private readonly int[] _busy = new int[node.Options.Shards];
     private long _pausedUntil; // when the current job's next slice is due
+    private long _progressAtMicroseconds = long.MinValue / 2;
 
     public ILoopHandle? Handle { get; set; }
+
+    /// <summary>When part of a checkpoint was last written. It stops advancing if the disk hangs. Thread-safe.</summary>
+    public long ProgressAtMicroseconds => Volatile.Read(ref _progressAtMicroseconds);
+
+    public void RecordProgress() => Volatile.Write(ref _progressAtMicroseconds, node.Clock.MonotonicMicroseconds);
 
     /// <summary>
     /// Claims the shard for one checkpoint. Returns false while the previous one is being written or installed. Called on the

@@ -33,6 +33,9 @@ internal sealed class WriteCheckpointJob(
     {
         ShardId shard = frozen.Info.Shard;
         CheckpointFile file = files[shard];
+        // A writer that is ready only waits for the log.
+        if (_writer?.Outcome != CheckpointOutcome.Ready)
+            loop.RecordProgress();
         if (_isTrimming)
             return TrimSlice(file, nowMicroseconds);
         if (_writer is null)

@@ -44,7 +44,7 @@ internal sealed class ClusterChanges(NodeShared node)
     {
         foreach (PendingChange pending in Open())
         {
-            if (nowMicroseconds - pending.BeganAt >= TimeoutMs(pending.Last) * 1000)
+            if (nowMicroseconds - pending.BeganAt >= TimeoutMs(loop.Shard(pending.Shard), pending.Last) * 1000)
                 Complete(pending, pending.Last);
             else if (pending.Last != ClusterChangeResult.Unsupported && nowMicroseconds - pending.SentAt >= ResendMicroseconds)
                 SubmitToLeader(loop, pending, nowMicroseconds);
@@ -91,10 +91,10 @@ internal sealed class ClusterChanges(NodeShared node)
             Complete(pending, pending.Last);
     }
 
-    private long TimeoutMs(ClusterChangeResult last) =>
+    private long TimeoutMs(ShardReplica shard, ClusterChangeResult last) =>
         last switch
         {
-            ClusterChangeResult.InProgress => node.Options.RequestTimeoutMs,
+            ClusterChangeResult.InProgress => shard.Health.RequestTimeoutMs,
             ClusterChangeResult.NoLeader => node.Options.LeaderWaitMs,
             _ => RefusedAfterTimeouts * node.Options.ElectionTimeoutMs,
         };

@@ -10,10 +10,13 @@ namespace RaftQueue.Runtime;
 internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
 {
     private const long PollMicroseconds = 2_000_000;
+    private const long MaxPollMicroseconds = 16 * PollMicroseconds;
 
     private (Term Term, LogIndex Index) _proposed;
     private Poll? _poll;
     private ulong _lastPollNumber = node.FirstNumber;
+    private long _pollMicroseconds = PollMicroseconds;
+    private ulong _lastShorterPollNumber = node.FirstNumber;
 
     /// <summary>
     /// The version for the first entry of a new cluster: the newest that all members support. A member that has not connected
@@ -65,7 +68,7 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
 
         // A connection can outlive the process that sent its handshake, so every member must also respond now.
         if (OpenPoll(nowMicroseconds) is not { } poll || poll.Version != version)
-            _poll = poll = new Poll(++_lastPollNumber, version, nowMicroseconds + PollMicroseconds);
+            _poll = poll = new Poll(++_lastPollNumber, version, nowMicroseconds + _pollMicroseconds);
         foreach (NodeId member in Unconfirmed(poll))
             NodeMessageCodec.Send(node, member, replica.Shard, NodeMessageKind.UpgradePoll, poll.Number);
         return ClusterChangeResult.InProgress;
@@ -77,8 +80,16 @@ internal sealed class UpgradeDuty(ShardReplica replica, NodeShared node)
 
     public void OnPollResponse(NodeId peer, ulong number)
     {
-        if (_poll?.Number == number)
-            _poll.Confirmed.Add(peer);
+        if (OpenPoll(node.Clock.MonotonicMicroseconds) is { } poll && poll.Number == number)
+        {
+            poll.Confirmed.Add(peer);
+        }
+        else if (_poll is not null && number > _lastShorterPollNumber && !_poll.Confirmed.Contains(peer))
+        {
+            // The member is running, but needs longer than the poll allowed.
+            _lastShorterPollNumber = _lastPollNumber;
+            _pollMicroseconds = Math.Min(2 * _pollMicroseconds, MaxPollMicroseconds);
+        }
     }
 
     /// <summary>Whether an entry that raises the version, including an earlier leader's, may be waiting to be applied.</summary>

@@ -45,7 +45,8 @@ internal sealed class ConnectAttempts : IDisposable
     {
         while (_pending.FindIndex(static attempt => IsComplete(attempt.Socket)) is >= 0 and var index)
         {
-            var error = (SocketError)(int)_pending[index].Socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
+            var error = (SocketError)
+                (int)_pending[index].Socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
             if (error == SocketError.Success)
                 return Remove(index);
             Remove(index).Dispose();

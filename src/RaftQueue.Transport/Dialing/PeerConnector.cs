@@ -50,7 +50,10 @@ internal sealed class PeerConnector(NodeId peer, string address, TransportOption
             onStage?.Invoke(DialStage.Authenticating);
             if (!HostAndPort.TryParse(Address, out HostAndPort target))
                 throw new IOException($"'{Address}' is not in the form host:port");
-            await _handshakeTimeout.RunAsync(limit => connection.AuthenticateAsync((peer, target.Host), limit), cancellationToken);
+            await _handshakeTimeout.RunAsync(
+                limit => connection.AuthenticateAsync((peer, target.Host), limit),
+                cancellationToken
+            );
             onStage?.Invoke(DialStage.Handshaking);
             return connection;
         }
@@ -62,10 +65,17 @@ internal sealed class PeerConnector(NodeId peer, string address, TransportOption
     }
 
     /// <summary>Sends Hello and validates the response.</summary>
-    public Task<HandshakeResult> HandshakeAsync(PeerConnection connection, HelloMessage hello, CancellationToken cancellationToken) =>
-        _handshakeTimeout.RunAsync(limit => ExchangeHelloAsync(connection, hello, limit), cancellationToken);
+    public Task<HandshakeResult> HandshakeAsync(
+        PeerConnection connection,
+        HelloMessage hello,
+        CancellationToken cancellationToken
+    ) => _handshakeTimeout.RunAsync(limit => ExchangeHelloAsync(connection, hello, limit), cancellationToken);
 
-    private static async ValueTask<HandshakeResult> ExchangeHelloAsync(PeerConnection connection, HelloMessage hello, CancellationToken limit)
+    private static async ValueTask<HandshakeResult> ExchangeHelloAsync(
+        PeerConnection connection,
+        HelloMessage hello,
+        CancellationToken limit
+    )
     {
         await connection.WriteAsync(FrameKind.Hello, hello, limit);
         (FrameHeader header, byte[] bytes) = await connection.ReadAsync(limit);
@@ -83,7 +93,7 @@ internal sealed class PeerConnector(NodeId peer, string address, TransportOption
         return difference is null ? new HandshakeResult(theirs) : new HandshakeResult(null, difference);
     }
 
-    /// <summary>Waits until an address is known. After a timeout, the lookup continues, and a later dial uses its result.</summary>
+    /// <summary>Waits until an address is known. After a timeout, the lookup continues for a later dial.</summary>
     private async Task ResolveAsync(CancellationToken cancellationToken)
     {
         HostLookup lookup = _lookup;

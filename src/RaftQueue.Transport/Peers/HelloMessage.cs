@@ -22,7 +22,10 @@ internal sealed record HelloMessage(ConnectionPurpose Purpose, bool ReplacesExis
         new((ConnectionPurpose)reader.ReadByte(), reader.ReadBoolean(), reader.ReadMessage<Handshake>());
 
     public static HelloMessage ReadOptionalField(HelloMessage message, int position, ref MessagePackReader reader) =>
-        message with { WantsMtuProbe = reader.ReadBoolean() };
+        message with
+        {
+            WantsMtuProbe = reader.ReadBoolean(),
+        };
 
     public void WriteFields(ref MessagePackWriter writer)
     {

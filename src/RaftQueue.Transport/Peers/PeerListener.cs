@@ -158,11 +158,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
     }
 
-    private async Task<HelloMessage?> ReadHelloAsync(
-        PeerConnection connection,
-        string caller,
-        IPeerHandler handler
-    )
+    private async Task<HelloMessage?> ReadHelloAsync(PeerConnection connection, string caller, IPeerHandler handler)
     {
         int allowedMs = _handshakeTimeout.CurrentMs;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);

@@ -79,7 +79,9 @@ public sealed class PeerTls(
             throw new AuthenticationException(
                 $"TLS handshake failed; both nodes need a certificate from this cluster's authority (see PeerTls): "
                     + exception.GetBaseException().Message
- + (DialFailure.IsPacketLoss(exception) ? "; if they have one, check the MTU of the network between them" : ""),
+                    + (
+                        DialFailure.IsPacketLoss(exception) ? "; if they have one, check the MTU of the network between them" : ""
+                    ),
                 exception
             );
         }

@@ -31,7 +31,10 @@ internal static class TransferServer
                 {
                     reader?.Dispose();
                     reader = source?.Open(request.Shard, request.AtLeast);
-                    await idle.RunAsync(limit => connection.WriteAsync(FrameKind.TransferHead, TransferHead.Of(reader), limit), stopping);
+                    await idle.RunAsync(
+                        limit => connection.WriteAsync(FrameKind.TransferHead, TransferHead.Of(reader), limit),
+                        stopping
+                    );
                 }
                 else if (
                     header.Kind == FrameKind.PageRequest

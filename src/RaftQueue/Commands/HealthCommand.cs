@@ -51,8 +51,9 @@ internal static class HealthCommand
         return command;
     }
 
+    /// <summary>The timeout includes the lookup, which takes 5 s for each of up to two silent name servers.</summary>
     public static HttpClient Connect(X509Certificate2Collection? authorities = null) =>
-        new(ApiClient.CreateDefaultHandler(authorities)) { Timeout = TimeSpan.FromSeconds(2) };
+        new(ApiClient.CreateDefaultHandler(authorities)) { Timeout = TimeSpan.FromSeconds(15) };
 
     /// <summary>Returns whether the node reports that it is ready, and a description of the result.</summary>
     public static async Task<(bool IsReady, string Message)> ProbeAsync(HttpClient http, Uri address)

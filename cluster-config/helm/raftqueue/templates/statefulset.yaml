@@ -70,12 +70,12 @@ spec:
           {{- else }}
           args: [serve]
           {{- $scheme := include "raftqueue.scheme" . | upper }}
-          # Opening a large data directory can take minutes.
+          # Recovery has no upper bound, and interrupting it would only start it again.
           startupProbe:
             httpGet: { path: /healthz/live, port: client, scheme: {{ $scheme }} }
             periodSeconds: 2
             timeoutSeconds: 5
-            failureThreshold: 900
+            failureThreshold: 999999
           livenessProbe:
             httpGet: { path: /healthz/live, port: client, scheme: {{ $scheme }} }
             periodSeconds: 10

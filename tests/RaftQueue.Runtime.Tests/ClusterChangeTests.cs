@@ -38,6 +38,28 @@ public sealed class ClusterChangeTests
             Assert.Equal(cluster[2], cluster.Leader(shard));
     }
 
+    [Theory]
+    [InlineData(4_000, 0)]
+    [InlineData(0, 1_000)]
+    public void AFollowerIsRemovedFromASlowCluster(long syncMs, long linkMs)
+    {
+        using var cluster = new SimulatedCluster(3, 1, seed: 70);
+        cluster.StartAll();
+        cluster.AwaitLeader();
+        foreach (SimulatedNode node in cluster.Nodes)
+        {
+            node.DelaySyncs(() => syncMs);
+            foreach (SimulatedNode other in cluster.Nodes)
+                cluster.Network.Path(node.Id, other.Id).DelayMs = linkMs;
+        }
+
+        cluster.RunFor(120_000);
+        SimulatedNode leader = cluster.AwaitLeader();
+        var remove = new ClusterChange(ClusterChangeKind.Remove, cluster.Nodes.Find(node => node != leader)!.Id);
+        var removed = new ValueTask<ClusterChangeResult>(leader.Node!.ChangeAsync(default, remove));
+        Assert.Equal(ClusterChangeResult.Done, cluster.Await(removed, "the removal", 120_000));
+    }
+
     [Fact]
     public void ANodeThatIsDownIsNotMadeLeader()
     {

@@ -62,6 +62,15 @@ public sealed class UpgradeTests : IDisposable
     }
 
     [Fact]
+    public void AMemberBehindASlowLinkOnlyDelaysTheUpgrade()
+    {
+        (SimulatedNode leader, SimulatedNode follower, _) = StartUpdatedWithRoles();
+        _cluster.Network.Path(follower.Id, leader.Id).DelayMs = 2_500;
+        _cluster.RunFor(5_000);
+        Assert.Equal(ClusterChangeResult.Done, Upgrade(leader).Result);
+    }
+
+    [Fact]
     public void AMemberThatHangsPreventsTheUpgrade()
     {
         (SimulatedNode leader, SimulatedNode follower, _) = StartUpdatedWithRoles();

@@ -80,6 +80,33 @@ public sealed class ConsistentBackupTests
     }
 
     [Fact]
+    public void ThePauseOutlastsSlowCommits()
+    {
+        using var cluster = new SimulatedCluster(1, 2, seed: 13);
+        cluster.StartAll();
+        cluster.RunFor(2_000);
+        cluster[1].DelaySyncs(static () => 6_000);
+        _ = Start(cluster[1], Stream.Null);
+        ShardApply shard = cluster[1].Node!.Parts.Applies[0];
+        LogIndex before = shard.Link.Applied.StartedCheckpointIndex;
+        cluster.RunUntil(() => shard.Link.Applied.StartedCheckpointIndex > before, "a checkpoint starts", ms: 120_000);
+        Assert.True(shard.Store.DeliveryPausedUntilMs > shard.Store.LastTimestampMs);
+    }
+
+    [Fact]
+    public void ABackupWaitsForSlowCheckpoints()
+    {
+        using var cluster = new SimulatedCluster(1, 8, seed: 14);
+        cluster.StartAll();
+        cluster.RunFor(2_000);
+        cluster[1].Loops!.Slow(Loop.Checkpoint, microsecondsPerSlice: 5_000_000, ManualLoopHost.Forever);
+        foreach (ShardId shard in cluster[1].Node!.Shards)
+            cluster.Await(cluster[1].Node!.RequestCheckpointAsync(shard), "a checkpoint");
+        var written = new ValueTask<NotAppliedReason>(Start(cluster[1], Stream.Null));
+        Assert.Equal(NotAppliedReason.None, cluster.Await(written, "a backup", 1_800_000));
+    }
+
+    [Fact]
     public void DeliveryResumesAfterTheNodeThatTakesABackupDies()
     {
         using SimulatedCluster cluster = BusyCluster(8, out CrossShardFlows flows);

@@ -8,7 +8,7 @@ namespace RaftQueue.Transport.Tests;
 public sealed class SlowPeerTests
 {
     private const int TimeoutMs = 200;
-    private const int SlowMs = 300;
+    private const int SlowMs = 1_000;
 
     [Fact]
     public async Task ALookupThatOutlastsTheTimeoutIsUsed()

@@ -69,7 +69,7 @@ public sealed partial class JobModel
             }
 
             Touch(sequence);
-            ModelDependency dependency = DependencyOn(sequence);
+            ModelDependency dependency = DependencyOn(sequence, acceptsRemoved: mode == AwaitMode.UntilFinal);
             if (dependency.IsFinal)
                 Hold(dependency, 0);
             else
@@ -250,12 +250,12 @@ public sealed partial class JobModel
     /// Returns the record that tracks the status of a job in this shard for the jobs that depend on it, creating the record if
     /// necessary. The job may have been removed or may never have existed.
     /// </summary>
-    private ModelDependency DependencyOn(ulong sequence)
+    private ModelDependency DependencyOn(ulong sequence, bool acceptsRemoved = true)
     {
         if (FindIncludingRemoved(sequence)?.AsDependency is { } shared)
             return shared;
         // The success of a removed job stays known for as long as the job holds its unique key.
-        ModelJob? job = FindIncludingRemoved(sequence)
+        ModelJob? job = acceptsRemoved && FindIncludingRemoved(sequence)
             is { State: JobState.Succeeded, HoldsKey: true, Queue.IsDeleted: false } holder
             ? holder
             : Find(sequence);

@@ -231,7 +231,8 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
             }
 
             current.TryTouch(id.Slot, id.Sequence, out _, out _);
-            long slot = FindOrAdd(id);
+            // Only a hold keeps the result of a removed job. A job that waits for that result must not continue without it.
+            long slot = FindOrAdd(id, acceptsGhost: mode == AwaitMode.UntilFinal);
             var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
             DependencyRecord record = _dependencies[slot];
             if (record.IsFinal)
@@ -315,11 +316,11 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
     /// Returns the slot of the <c>DependencyRecord</c> that tracks the outcome of a job of this shard, creating the record if
     /// necessary. If the outcome of a removed job is unknown, the new record marks it as permanently failed.
     /// </summary>
-    private long FindOrAdd(in JobId id)
+    private long FindOrAdd(in JobId id, bool acceptsGhost = true)
     {
         if (_dependencies.TryFindCurrent(id.Sequence, out long slot) && _dependencies[slot].Job == id)
             return slot;
-        if (IsSucceededGhost(id))
+        if (acceptsGhost && IsSucceededGhost(id))
             return Add(id, DependencyIndexing.Current, DependencyStatus.Succeeded);
         if (!_state.TryFind(id, out JobRecord job))
             return Add(id, DependencyIndexing.ByNumber, DependencyStatus.Lost);

@@ -29,7 +29,7 @@ internal sealed class NodeState(RaftOptions options, LogView log, IRandomSource 
     public HardState Durable { get; private set; }
 
     /// <summary>Whether the current term or vote is still being written.</summary>
-    public bool IsSavingHardState => Durable != new HardState(Term, Vote);
+    public bool IsSavingHardState => Durable.Term < Term || (Durable.Vote.IsNone && !Vote.IsNone);
 
     public Role Role { get; private set; }
 

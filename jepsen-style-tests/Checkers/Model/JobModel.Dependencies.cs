@@ -255,10 +255,11 @@ public sealed partial class JobModel
         if (FindIncludingRemoved(sequence)?.AsDependency is { } shared)
             return shared;
         // The success of a removed job stays known for as long as the job holds its unique key.
-        ModelJob? job = acceptsRemoved && FindIncludingRemoved(sequence)
-            is { State: JobState.Succeeded, HoldsKey: true, Queue.IsDeleted: false } holder
-            ? holder
-            : Find(sequence);
+        ModelJob? job =
+            acceptsRemoved
+            && FindIncludingRemoved(sequence) is { State: JobState.Succeeded, HoldsKey: true, Queue.IsDeleted: false } holder
+                ? holder
+                : Find(sequence);
         ModelDependency dependency = AddDependency(new JobId(sequence, Shard, 0), job);
         dependency.Status =
             job is null || (job.State == JobState.Cancelled && (job.HasMoved || job.MovedTo is not null)) ? DependencyStatus.Lost

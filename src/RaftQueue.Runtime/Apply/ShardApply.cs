@@ -341,7 +341,7 @@ internal sealed class ShardApply
             return;
         if (_node.Replies.TryTake(Shard, result.RequestNumber, out PendingRequest? request))
         {
-            request.Admission?.RecordApplied((_node.Clock.MonotonicMicroseconds - request.ArrivedMicroseconds) / 1000);
+            request.Admission?.RecordDelay((_node.Clock.MonotonicMicroseconds - request.ArrivedMicroseconds) / 1000);
             request.Complete(
                 result.Code == ResultCode.DuplicateRequest
                     ? CommandOutcome.Unknown(Shard)

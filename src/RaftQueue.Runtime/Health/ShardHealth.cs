@@ -12,8 +12,16 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
     /// <summary>A log write or the apply loop counts as stalled after at least this many election timeouts.</summary>
     private const long HangTimeouts = 4;
 
-    /// <summary>A request may take this many commit times, even if that exceeds the configured timeout.</summary>
+    /// <summary>A request may take an election and this many commits, even if that exceeds the configured timeout.</summary>
     private const long CommitsPerRequest = 4;
+
+    /// <summary>An election takes two writes of a vote, of two syncs each, and each may wait for a sync in progress.</summary>
+    private const long WritesPerElection = 6;
+
+    /// <summary>Clients may have left this node if it did not run for this long.</summary>
+    private const long PauseMs = 1_000;
+
+    private const long HoldAfterPauseMs = 200;
 
     private readonly ReadinessIndex _readinessIndex = new();
     private readonly ConditionTimer _withoutLeader = new();
@@ -21,9 +29,15 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
     private readonly ConditionTimer _applyBehind = new();
     private NodeProblem _stall;
     private bool _hasWaitedForLeader;
+    private long? _sweptAtMs;
+    private long _holdsUntilMs;
+
+    /// <summary>How long a request waits for a leader.</summary>
+    public long LeaderWaitMs => Math.Max(node.Options.LeaderWaitMs, ElectionMs);
 
     /// <summary>How long a request that was sent to the leader may wait for its result. Thread-safe.</summary>
-    public long RequestTimeoutMs => Math.Max(node.Options.RequestTimeoutMs, CommitsPerRequest * replica.Raft.CommitTimes.MaxMs);
+    public long RequestTimeoutMs =>
+        Math.Max(node.Options.RequestTimeoutMs, ElectionMs + (CommitsPerRequest * replica.Raft.CommitTimes.MaxMs));
 
     /// <summary>
     /// Why this node ends its requests so that their clients try another node, or <c>None</c> if it serves them. A stalled
@@ -35,11 +49,20 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
         : _hasWaitedForLeader && replica.Raft.Leader.IsNone ? NotAppliedReason.NoLeader
         : NotAppliedReason.None;
 
+    /// <summary>
+    /// Returns whether this process has just resumed from a pause. Its sockets may then hold lease requests whose clients have
+    /// moved to another node. Such a request must wait until its closed connection is noticed, or its jobs would lose an attempt.
+    /// </summary>
+    public bool HasJustResumed(long nowMs) => (nowMs - _sweptAtMs > PauseMs || nowMs < _holdsUntilMs) && !IsSoleVoter;
+
     /// <summary>Detects stalls and reports them to Raft. Called every few dozen milliseconds.</summary>
     public void Sweep(long nowMicroseconds)
     {
         RaftNode raft = replica.Raft;
         long nowMs = nowMicroseconds / 1000;
+        if (nowMs - _sweptAtMs > PauseMs)
+            _holdsUntilMs = nowMs + HoldAfterPauseMs;
+        _sweptAtMs = nowMs;
         long hangMs = HangTimeouts * node.Options.ElectionTimeoutMs;
         long unsyncedSince = node.Wal.OldestUnsyncedMicroseconds;
         long logMs = unsyncedSince == 0 ? 0 : (nowMicroseconds - unsyncedSince) / 1000;
@@ -56,7 +79,7 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
             : NodeProblem.None;
         if (_stall == NodeProblem.ApplyStalled && node.Reads.GiveUp(replica.Shard))
             replica.Apply.Post(replica.Apply.Watches.Abandon);
-        _hasWaitedForLeader = _withoutLeader.Update(raft.Leader.IsNone, nowMs) >= node.Options.LeaderWaitMs;
+        _hasWaitedForLeader = _withoutLeader.Update(raft.Leader.IsNone, nowMs) >= LeaderWaitMs;
     }
 
     /// <summary>Returns the index that this node must have applied to be ready, and any other reason why it is not.</summary>
@@ -73,7 +96,11 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
         return (_readinessIndex.Index, problem);
     }
 
-    private LogIndex? AppliedByPeers => replica.Loop.Health.MaxAppliedIndex(replica.Shard);
+    private long ElectionMs => WritesPerElection * node.Wal.WriteTimes.MinMs;
+
+    private bool IsSoleVoter => replica.Raft is { Role: Role.Leader, Membership.Voters.Count: 1 };
+
+    private LogIndex? AppliedByPeers => IsSoleVoter ? LogIndex.Zero : replica.Loop.Health.MaxAppliedIndex(replica.Shard);
 
     /// <summary>A stall that the peers share counts only once requests time out, because no other node would do better.</summary>
     private bool IsOwnProblem(long stalledMs, long behindPeersMs) =>

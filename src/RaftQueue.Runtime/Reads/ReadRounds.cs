@@ -169,7 +169,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
         }
 
         bool hasWaited = replica.Health.RejectionReason == NotAppliedReason.NoLeader;
-        long limit = nowMicroseconds - (hasWaited ? 0 : node.Options.LeaderWaitMs * 1000L);
+        long limit = nowMicroseconds - (hasWaited ? 0 : replica.Health.LeaderWaitMs * 1000L);
         for (int i = _collecting.Count - 1; i >= 0; i--)
         {
             if (_collecting[i].ArrivedMicroseconds > limit)

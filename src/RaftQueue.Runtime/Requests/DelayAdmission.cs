@@ -14,7 +14,7 @@ namespace RaftQueue.Runtime;
 internal sealed class DelayAdmission
 {
     /// <summary>This many requests may always be in flight, so that some work is admitted however slow the node is.</summary>
-    public const int MinLimit = 128;
+    public const int MinLimit = 32;
 
     private const long MinTargetMs = 500;
     private const long CommitsPerTarget = 4;
@@ -56,8 +56,8 @@ internal sealed class DelayAdmission
         }
     }
 
-    /// <summary>Records that an admitted request was applied this long after it arrived.</summary>
-    public void RecordApplied(long delayMs)
+    /// <summary>Records that an admitted request was applied or timed out this long after it arrived.</summary>
+    public void RecordDelay(long delayMs)
     {
         lock (_gate)
         {
@@ -75,6 +75,9 @@ internal sealed class DelayAdmission
             return;
         lock (_gate)
         {
+            // Requests that each take longer than an interval extend it.
+            if (_completed == 0 && _inFlight > 0)
+                return;
             // The requests that waited for a failover may be the only ones of an interval, so two intervals must be slow.
             bool isSlow = _completed > 0 && _minDelayMs > targetMs;
             _limit = (isSlow && _wasSlow) || _hasRejected ? Math.Max(MinLimit, _completed * targetMs / elapsedMs) : Unlimited;

@@ -105,6 +105,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             Withdraw(request);
         else if (leader.IsNone || replica.CannotServe || CannotRespond)
             _unsent.Add(request);
+        else if (request.IsLease && replica.Health.HasJustResumed(nowMicroseconds / 1000))
+            _unsent.Add(request);
         else if (leader != node.Self)
             Forwarder.Add(request);
         else if (request.IsLease)
@@ -191,12 +193,13 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             {
                 Withdraw(request);
             }
-            else if (request.Copies == 0 && waitedMs >= node.Options.LeaderWaitMs)
+            else if (request.Copies == 0 && waitedMs >= replica.Health.LeaderWaitMs)
             {
                 Refuse(request, UnsentReason);
             }
             else if (waitedMs >= timeoutMs)
             {
+                request.Admission?.RecordDelay(waitedMs);
                 _unsent.Remove(request);
                 if (node.Replies.TryTake(request))
                     request.Complete(CommandOutcome.Unknown(replica.Shard));

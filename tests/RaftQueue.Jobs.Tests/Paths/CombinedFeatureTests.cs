@@ -15,6 +15,33 @@ public sealed class CombinedFeatureTests : IDisposable
 
     public void Dispose() => _shards.Dispose();
 
+    [Fact]
+    public void AJobDoesNotRunWithoutTheResultOfARemovedKeyHolderInAnotherShard()
+    {
+        string other = BulkShard.QueueOf(1, "other");
+        JobId removed = _shards.Enqueue(
+            other,
+            new PlainJob
+            {
+                Key = "k",
+                Until = UniqueUntil.Window,
+                WindowMs = DayMs,
+                KeepMs = 1,
+            }
+        );
+        AckOnlyJob(other);
+        _shards.Advance(10);
+        var dependency = new Dependency
+        {
+            Sequence = removed.Sequence,
+            Slot = removed.Slot,
+            Shard = 1,
+        };
+        JobId job = _shards.Enqueue(Queue, new PlainJob { DependsOn = [dependency] });
+        _shards.Advance(10);
+        Assert.Equal(JobState.Dead, _shards.Read(job).State);
+    }
+
     [Theory]
     [InlineData(false, 0, "create delete")]
     [InlineData(true, 0, "head create delete")]

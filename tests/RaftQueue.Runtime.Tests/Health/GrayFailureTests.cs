@@ -101,6 +101,30 @@ public sealed class GrayFailureTests : IDisposable
     }
 
     [Fact]
+    public void ARequestWaitsForAnElectionOnSlowDisks()
+    {
+        _cluster.Nodes.ForEach(node => node.DelaySyncs(() => 2_000));
+        Load(_follower, 7_000);
+        _cluster.Crash(_leader, CrashMode.ProcessDeath);
+        Assert.Equal(OutcomeKind.Applied, _cluster.Enqueue(_follower, "work", "1").Kind);
+    }
+
+    [Fact]
+    public void APollThatWasAbandonedAtAFrozenNodeTakesNoJob()
+    {
+        _cluster.Enqueue(_leader, "work", "1");
+        _follower.Pause(4_000);
+        _cluster.RunFor(3_990);
+        using var closed = new CancellationTokenSource();
+        byte[] poll = TestCommands.Lease("work"u8, maxJobs: 1, leaseMs: 30_000, key: 1);
+        _ = _follower.Node!.LeaseAsync([new LeaseSegment(default, poll)], 10_000, closed.Token).AsTask();
+        _cluster.RunFor(100);
+        closed.Cancel();
+        _cluster.RunFor(1_000);
+        Assert.Single(TestCommands.Grants(Await(_cluster.LeaseAsync(_leader, "work", 1, waitMs: 0).AsTask())));
+    }
+
+    [Fact]
     public void AFrozenPeerIsSilent()
     {
         _follower.Pause(10_000);

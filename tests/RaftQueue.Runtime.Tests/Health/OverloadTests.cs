@@ -14,6 +14,7 @@ public sealed class OverloadTests
         cluster.StartAll();
         SimulatedNode node = cluster.AwaitLeader();
         cluster.Enqueue(node, "work", "1");
+        cluster.RunUntil(() => node.Node!.IsReady, "the node is ready");
         ShardApply apply = node.Node!.Parts.Applies[0];
         var calls = new List<Task<CommandOutcome>>();
 
@@ -30,7 +31,9 @@ public sealed class OverloadTests
             }
         }
 
+        cluster.AfterStep = () => Assert.True(node.Node.IsReady);
         Run(8_000, storms: true);
+        cluster.AfterStep = null;
         Task<CommandOutcome> ack = node
             .Node.SubmitAsync(default, CommandType.Ack, TestCommands.Ack(new JobId(1, default, 1), 1))
             .AsTask();
@@ -61,12 +64,27 @@ public sealed class OverloadTests
         var admission = new DelayAdmission();
         for (int interval = 1; interval <= 2; interval++)
         {
-            admission.RecordApplied(delayMs: 5_000);
+            admission.RecordDelay(delayMs: 5_000);
             admission.Sweep(interval * 1_000, commitMs: 1);
         }
 
         Assert.InRange(Enumerable.Range(0, 1_000).Count(_ => admission.TryAdmit("noisy")), 1, DelayAdmission.MinLimit - 1);
         Assert.True(admission.TryAdmit("quiet"));
+    }
+
+    [Fact]
+    public void RequestsThatEachTakeSecondsAreLimitedToo()
+    {
+        var admission = new DelayAdmission();
+        Assert.All(Enumerable.Range(0, 100), _ => Assert.True(admission.TryAdmit(null)));
+        for (long nowMs = 50; nowMs <= 3_000; nowMs += 50)
+        {
+            if (nowMs % 1_000 == 0)
+                admission.RecordDelay(nowMs);
+            admission.Sweep(nowMs, commitMs: 1);
+        }
+
+        Assert.False(admission.TryAdmit(null));
     }
 
     private static void AssertBurstIsAdmitted(SimulatedCluster cluster, SimulatedNode node)

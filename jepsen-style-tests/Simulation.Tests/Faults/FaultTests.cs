@@ -25,8 +25,8 @@ public sealed class FaultTests
         // The peers' stale connections break when the restarted machine reconnects.
         Incarnation before = others[0].Node!.Parts.Replica.Peers.HandshakeOf(leader.Id)!.Incarnation;
         cluster.Start(leader);
+        cluster.RunUntil(() => others.TrueForAll(other => Sees(other, leader) && Sees(leader, other)), "the nodes reconnect");
         cluster.AwaitSameState();
-        Assert.All(others, other => Assert.True(Sees(other, leader) && Sees(leader, other)));
         Assert.Equal(before, others[0].Node!.Parts.Replica.Peers.HandshakeOf(leader.Id)!.Incarnation);
         Assert.Equal(OutcomeKind.Applied, cluster.Enqueue(leader, "work", "1").Kind);
     }

@@ -45,7 +45,7 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
     /// down, because the other nodes depend on it too.
     /// </summary>
     public NotAppliedReason RejectionReason =>
-        _stall != NodeProblem.None && replica.Raft.Role != Role.Leader ? NotAppliedReason.CannotRespond
+        _stall != NodeProblem.None && replica.Raft.Role != Role.Leader ? NotAppliedReason.Stalled
         : _hasWaitedForLeader && replica.Raft.Leader.IsNone ? NotAppliedReason.NoLeader
         : NotAppliedReason.None;
 

@@ -24,7 +24,7 @@ internal sealed class ReadRounds(ShardReplica replica, NodeShared node)
 
     public void Add(PendingRead read)
     {
-        bool isStalled = replica.Health.RejectionReason == NotAppliedReason.CannotRespond;
+        bool isStalled = replica.Health.RejectionReason == NotAppliedReason.Stalled;
         if (!isStalled || !read.TryGiveUp(ReadOutcome.Behind(replica.Shard)))
             _collecting.Add(read);
     }

@@ -14,7 +14,7 @@ namespace RaftQueue.Runtime;
 internal sealed class DelayAdmission
 {
     /// <summary>This many requests may always be in flight, so that some work is admitted however slow the node is.</summary>
-    public const int MinLimit = 32;
+    public const int MinLimit = 4;
 
     private const long MinTargetMs = 500;
     private const long CommitsPerTarget = 4;

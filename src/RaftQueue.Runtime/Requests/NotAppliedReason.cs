@@ -25,7 +25,7 @@ public enum NotAppliedReason
 
     /// <summary>
     /// This node rejected the command because it would be unable to report the outcome: it has no job state yet, or its disk is
-    /// full or stalled.
+    /// full.
     /// </summary>
     CannotRespond,
 
@@ -34,4 +34,9 @@ public enum NotAppliedReason
 
     /// <summary>The caller's token has its share of the shard's idempotency keys. Never sent to another node.</summary>
     KeyShareUsed,
+
+    /// <summary>
+    /// This node's log disk or apply loop is stalled, so it cannot follow its leader. Never sent to another node.
+    /// </summary>
+    Stalled,
 }

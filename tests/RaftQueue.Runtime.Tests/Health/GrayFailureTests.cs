@@ -82,7 +82,7 @@ public sealed class GrayFailureTests : IDisposable
         Task<ReadOutcome> read = Read(_follower);
         List<Task<CommandOutcome>> calls = Load(_follower, 2_500);
         Assert.True(poll.IsCompleted && read.IsCompleted && calls.TrueForAll(call => call.IsCompleted));
-        Assert.Equal(NotAppliedReason.CannotRespond, Await(calls[^1]).Reason);
+        Assert.Equal(NotAppliedReason.Stalled, Await(calls[^1]).Reason);
         Assert.All(_cluster.Nodes, node => Assert.Equal(problem, ProblemOf(_follower, seenBy: node)));
         AssertLogged($"node {_follower.Id} is not ready: {problem.Describe()}");
 

@@ -91,7 +91,7 @@ public sealed class OverloadTests
     {
         List<Task<CommandOutcome>> burst =
         [
-            .. Enumerable.Range(0, 4 * DelayAdmission.MinLimit).Select(_ => cluster.EnqueueAsync(node, "work", "1").AsTask()),
+            .. Enumerable.Range(0, 500).Select(_ => cluster.EnqueueAsync(node, "work", "1").AsTask()),
         ];
         Assert.All(burst, call => Assert.Equal(OutcomeKind.Applied, OutcomeOf(cluster, call).Kind));
     }

@@ -72,7 +72,7 @@ public sealed class UndeliveredLeaseTests
         cluster.Enqueue(leader, "work", "1");
         cluster.RunFor(2_000);
         CommandOutcome rejected = Await(cluster, Lease(follower, key: 1));
-        Assert.Equal((OutcomeKind.NotApplied, NotAppliedReason.CannotRespond), (rejected.Kind, rejected.Reason));
+        Assert.Equal((OutcomeKind.NotApplied, NotAppliedReason.Stalled), (rejected.Kind, rejected.Reason));
         cluster.RunFor(4_000);
         Assert.Equal(1, AttemptOf(Await(cluster, Lease(follower, key: 1))));
     }

@@ -17,6 +17,7 @@ public sealed class OutcomesTests
 
     [Theory]
     [InlineData(NotAppliedReason.NoLeader, "no_leader", 503)]
+    [InlineData(NotAppliedReason.Stalled, "no_leader", 503)]
     [InlineData(NotAppliedReason.Overloaded, "overloaded", 503)]
     [InlineData(NotAppliedReason.DiskFull, "overloaded", 503)]
     [InlineData(NotAppliedReason.Stopping, "overloaded", 503)]

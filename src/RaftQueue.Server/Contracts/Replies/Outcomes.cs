@@ -42,12 +42,15 @@ internal static class Outcomes
         reason switch
         {
             NotAppliedReason.NoLeader => NoLeader("No leader was found in time; nothing was applied. Try again."),
+            NotAppliedReason.Stalled => NoLeader(
+                "This node is stalled and cannot follow the leader; nothing was applied. Try another node."
+            ),
             NotAppliedReason.DiskFull => Busy(
                 "The disk is full. New work is rejected until space is available; "
                     + "existing jobs can be finished while reserved space remains."
             ),
             NotAppliedReason.CannotRespond => Busy(
-                "This node is fetching its state from the other nodes, or its disk is full or stalled; "
+                "This node is fetching its state from the other nodes, or its disk is full; "
                     + "nothing was applied. Try another node."
             ),
             NotAppliedReason.RequestShareUsed => Busy(

@@ -94,17 +94,25 @@ public sealed partial class RaftQueueClient : IDisposable
     /// The call was cancelled. If granted jobs may not have been released, the inner exception gives the reason.
     /// </exception>
     public async Task<IReadOnlyList<Job>> LeaseAsync(LeaseRequest request, CancellationToken cancellationToken = default) =>
-        (await FinishAndLeaseAsync(request, cancellationToken).ConfigureAwait(false)).Jobs;
+        (await FinishAndLeaseAsync(request, NewLeaseKey(request), isRepeat: false, cancellationToken).ConfigureAwait(false)).Jobs;
 
     /// <summary>
     /// Reports the outcomes of finished jobs (<see cref="LeaseRequest.Finish"/>) and leases new jobs in one request. If a request
     /// with outcomes fails and certainly had no effect, it is not retried. The caller can then report the outcomes in a separate
     /// request, which the server may still accept.
     /// </summary>
-    internal async Task<LeaseReply> FinishAndLeaseAsync(LeaseRequest request, CancellationToken cancellationToken)
+    internal async Task<LeaseReply> FinishAndLeaseAsync(
+        LeaseRequest request,
+        string? key,
+        bool isRepeat,
+        CancellationToken cancellationToken
+    )
     {
-        string? key = request.Queues.Count == 1 || !_leasesFromSeveralShards ? NewKey() : null;
-        ApiRequest keyed = ToApiRequest(request, key) with { FailFast = request.Finish is not null };
+        ApiRequest keyed = ToApiRequest(request, key) with
+        {
+            FailFast = request.Finish is not null && !isRepeat,
+            IsNewPoll = key is not null && !isRepeat,
+        };
         try
         {
             return await SendLeaseRequestAsync(keyed, request.Finish, cancellationToken).ConfigureAwait(false);
@@ -118,7 +126,8 @@ public sealed partial class RaftQueueClient : IDisposable
             _leasesFromSeveralShards = true;
             return reply;
         }
-        catch (OperationCanceledException) when (key is not null && keyed.WasSent && cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (key is not null && (keyed.WasSent || isRepeat) && cancellationToken.IsCancellationRequested)
         {
             throw new OperationCanceledException(
                 "The lease request was cancelled.",
@@ -127,6 +136,9 @@ public sealed partial class RaftQueueClient : IDisposable
             );
         }
     }
+
+    internal string? NewLeaseKey(LeaseRequest request) =>
+        request.Queues.Count == 1 || !_leasesFromSeveralShards ? NewKey() : null;
 
     /// <summary>Returns a job, or null if it does not exist.</summary>
     /// <param name="id">The job id.</param>
@@ -505,7 +517,7 @@ public sealed partial class RaftQueueClient : IDisposable
     /// leased jobs just as the connection closed, so the only way to find them is to repeat the request with the same idempotency
     /// key.
     /// </summary>
-    private async Task<RaftQueueException?> ReleaseGrantedJobsAsync(LeaseRequest request, string key)
+    internal async Task<RaftQueueException?> ReleaseGrantedJobsAsync(LeaseRequest request, string key)
     {
         using var timeout = new CancellationTokenSource(ReleaseTimeout);
         try

@@ -67,6 +67,36 @@ public sealed class BlockingCallTests : IDisposable
             Assert.Throws<RaftQueueException>(() => BlockingCalls.Run(() => client.EnqueueAsync("q", new NewJob())));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ARetryAfterATimeoutUsesANewConnection(bool isBlocking)
+    {
+        using var bothArrived = new Barrier(2);
+        using RaftQueueClient unused = Serve(request =>
+            (request > 3 || (request < 3 && bothArrived.SignalAndWait(60_000)) ? Plain : "", false)
+        );
+        using var api = new ApiClient(
+            new()
+            {
+                Servers = [new Uri($"http://{_listener.LocalEndpoint}")],
+                RequestTimeout = TimeSpan.FromSeconds(1),
+                RetryFor = TimeSpan.FromMinutes(1),
+            }
+        );
+        await Task.WhenAll(SendAsync(waitSeconds: 60), SendAsync(waitSeconds: 60));
+        await SendAsync(waitSeconds: 0);
+        Assert.True(_connections > 2);
+
+        Task SendAsync(int waitSeconds)
+        {
+            var request = new ApiRequest(HttpMethod.Get, "q") { Wait = TimeSpan.FromSeconds(waitSeconds) };
+            return isBlocking
+                ? Task.Run(() => BlockingCalls.Run(() => api.SendAsync(request, default)))
+                : api.SendAsync(request, default);
+        }
+    }
+
     private static QueueInfo GetQueue(RaftQueueClient client) =>
         BlockingCalls.Run(() =>
         {
@@ -97,6 +127,7 @@ public sealed class BlockingCallTests : IDisposable
     private async Task RespondAsync(TcpClient connection, Func<int, (string Response, bool Closes)> respond)
     {
         Interlocked.Increment(ref _connections);
+        await Task.Yield(); // A response that blocks must not delay the next connection.
         using var reader = new StreamReader(connection.GetStream());
         while (await reader.ReadLineAsync() is { } line)
         {

@@ -36,6 +36,49 @@ public sealed class SickNodeTests
         Assert.Equal("a1", (await client.EnqueueAsync("q", new NewJob())).Id);
     }
 
+    [Theory]
+    [InlineData(503, "no_leader", 20)]
+    [InlineData(504, "outcome_unknown", 0)]
+    public async Task EachServerIsTriedOnceIfTheRetryPeriodAllowsNoDelay(int status, string code, int retrySeconds)
+    {
+        var servers = new FakeServers(_ => FakeServers.Json(status, $$"""{"code":"{{code}}","retryAfterMs":3600000}"""));
+        using RaftQueueClient client = servers.Client(TimeSpan.FromSeconds(retrySeconds));
+        await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
+        Assert.Equal(2, servers.Requests.Count);
+    }
+
+    [Fact]
+    public async Task TheFirstAttemptOfAPollIgnoresAGrownTimeout()
+    {
+        var timeout = new GrowingTimeout(TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1));
+        timeout.Record(TimeSpan.FromHours(1));
+        int calls = 0;
+        var servers = new FakeServers(_ => ++calls > 1 ? FakeServers.Json(200, "{}") : FakeServers.Silence);
+        using var api = new ApiClient(servers.Options(), timeout);
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        await api.SendAsync(new ApiRequest(HttpMethod.Post, "v1/leases") { IsNewPoll = true }, patience.Token);
+        Assert.Equal(2, calls);
+    }
+
+    [Fact]
+    public async Task AWorkerKeepsItsLeaseKeyUntilItKnowsTheOutcome()
+    {
+        int calls = 0;
+        var servers = new FakeServers(_ =>
+            ++calls switch
+            {
+                1 => FakeServers.Problem(504, "outcome_unknown"),
+                <= 4 => FakeServers.Problem(503, "no_leader"),
+                _ => FakeServers.Json(200, """{"jobs":[]}"""),
+            }
+        );
+        using RaftQueueClient client = servers.Client(retryFor: TimeSpan.Zero);
+        using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var options = new WorkerOptions { Queues = ["q"], OnError = _ => stop.CancelAfter(calls < 4 ? 60_000 : 0) };
+        await new Worker(client, options, (_, _) => throw new InvalidOperationException()).RunAsync(stop.Token);
+        Assert.Equal(5, servers.Requests.Count(request => request.Key == servers.Requests.First().Key));
+    }
+
     [Fact]
     public async Task AnEventStreamLeavesAnUnreadyServerButATokenCreationStays()
     {

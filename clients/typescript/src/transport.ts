@@ -23,6 +23,8 @@ export interface ApiRequest {
   waitMs?: number;
   /** Whether each attempt has the shorter `urgentTimeout`. */
   isUrgent?: boolean;
+  /** Whether the first attempt ignores a grown timeout, so that a repetition can recover a lost grant before it expires. */
+  isNewPoll?: boolean;
   signal?: AbortSignal;
   /** Called for each attempt that failed or was aborted, with whether it may have been applied. */
   onFailedAttempt?: (isAmbiguous: boolean) => void;
@@ -74,11 +76,12 @@ export class Transport {
     let first = this.#preferred;
     let ambiguous: Failure | undefined;
     let deadline: number | undefined;
-    for (let attempt = 0, moves = 0; ; attempt++) {
+    for (let attempt = 0, moves = 0, pacedUntil = 0; ; attempt++) {
       request.signal?.throwIfAborted();
       const index = (first + attempt) % count;
       // Within a round, only a slow but ready server raises the timeout, so that an outage is reported sooner.
       if (index === first || this.#probes.wasReady((first + attempt - 1) % count)) timeoutMs = timeout.currentMs;
+      if (request.isNewPoll && deadline === undefined) timeoutMs = timeout.initialMs;
       const watch = count > 1 ? new NodeWatch(this.#probes, index, moves) : undefined;
       const waitEndsAt = performance.now() + waitMs;
       const outcome = await this.#attempt(request, this.#servers[index]!, timeoutMs + waitMs, watch);
@@ -99,14 +102,18 @@ export class Transport {
       deadline ??= performance.now() + this.#retryForMs;
       if (replacement !== undefined && !final) {
         // A new round starts with the server that is known to be ready.
-        [first, attempt, moves] = [replacement, -1, moves + 1];
+        [first, attempt, moves, pacedUntil] = [replacement, -1, moves + 1, 0];
         continue;
       }
       const roundContinues = attempt % count < count - 1;
-      let pauseMs = outcome.status === undefined && roundContinues ? 0 : backoffMs(Math.floor(attempt / count), 50, 2_000);
+      const round = attempt < pacedUntil ? 0 : Math.floor(attempt / count);
+      let pauseMs = outcome.status === undefined && roundContinues ? 0 : backoffMs(round, 50, 2_000);
       // The first server may be the only one that is overloaded.
       if (outcome.code === "overloaded" && (attempt > 0 || !roundContinues))
         pauseMs = Math.max(pauseMs, outcome.retryAfterMs ?? 0);
+      // Once all servers were tried, this delay replaces the backoff for a round, so a new leader is found soon.
+      if (outcome.code === "no_leader" && outcome.retryAfterMs && attempt >= count - 1)
+        [pauseMs, pacedUntil] = [outcome.retryAfterMs, attempt + count];
       if (final || (attempt >= count - 1 && performance.now() + pauseMs >= deadline)) throw toError(outcome, ambiguous);
       if (pauseMs > 0) await sleep(pauseMs, request.signal);
     }

@@ -20,29 +20,28 @@ internal sealed partial class ApiClient : IDisposable
     private readonly RaftQueueClientOptions _options;
     private readonly Uri[] _servers;
     private readonly HttpClient _http;
+    private readonly RenewableHandler? _defaultHandler;
 
     /// <summary>The transport to each server for <see cref="BlockingCalls"/>, or null if a custom handler must be used.</summary>
     private readonly BlockingTransport[]? _blocking;
     private readonly ReadinessProbes _probes;
-    private readonly GrowingTimeout _requestTimeout = new(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(60));
+    private readonly GrowingTimeout _requestTimeout;
     private int _preferred;
     private long _lastResponseAt = Environment.TickCount64;
 
-    public ApiClient(RaftQueueClientOptions options)
+    public ApiClient(RaftQueueClientOptions options, GrowingTimeout? requestTimeout = null)
     {
         if (options.Servers.Count == 0)
             throw new ArgumentException("At least one server is required.", nameof(options));
         _options = options;
+        _requestTimeout = requestTimeout ?? new GrowingTimeout(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(60));
         _servers = [.. options.Servers.Select(ToBaseUri)];
         _preferred = Random.Shared.Next(_servers.Length);
         _probes = new ReadinessProbes(_servers.Length, Probe);
-        _http = new HttpClient(
-            options.Handler ?? CreateDefaultHandler(options.CertificateAuthorities),
-            disposeHandler: options.Handler is null
-        )
-        {
-            Timeout = Timeout.InfiniteTimeSpan,
-        };
+        var connector = new Connector();
+        if (options.Handler is null)
+            _defaultHandler = new RenewableHandler(() => CreateDefaultHandler(options.CertificateAuthorities, connector));
+        _http = new HttpClient(options.Handler ?? _defaultHandler!, disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
         if (options.Token is not null)
             _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", options.Token);
         if (options.Handler is null)
@@ -61,6 +60,7 @@ internal sealed partial class ApiClient : IDisposable
     public void Dispose()
     {
         _http.Dispose();
+        _defaultHandler?.Dispose();
         foreach (BlockingTransport transport in _blocking ?? [])
             transport.Dispose();
     }
@@ -92,12 +92,12 @@ internal sealed partial class ApiClient : IDisposable
             : null;
         int first = Volatile.Read(ref _preferred);
         TimeSpan timeout = default;
-        for (int attempt = 0, moves = 0; ; attempt++)
+        for (int attempt = 0, moves = 0, pacedUntil = 0; ; attempt++)
         {
             int server = (first + attempt) % _servers.Length;
             // Within a round, only a slow but ready server raises the timeout, so that an outage is reported sooner.
             if (server == first || _probes.WasReady((first + attempt - 1) % _servers.Length))
-                timeout = _options.RequestTimeout ?? _requestTimeout.Current;
+                timeout = TimeoutOf(request, isFirstAttempt: error is null);
             NodeWatch? watch = request.CanMove ? Watch(server, moves) : null;
             ApiResponse response = await AttemptAsync(request, server, timeout, watch, cancellationToken).ConfigureAwait(false);
             if (response.IsSuccess)
@@ -123,14 +123,12 @@ internal sealed partial class ApiClient : IDisposable
             if (watch?.Replacement is { } replacement)
             {
                 // A new round starts with the server that is known to be ready.
-                (first, attempt, moves) = (replacement, -1, moves + 1);
+                (first, attempt, moves, pacedUntil) = (replacement, -1, moves + 1, 0);
                 continue;
             }
 
-            TimeSpan pause = RetryDelay(response, attempt);
-            // Never give up after trying only one unresponsive server.
-            bool mayGiveUp = response.Status != 0 || attempt > 0 || _servers.Length == 1;
-            if (mayGiveUp && Environment.TickCount64 + pause.TotalMilliseconds >= deadline)
+            TimeSpan pause = RetryDelay(response, attempt, ref pacedUntil);
+            if (attempt >= _servers.Length - 1 && Environment.TickCount64 + pause.TotalMilliseconds >= deadline)
                 throw error;
             if (attempt == _servers.Length - 1)
                 notificationTimer?.Change(FailureNotificationDelay, Timeout.InfiniteTimeSpan);
@@ -157,6 +155,9 @@ internal sealed partial class ApiClient : IDisposable
                 Avoid(server, watch);
         }
     }
+
+    private TimeSpan TimeoutOf(ApiRequest request, bool isFirstAttempt) =>
+        _options.RequestTimeout ?? (isFirstAttempt && request.IsNewPoll ? _requestTimeout.Initial : _requestTimeout.Current);
 
     private NodeWatch? Watch(int server, int moves) => _servers.Length > 1 ? new NodeWatch(_probes, server, moves) : null;
 
@@ -189,14 +190,25 @@ internal sealed partial class ApiClient : IDisposable
             _requestTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - startedAt) - expected);
         if (response.IsSuccess || response.Problem?.Code is not null)
             Volatile.Write(ref _lastResponseAt, Environment.TickCount64);
+
+        // Behind a load balancer, the idle connections may lead to the same frozen node.
+        if (response.Exception is OperationCanceledException)
+            _defaultHandler?.Renew();
         if (!response.IsFinal)
             Avoid(server, watch);
         return response;
     }
 
-    private TimeSpan RetryDelay(ApiResponse response, int attempt)
+    private TimeSpan RetryDelay(ApiResponse response, int attempt, ref int pacedUntil)
     {
-        int round = attempt / _servers.Length;
+        // Once all servers were tried, the delay of no_leader replaces the backoff for a round, so a new leader is found soon.
+        if (attempt >= _servers.Length - 1 && response is { Problem.Code: "no_leader", RetryAfter: { Ticks: > 0 } interval })
+        {
+            pacedUntil = attempt + _servers.Length;
+            return interval;
+        }
+
+        int round = attempt < pacedUntil ? 0 : attempt / _servers.Length;
         bool lastOfRound = attempt % _servers.Length == _servers.Length - 1;
         if (response.Status == 0 && !response.IsUnknown && !lastOfRound)
             return TimeSpan.Zero;
@@ -214,10 +226,10 @@ internal sealed partial class ApiClient : IDisposable
     /// <summary>
     /// Creates the default handler. It does not follow redirects, so that requests are only sent to the configured servers.
     /// </summary>
-    public static SocketsHttpHandler CreateDefaultHandler(X509Certificate2Collection? authorities) =>
+    public static SocketsHttpHandler CreateDefaultHandler(X509Certificate2Collection? authorities, Connector? connector = null) =>
         new()
         {
-            ConnectCallback = new Connector().ConnectAsync,
+            ConnectCallback = (connector ?? new Connector()).ConnectAsync,
             PooledConnectionLifetime = TimeSpan.FromMinutes(2),
             AllowAutoRedirect = false,
             UseCookies = false,

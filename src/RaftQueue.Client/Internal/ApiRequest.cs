@@ -38,6 +38,12 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     public bool IsWorkerRequest { get; init; }
 
     /// <summary>
+    /// Whether this is a lease request with a new key. Its first attempt never has a grown timeout, so that a repetition can
+    /// recover a lost grant before the lease expires.
+    /// </summary>
+    public bool IsNewPoll { get; init; }
+
+    /// <summary>
     /// The extra time that the server may need to process this request, such as a backup. It is added to the timeout of each
     /// attempt.
     /// </summary>

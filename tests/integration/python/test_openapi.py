@@ -76,7 +76,7 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             _models.job_fields(job)
 
         def parse_problem(problem):
-            problem["code"] = "overloaded"  # The only code for which the client reads retryAfterMs.
+            problem["code"] = "overloaded"  # A code for which the client reads retryAfterMs.
             _transport._problem(503, problem)
 
         for path, parse, unread in [

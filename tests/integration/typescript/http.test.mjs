@@ -52,6 +52,12 @@ for (const [name, options] of [
   });
 }
 
+test("the delay of no_leader applies once all servers were tried", async (t) => {
+  const fetch = t.mock.fn(async () => Response.json({ code: "no_leader", retryAfterMs: 3_600_000 }, { status: 503 }));
+  await assert.rejects(new RaftQueue({ servers: ["http://a.test", "http://b.test"], fetch }).getJob("7"), RequestFailedError);
+  assert.equal(fetch.mock.callCount(), 2);
+});
+
 describe("a connection", { concurrency: true }, () => {
   /** Starts a server that responds once on each connection, and closes it when another request arrives. */
   async function listenOnce(t) {
@@ -64,6 +70,18 @@ describe("a connection", { concurrency: true }, () => {
     });
     return { ...(await listen(t, server)), requests };
   }
+
+  test("is not reused after another one to its server has timed out", async (t) => {
+    const frozen = new Set();
+    let unanswered = 0;
+    const server = createServer(({ socket }, response) => (frozen.has(socket) ? unanswered++ : response.end('{"id":"7"}')));
+    const { host, sockets } = await listen(t, server);
+    const servers = [`http://${host}`];
+    await Promise.all([1, 2, 3].map(() => new RaftQueue({ servers }).getJob("7")));
+    for (const socket of sockets) frozen.add(socket);
+    await new RaftQueue({ servers, requestTimeoutMs: 300, retryForMs: 90_000 }).getJob("7");
+    assert.ok(unanswered <= 1, `${unanswered} attempts used a frozen connection`);
+  });
 
   test("is reused, and a failure on it is unknown, because the server may have applied the request", async (t) => {
     const { host, sockets, requests } = await listenOnce(t);

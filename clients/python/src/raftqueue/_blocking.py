@@ -15,7 +15,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
-from ._connections import KEEP_ALIVE_SECONDS, NoResponseError, Request, is_readable, new_connect_timeout
+from ._connections import KEEP_ALIVE_SECONDS, NoResponseError, Request, is_readable, is_writable, new_connect_timeout
 from ._failover import CHECK_INTERVAL_SECONDS, NodeWatch
 
 _T = TypeVar("_T")
@@ -24,10 +24,10 @@ _T = TypeVar("_T")
 class _WatchedSocket:
     """The part of a socket that `http.client` uses. Operations time out at `deadline`, or when `watch` leaves the node."""
 
-    def __init__(self, connected: socket.socket) -> None:
+    def __init__(self, connected: socket.socket, deadline: float, watch: NodeWatch | None) -> None:
         connected.settimeout(CHECK_INTERVAL_SECONDS)
-        self.deadline = 0.0
-        self.watch: NodeWatch | None = None
+        self.deadline = deadline
+        self.watch = watch
         self.socket = connected
         self.fileno, self.close = connected.fileno, connected.close
 
@@ -39,10 +39,10 @@ class _WatchedSocket:
     def makefile(self, mode: str) -> io.BufferedReader:
         return io.BufferedReader(_Reader(self))
 
-    def transfer(self, operation: Callable[[memoryview], int], buffer: memoryview) -> int:
+    def transfer(self, operation: Callable[..., _T], *arguments: object) -> _T:
         while True:
             try:
-                return operation(buffer)
+                return operation(*arguments)
             except TimeoutError:
                 if time.monotonic() >= self.deadline or (self.watch and self.watch.should_leave()):
                     raise
@@ -75,6 +75,7 @@ class BlockingConnection:
         address = url.netloc.rpartition("@")[2]
         self._server = f"{url.scheme}://{address}{url.path}"
         self._prefix = url.path
+        self._tls = tls if url.scheme == "https" else None
         self._http = (
             http.client.HTTPSConnection(address, context=tls) if url.scheme == "https" else http.client.HTTPConnection(address)
         )
@@ -89,7 +90,7 @@ class BlockingConnection:
         sent = False
         try:
             if not self._is_reusable:
-                self._reconnect(min(self._connect_timeout.current_seconds, timeout_seconds))
+                self._reconnect(min(self._connect_timeout.current_seconds, timeout_seconds), watch)
             sent = True
             return self._exchange(request, timeout_seconds + wait_seconds, watch)
         except BaseException as cause:
@@ -111,15 +112,19 @@ class BlockingConnection:
             and not is_readable(self._http.sock.fileno())
         )
 
-    def _reconnect(self, timeout_seconds: float) -> None:
+    def _reconnect(self, timeout_seconds: float, watch: NodeWatch | None) -> None:
         self._http.close()
-        self._http.timeout = timeout_seconds
         try:
-            self._http.connect()
+            self._http.sock = self._socket = _connect(self._http.host, self._http.port, timeout_seconds, watch)
+            if self._tls:
+                secured = self._tls.wrap_socket(
+                    self._socket.socket, server_hostname=self._http.host, do_handshake_on_connect=False
+                )
+                self._http.sock = self._socket = _WatchedSocket(secured, time.monotonic() + timeout_seconds, watch)
+                self._socket.transfer(secured.do_handshake)
         except TimeoutError:
             self._connect_timeout.record(timeout_seconds)
             raise
-        self._http.sock = self._socket = _WatchedSocket(self._http.sock)
         self._process_id = os.getpid()
 
     def _exchange(self, request: Request, timeout_seconds: float, watch: NodeWatch | None) -> tuple[int, bytes]:
@@ -131,6 +136,33 @@ class BlockingConnection:
             content = response.read()
         self._responded_at = time.monotonic()
         return response.status, content
+
+
+def _connect(host: str, port: int, timeout_seconds: float, watch: NodeWatch | None) -> _WatchedSocket:
+    """Like `socket.create_connection`, but also times out when `watch` leaves the node."""
+    failure = OSError(f"{host} has no address")
+    for family, kind, protocol, _, address in socket.getaddrinfo(host, port, 0, socket.SOCK_STREAM):
+        try:
+            with contextlib.ExitStack() as on_failure:
+                connecting = on_failure.enter_context(socket.socket(family, kind, protocol))
+                connecting.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                connecting.setblocking(False)
+                with contextlib.suppress(BlockingIOError):
+                    connecting.connect(address)
+                watched = _WatchedSocket(connecting, time.monotonic() + timeout_seconds, watch)
+                watched.transfer(_finish_connecting, connecting)
+                on_failure.pop_all()
+                return watched
+        except OSError as error:
+            failure = error
+    raise failure
+
+
+def _finish_connecting(connecting: socket.socket) -> None:
+    if not is_writable(connecting.fileno(), CHECK_INTERVAL_SECONDS):
+        raise TimeoutError
+    if code := connecting.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+        raise OSError(code, os.strerror(code))
 
 
 def run_blocking(call: Coroutine[Any, Any, _T]) -> _T:

@@ -5,7 +5,9 @@ import contextlib
 import math
 import re
 import selectors
+import socket
 import ssl
+import struct
 import time
 import weakref
 from collections.abc import AsyncIterator
@@ -62,6 +64,7 @@ class _Connection(aiohttp.TCPConnector):
         super().__init__(ssl=tls, resolver=aiohttp.ThreadedResolver(), use_dns_cache=False, keepalive_timeout=KEEP_ALIVE_SECONDS)
         self.sent = False
         self._stream: asyncio.Transport | None = None
+        self._socket: socket.socket | None = None
 
     def __del__(self, *_: Any) -> None:
         """Closing a client is optional, so this does not log an error as the base class does. `Connections` cleans up."""
@@ -90,6 +93,7 @@ class _Connection(aiohttp.TCPConnector):
             raise aiohttp.ServerDisconnectedError
         connection = await super().connect(*arguments, **options)
         self.sent, self._stream = True, connection.transport
+        self._socket = self._stream.get_extra_info("socket") if self._stream else None
         return connection
 
     @property
@@ -98,6 +102,11 @@ class _Connection(aiohttp.TCPConnector):
         if self._stream is None or self._stream.is_closing():
             return False
         return not is_readable(self._stream.get_extra_info("socket").fileno())
+
+    def reset_on_close(self) -> None:
+        if self._socket is not None:
+            with contextlib.suppress(OSError):  # The connection has already ended.
+                self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
 
     def abort(self) -> None:
         if self._stream is not None and not self._stream.is_closing():
@@ -166,8 +175,13 @@ class Connections:
             keep = len(self._idle) < self._max_idle
             return response
         except Exception as cause:  # aiohttp also lets the exceptions of ssl and of its parser through.
-            if isinstance(cause, TimeoutError) and not connection.sent:
-                self._connect_timeout.record(connect_seconds)
+            if isinstance(cause, TimeoutError):
+                _abort_all(self._idle)  # Behind a load balancer, they may lead to the same frozen node.
+                if not connection.sent:
+                    self._connect_timeout.record(connect_seconds)
+                elif request.path == "/v1/leases":
+                    # After a normal close, the kernel would still deliver the request, which would lease jobs to nobody.
+                    connection.reset_on_close()
             raise NoResponseError.caused_by(cause, self._server, sent=connection.sent) from cause
         finally:
             if keep:
@@ -211,6 +225,12 @@ async def _watched_timeout(seconds: float, watch: NodeWatch | None) -> AsyncIter
     finally:
         if timer:
             timer.cancel()
+
+
+def is_writable(descriptor: int, timeout_seconds: float) -> bool:
+    with _Selector() as selector:
+        selector.register(descriptor, selectors.EVENT_WRITE)
+        return bool(selector.select(timeout_seconds))
 
 
 def is_readable(descriptor: int) -> bool:

@@ -21,13 +21,13 @@ class GrowingTimeout:
     """
 
     def __init__(self, initial_seconds: float, max_seconds: float) -> None:
-        self._initial_seconds = self._grown_seconds = initial_seconds
+        self.initial_seconds = self._grown_seconds = initial_seconds
         self._max_seconds = max_seconds
         self._expires_at = -math.inf
 
     @property
     def current_seconds(self) -> float:
-        return self._grown_seconds if time.monotonic() < self._expires_at else self._initial_seconds
+        return self._grown_seconds if time.monotonic() < self._expires_at else self.initial_seconds
 
     def record(self, duration_seconds: float) -> None:
         """Records how long the work ran until it succeeded or timed out."""

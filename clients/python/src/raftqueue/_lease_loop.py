@@ -107,6 +107,7 @@ class LeaseLoop:
 
     async def _lease(self, request: _Request, outcomes: list[Outcome]) -> float:
         """Sends a request, and returns how long the node wants the worker to wait before the next one."""
+        is_new_poll = request.key is not None and request is not self._unanswered
         self._unanswered = request if request.key else None
         # The results of `finish` arrive with the response, so such a request does not wait for jobs.
         # A request that leaves out a queue is short, because that queue's postponed outcomes may succeed meanwhile.
@@ -116,16 +117,16 @@ class LeaseLoop:
             self._api.outbox.close()
         reply: Json = {}
         try:
-            reply = await self._send(request, wait_ms, None)
+            reply = await self._send(request, wait_ms, None, is_new_poll=is_new_poll)
         finally:
             settle(outcomes, reply.get("results", []))
         self._accept(request, reply)
         return float(reply.get("retryAfterMs", 0) / 1000)
 
-    async def _send(self, request: _Request, wait_ms: int, timeout: GrowingTimeout | None) -> Json:
+    async def _send(self, request: _Request, wait_ms: int, timeout: GrowingTimeout | None, *, is_new_poll: bool = False) -> Json:
         body, wait_seconds = request.body(wait_ms), wait_ms / 1000
         return await self._api.transport.request(
-            "POST", "/v1/leases", body, key=request.key, wait_seconds=wait_seconds, timeout=timeout
+            "POST", "/v1/leases", body, key=request.key, wait_seconds=wait_seconds, timeout=timeout, is_new_poll=is_new_poll
         )
 
     def _accept(self, request: _Request, reply: Json) -> None:

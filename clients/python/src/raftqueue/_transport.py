@@ -117,10 +117,12 @@ class Transport:
         wait_seconds: float = 0,
         timeout: GrowingTimeout | None = None,
         trace_parent: str | None = None,
+        is_new_poll: bool = False,
     ) -> Json:
         """Tries the nodes in turn until one gives a final response, or all were tried and the retry period has elapsed.
 
-        `wait_seconds` is how long the node may hold the request, and is added to the timeout of each attempt.
+        `wait_seconds` is how long the node may hold the request, and is added to the timeout of each attempt. The first
+        attempt of a new poll never has a grown timeout, so that a repetition can recover a lost grant before the lease expires.
         """
         cluster = Cluster.replacement or self._cluster
         headers = dict(cluster.headers)
@@ -132,17 +134,21 @@ class Transport:
             headers["Idempotency-Key"] = key
         if trace_parent is not None:
             headers["traceparent"] = trace_parent
-        return await self._send(Request(method, path, headers, body), cluster.servers, timeout or self._timeout, wait_seconds)
+        return await self._send(
+            Request(method, path, headers, body), cluster.servers, timeout or self._timeout, wait_seconds, is_new_poll
+        )
 
-    async def _send(self, request: Request, servers: list[str], timeout: GrowingTimeout, wait_seconds: float) -> Json:
-        first, attempt, moves = self._preferred, 0, 0
+    async def _send(
+        self, request: Request, servers: list[str], timeout: GrowingTimeout, wait_seconds: float, is_new_poll: bool
+    ) -> Json:
+        first, attempt, moves, paced_until = self._preferred, 0, 0, 0
         deadline: float | None = None
         ambiguous: RaftQueueError | None = None
         while True:
             index = (first + attempt) % len(servers)
             # Within a round, only a slow but ready node raises the timeout, so that an outage is reported sooner.
             if attempt % len(servers) == 0 or self._probes.was_ready((index - 1) % len(servers)):
-                timeout_seconds = timeout.current_seconds
+                timeout_seconds = timeout.initial_seconds if is_new_poll and deadline is None else timeout.current_seconds
             watch = NodeWatch(self._probes, index, moves) if len(servers) > 1 else None
             wait_ends_at = time.monotonic() + wait_seconds
             reply = await self._attempt(request, servers[index], timeout_seconds, wait_seconds, watch)
@@ -162,15 +168,19 @@ class Transport:
             # The period starts with the first failure, so that a long poll or a frozen node does not use it up.
             deadline = deadline or time.monotonic() + self._retry_seconds
             if watch and watch.replacement is not None:  # A new round starts with the node that is known to be ready.
-                first, attempt, moves = watch.replacement, 0, moves + 1
+                first, attempt, moves, paced_until = watch.replacement, 0, moves + 1, 0
                 self._preferred = first
                 continue
             if isinstance(reply.error.__cause__, TimeoutError):
                 timeout.record(duration_seconds)
             attempt += 1
             rounds, position = divmod(attempt, len(servers))
-            pause = backoff_seconds(rounds) if position == 0 else 0
-            if attempt > 1 or position == 0:  # The first node may be the only one that is overloaded.
+            pause = backoff_seconds(0 if attempt < paced_until else rounds) if position == 0 else 0
+            if reply.error.code == "no_leader":
+                # Once all nodes were tried, this delay replaces the backoff for a round, so a new leader is found soon.
+                if rounds > 0 and reply.retry_after_seconds:
+                    pause, paced_until = reply.retry_after_seconds, attempt + len(servers)
+            elif attempt > 1 or position == 0:  # The first node may be the only one that is overloaded.
                 pause = max(pause, reply.retry_after_seconds)
             if rounds > 0 and time.monotonic() + pause >= deadline:
                 break
@@ -264,7 +274,7 @@ def _problem(status: int, problem: Json) -> _Failure:
         job_id=problem.get("jobId"),
         pointers=[error["pointer"] for error in errors],
     )
-    retry_after_seconds = problem.get("retryAfterMs", 0) / 1000 if code == "overloaded" else 0
+    retry_after_seconds = problem.get("retryAfterMs", 0) / 1000 if code in ("overloaded", "no_leader") else 0
     return _Failure(error, status >= 500 and status not in (501, 503), retry_after_seconds)
 
 

@@ -61,6 +61,14 @@ function exchange({ send, agent, hostname, url, connectTimeout }: Endpoint, requ
       outgoing.destroy();
     }
 
+    function timeOut(): void {
+      // After a normal close, the kernel would still deliver the request, which would lease jobs to nobody. Node.js cannot reset
+      // a TLS connection.
+      if (request.path === "v1/leases" && isConnected && url.protocol === "http:") outgoing.socket?.resetAndDestroy();
+      fail(timeoutError());
+      closeIdle(agent, `${hostname}:${url.port || (url.protocol === "https:" ? 443 : 80)}:`);
+    }
+
     if (!isConnected) {
       const { currentMs } = connectTimeout;
       const cancel = after(currentMs, () => {
@@ -76,10 +84,17 @@ function exchange({ send, agent, hostname, url, connectTimeout }: Endpoint, requ
     outgoing.on("error", (error) => fail(error, isConnected && !failedToConnect(error)));
     outgoing.on("response", (incoming) => read(incoming, settle, fail));
     outgoing.end(body);
-    cleanups.push(after(request.timeoutMs, () => fail(timeoutError())));
-    if (request.watch) cleanups.push(request.watch.start(() => fail(timeoutError())));
+    cleanups.push(after(request.timeoutMs, timeOut));
+    if (request.watch) cleanups.push(request.watch.start(timeOut));
     if (signal) cleanups.push(onAbort(signal, () => fail(signal.reason)));
   });
+}
+
+/** Behind a load balancer, idle connections may lead to the same frozen node as one that timed out. */
+function closeIdle(agent: Agent, namePrefix: string): void {
+  for (const [name, sockets = []] of Object.entries(agent.freeSockets)) {
+    if (name.startsWith(namePrefix)) for (const socket of sockets) socket.destroy();
+  }
 }
 
 /** Calls `callback` as soon as the request can leave this process. */

@@ -78,7 +78,7 @@ export class Poller {
     };
     for (let failures = 0; !stopping.aborted;) {
       try {
-        return await this.#poll(demand, key, onFailedAttempt);
+        return await this.#poll(demand, key, !mayHaveGrant, onFailedAttempt);
       } catch (error) {
         demand.finish?.settle();
         if (stopping.aborted) break;
@@ -103,12 +103,17 @@ export class Poller {
     return mayHaveGrant && !this.#spansShards ? this.#recoverGrant(demand, key) : [];
   }
 
-  async #poll(demand: Demand, idempotencyKey: string, onFailedAttempt: ApiRequest["onFailedAttempt"]): Promise<LeasedJob[]> {
+  async #poll(
+    demand: Demand,
+    idempotencyKey: string,
+    isNewPoll: boolean,
+    onFailedAttempt: ApiRequest["onFailedAttempt"],
+  ): Promise<LeasedJob[]> {
     const { request, stopping, deadline } = this.#options;
     const keyedWaitMs = demand.queues.length < request.queues.length ? PARTIAL_WAIT_MS : WAIT_MS;
     // The results of the outcomes arrive with the response, so a request that carries any does not wait.
     const waitMs = demand.finish ? 0 : this.#spansShards ? UNKEYED_WAIT_MS : keyedWaitMs;
-    const options = this.#spansShards ? { signal: deadline } : { signal: stopping, idempotencyKey };
+    const options = this.#spansShards ? { signal: deadline } : { signal: stopping, idempotencyKey, isNewPoll };
     const { jobs, results, retryAfterMs } = await this.#send(demand, { ...options, waitMs, onFailedAttempt });
     demand.finish?.settle(results);
     if (retryAfterMs && jobs.length === 0) await sleep(retryAfterMs, stopping);

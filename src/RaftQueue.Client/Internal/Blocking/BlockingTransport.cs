@@ -53,9 +53,20 @@ internal sealed class BlockingTransport(Uri server, HttpRequestHeaders defaultHe
                 return ResponseReader.Read(connection.Input, out isReusable);
             }
         }
+        catch (OperationCanceledException)
+        {
+            // Behind a load balancer, the idle connections may lead to the same frozen node.
+            CloseIdle();
+
+            // After a normal close, the kernel would still deliver the request, which would lease jobs to nobody.
+            if (!cancellationToken.IsCancellationRequested && message.RequestUri!.Segments is [.., "v1/", "leases"])
+                connection.Socket.ResetsOnClose = true;
+            throw;
+        }
         catch (Exception exception)
             when (exception is IOException or HttpRequestException && cancellationToken.IsCancellationRequested)
         {
+            CloseIdle();
             throw new OperationCanceledException("The request was cancelled.", exception, cancellationToken);
         }
         finally
@@ -70,10 +81,18 @@ internal sealed class BlockingTransport(Uri server, HttpRequestHeaders defaultHe
         lock (_lock)
         {
             _isDisposed = true;
-            while (_idle.TryPop(out Connection? connection))
-                connection.Input.Dispose();
+            CloseIdle();
             foreach (Connection connection in _busy)
                 connection.Socket.Interrupt();
+        }
+    }
+
+    private void CloseIdle()
+    {
+        lock (_lock)
+        {
+            while (_idle.TryPop(out Connection? connection))
+                connection.Input.Dispose();
         }
     }
 

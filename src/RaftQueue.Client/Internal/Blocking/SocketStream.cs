@@ -23,6 +23,9 @@ internal sealed class SocketStream : SequentialStream
 
     public CancellationToken CancellationToken { get; set; }
 
+    /// <summary>Whether disposal resets the connection, which discards the data that has not been delivered.</summary>
+    public bool ResetsOnClose { get; set; }
+
     /// <summary>Whether the peer has neither closed the connection nor sent anything that is still unread.</summary>
     public bool IsIdle => !_socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);
 
@@ -87,7 +90,9 @@ internal sealed class SocketStream : SequentialStream
 
     protected override void Dispose(bool disposing)
     {
-        if (disposing)
+        if (disposing && ResetsOnClose)
+            _socket.Close(timeout: 0);
+        else if (disposing)
             _socket.Dispose();
         base.Dispose(disposing);
     }

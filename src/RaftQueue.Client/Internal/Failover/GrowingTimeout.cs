@@ -12,6 +12,8 @@ internal sealed class GrowingTimeout(TimeSpan initial, TimeSpan max)
     private TimeSpan _grown;
     private long _expiresAt;
 
+    public TimeSpan Initial => initial;
+
     public TimeSpan Current
     {
         get

@@ -35,12 +35,20 @@ internal sealed class LeaseLoop(
     /// <summary>The backoff before the next lease request, or null if the last request succeeded.</summary>
     private TimeSpan? _backoff;
 
+    /// <summary>The request whose outcome is unknown. It is repeated with its key, so that no grant is lost.</summary>
+    private (LeaseRequest Request, string Key)? _unanswered;
+
     /// <summary>Returns when the worker has stopped and all outcomes have been reported.</summary>
     public void Run()
     {
         try
         {
             LeaseUntilStopped();
+            if (
+                _unanswered is var (request, key)
+                && BlockingCalls.Run(() => client.ReleaseGrantedJobsAsync(request, key)) is { } failure
+            )
+                options.OnError?.Invoke(failure);
         }
         finally
         {
@@ -71,8 +79,10 @@ internal sealed class LeaseLoop(
             }
 
             heldJobs = int.MaxValue;
-            LeaseRequest request = CreateRequest(step);
-            if (Lease(request, step.Outcomes) is not { } jobs)
+            if (_unanswered is not null)
+                HandBack(step);
+            LeaseRequest request = _unanswered?.Request ?? CreateRequest(step);
+            if (Lease(request, _unanswered is null ? step.Outcomes : []) is not { } jobs)
                 continue;
             foreach (RunningJob job in slots.Add(jobs, request.MaxJobs))
                 runner.Start(job);
@@ -210,7 +220,8 @@ internal sealed class LeaseLoop(
         {
             _prefetchFrom = Environment.TickCount64 + PrefetchPauseMs;
         }
-        catch (RaftQueueException exception) when (outcomes.Count > 0 && (!exception.IsOutcomeUnknown || exception.Status == 413))
+        catch (RaftQueueException exception)
+            when (request.Finish is not null && _unanswered is null && (!exception.IsOutcomeUnknown || exception.Status == 413))
         {
             // The lease request had no effect, so the job outcomes that it carried are sent in separate requests instead. If the
             // error persists, the next lease request reports it.
@@ -229,9 +240,12 @@ internal sealed class LeaseLoop(
     private RunningJob[] Send(LeaseRequest request, IReadOnlyList<PendingOutcome> outcomes)
     {
         var byToken = new Dictionary<string, LeaseResult>(outcomes.Count, StringComparer.Ordinal);
+        bool isRepeat = _unanswered is not null;
+        string? key = _unanswered?.Key ?? client.NewLeaseKey(request);
+        _unanswered = null;
         try
         {
-            LeaseReply reply = BlockingCalls.Run(() => client.FinishAndLeaseAsync(request, ended));
+            LeaseReply reply = BlockingCalls.Run(() => client.FinishAndLeaseAsync(request, key, isRepeat, ended));
             foreach (LeaseResult result in reply.Results ?? [])
             {
                 // An outcome without a result is reported separately, which shows whether it is the forbidden one.
@@ -240,6 +254,12 @@ internal sealed class LeaseLoop(
             }
 
             return runner.Keep(reply.Jobs);
+        }
+        catch (RaftQueueException exception) when (key is not null && (isRepeat || exception.IsOutcomeUnknown))
+        {
+            if (exception.Status is 0 or 429 or (>= 500 and not 501))
+                _unanswered = (request with { Wait = TimeSpan.Zero }, key);
+            throw;
         }
         finally
         {

@@ -78,12 +78,14 @@ def batch_job_cancelled(t):
     t.await_state(cancelled, "cancelled")
 
     def ends_a_lease(exchange):
-        """The lease is lost instead if it expires before a stalled worker learns of the cancellation."""
         items = exchange.request.get("finish", exchange.request)
-        is_lost = any(result["status"] == "lease_lost" for result in exchange.response.get("results", []))
-        return items.get("nacks") or items.get("releases") or is_lost
+        return items.get("nacks") or items.get("releases")
 
-    until("the worker gives up the cancelled job", lambda: any(map(ends_a_lease, proxy.exchanges)))
+    def has_freed_the_slot():
+        """A stalled worker loses the lease and reports nothing. Only its next poll shows that the job has left the batch."""
+        return [each for each in proxy.requests if each.is_lease][-1].request["maxJobs"] >= 4
+
+    until("the worker gives up the cancelled job", lambda: any(map(ends_a_lease, proxy.exchanges)) or has_freed_the_slot())
     later = t.enqueue_all([t.job(), t.job()])
     expect("the jobs of the call", sorted(worker.await_event("batch")["ids"]), [kept, *later])
     t.await_state(kept, "succeeded")

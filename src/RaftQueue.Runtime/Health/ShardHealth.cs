@@ -71,7 +71,8 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
         raft.IsLogStalled = logMs > Math.Max(hangMs, RaftNode.StalledAfterWrites * node.Wal.WriteTimes.MaxMs);
         raft.ApplyStuckSinceMs = stuckSince == 0 ? null : stuckSince / 1000;
 
-        long logBehindMs = _logBehind.Update(raft.IsLogBehindCommit, nowMs);
+        // If the next commit has waited about as long as this disk, the peers' disks are no better.
+        long logBehindMs = _logBehind.Update(raft.IsLogBehindCommit && raft.CommitWaitMs(nowMs) <= logMs / 2, nowMs);
         long applyBehindMs = _applyBehind.Update(replica.Link.AppliedIndex < AppliedByPeers, nowMs);
         _stall =
             raft.IsLogStalled && IsOwnProblem(logMs, logBehindMs) ? NodeProblem.DiskStalled

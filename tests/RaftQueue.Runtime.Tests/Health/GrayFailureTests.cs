@@ -33,6 +33,9 @@ public sealed class GrayFailureTests : IDisposable
     [InlineData(2_000)]
     public void EquallySlowNodesKeepTheirLeaderAndStayReady(long syncMs)
     {
+        // The disks do not slow down at the same instant, so one entry is committed without the first of them.
+        _follower.DelaySyncs(() => syncMs);
+        _cluster.Enqueue(_leader, "work", "1");
         _cluster.Nodes.ForEach(node => node.DelaySyncs(() => syncMs + node.Id.Value));
         _cluster.AfterStep = () => Assert.True(_cluster.Nodes.TrueForAll(node => node.Node!.IsReady));
         List<Task<CommandOutcome>> calls = Load(_follower, 15_000);

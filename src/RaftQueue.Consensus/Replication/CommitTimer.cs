@@ -9,13 +9,14 @@ namespace RaftQueue.Consensus;
 internal sealed class CommitTimer
 {
     private (LogIndex Index, long SinceMs)? _timed;
+    private (LogIndex Index, long SinceMs)? _last;
 
     public RecentDurations Times { get; } = new();
 
     /// <summary>Returns how long the timed entry has been waiting for its commit, or 0 if no entry is waiting.</summary>
     public long WaitMs(long nowMs) => nowMs - (_timed?.SinceMs ?? nowMs);
 
-    public void Stop() => _timed = null;
+    public void Stop() => _timed = _last = null;
 
     /// <summary>Called after the log or the commit index has changed.</summary>
     public void Update(LogIndex lastIndex, LogIndex commitIndex, long nowMs)
@@ -26,7 +27,9 @@ internal sealed class CommitTimer
             _timed = null;
         }
 
+        if (_last?.Index != lastIndex)
+            _last = (lastIndex, nowMs);
         if (lastIndex > commitIndex)
-            _timed ??= (lastIndex, nowMs);
+            _timed ??= _last;
     }
 }

@@ -211,7 +211,7 @@ internal sealed class LeaderReplication
             if (!_state.Members!.IsVoter(peer.Id))
                 continue;
             bool silent = IsStale(peer.ApplyReportedMs);
-            if (!silent && CouldLead(peer) && (applyStuckMs > timeoutMs || HasFasterDisk(peer, logStuckMs, recentWriteMs)))
+            if (!silent && CouldLead(peer) && (applyStuckMs > timeoutMs || HasFasterDisk(peer, recentWriteMs)))
                 return true;
             someSilent |= silent;
         }
@@ -222,14 +222,13 @@ internal sealed class LeaderReplication
 
     /// <summary>
     /// Returns whether the peer has stayed ahead of the leader's log for longer than an equally slow disk could. Disks sync out
-    /// of phase, so such a disk is ahead for up to one write, which is at most half of the time that the leader's entry waits.
+    /// of phase, so such a disk is ahead for up to one write. A slow leader is replaced only if commits are faster than its
+    /// writes, because otherwise a successor would wait for the same disks.
     /// </summary>
-    private bool HasFasterDisk(Progress peer, long logStuckMs, long recentWriteMs)
+    private bool HasFasterDisk(Progress peer, long recentWriteMs)
     {
-        long phaseMs = 2 * recentWriteMs;
-        // While the others cannot commit without this disk, a successor would wait for it too, so its usual pace must suffice.
-        if (_state.CommitIndex > _state.Log.Durable)
-            phaseMs = Math.Min(phaseMs, logStuckMs * 2 / 3);
+        long commitMs = Math.Max(_state.CommitTimer.Times.MaxMs, _state.CommitTimer.WaitMs(_state.NowMs));
+        long phaseMs = 2 * Math.Min(recentWriteMs, commitMs);
         return _state.NowMs - peer.AheadSinceMs > Math.Max(phaseMs, _state.Options.ElectionTimeoutMs * 2 / 3);
     }
 

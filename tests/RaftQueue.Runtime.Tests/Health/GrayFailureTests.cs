@@ -65,6 +65,18 @@ public sealed class GrayFailureTests : IDisposable
     }
 
     [Fact]
+    public void ALeaderWhoseDiskStaysSlowIsReplacedWhenTheOthersRecover()
+    {
+        bool areAllSlow = true;
+        _cluster.Nodes.ForEach(node => node.DelaySyncs(() => areAllSlow || node == _leader ? 500 : 0));
+        Load(_follower, 3_000);
+        Assert.Equal(0, LeaderChanges);
+        areAllSlow = false;
+        Load(_follower, 2_000);
+        Assert.NotSame(_leader, _cluster.AwaitLeader());
+    }
+
+    [Fact]
     public void LeadershipCanBeTransferredOnSlowDisks()
     {
         _cluster.Nodes.ForEach(node => node.DelaySyncs(() => 1_000));
@@ -109,7 +121,8 @@ public sealed class GrayFailureTests : IDisposable
         _cluster.Nodes.ForEach(node => node.DelaySyncs(() => 2_000));
         Load(_follower, 7_000);
         _cluster.Crash(_leader, CrashMode.ProcessDeath);
-        Assert.Equal(OutcomeKind.Applied, _cluster.Enqueue(_follower, "work", "1").Kind);
+        CommandOutcome outcome = _cluster.Enqueue(_follower, "work", "1");
+        Assert.Equal((OutcomeKind.Applied, NotAppliedReason.None), (outcome.Kind, outcome.Reason));
     }
 
     [Fact]

@@ -14,10 +14,14 @@ internal sealed class StuckLogs
     /// <summary>Returns since when the leader's log has been stuck, in true monotonic time, or null if it is not stuck.</summary>
     public long? Since(SimulatedNode leader, ShardReplica replica, long nowMicroseconds)
     {
+        // A delayed sync always finishes, so it is not a hang. SlowRun requires progress on such disks.
+        if (leader.Disk.BeforeSync is not null)
+            return null;
         (NodeId, ShardId) key = (leader.Id, replica.Shard);
-        // A disk whose syncs are all slow does not hang. It holds the leader back only if the others commit without it.
-        LogIndex awaited = leader.Disk.BeforeSync is null ? replica.Raft.LastIndex : replica.Raft.CommitIndex;
-        if (leader.Loops!.StalledSince(Loop.Log) is not { } stalledSince || IsStored(leader, replica.Shard, awaited))
+        if (
+            leader.Loops!.StalledSince(Loop.Log) is not { } stalledSince
+            || IsStored(leader, replica.Shard, replica.Raft.LastIndex)
+        )
         {
             _heldSince.Remove(key);
             return null;

@@ -70,6 +70,24 @@ public sealed class WatchTests
         Assert.Equal(isFair, violations.TrueForAll(violation => violation is null));
     }
 
+    [Fact]
+    public void AJobFromBeforeTheUpgradeServesItsGroup()
+    {
+        var watch = new FairnessWatch();
+        ModelJob[] jobs =
+        [
+            .. "abaab".Select(group => new ModelJob
+            {
+                Queue = _queue,
+                Group = $"{group}",
+                State = JobState.Ready,
+            }),
+        ];
+        Array.ForEach(jobs, job => watch.OnChanged(job, hasFairGroups: job != jobs[1]));
+        Assert.All(jobs[..3], job => Assert.Null(watch.OnLease(job)));
+        Assert.NotNull(watch.OnLease(jobs[3]));
+    }
+
     [Theory]
     [InlineData(UniqueUntil.Finished, JobState.Scheduled, null, true)]
     [InlineData(UniqueUntil.Finished, JobState.Dead, null, false)]

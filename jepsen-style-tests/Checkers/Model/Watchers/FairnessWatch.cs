@@ -50,14 +50,16 @@ public sealed class FairnessWatch
     /// <summary>Records that a job is about to be leased. Returns why that is unfair, or null if it is fair.</summary>
     public string? OnLease(ModelJob job)
     {
-        if (!_ready.Contains(job))
+        // A job from before the upgrade overtakes no group, but its own group does get a job.
+        bool isCounted = _ready.Contains(job);
+        if (!isCounted && !_fromVersion1.Contains(job))
             return null;
         string? violation = null;
         foreach (ModelJob other in _ready.Where(other => Competes(job, other)))
         {
             if (other.AnyGroup == job.AnyGroup)
                 _overtakenBy.Remove(other);
-            else if (_overtakenBy.TryAdd(other, [job.AnyGroup!]) || _overtakenBy[other].Add(job.AnyGroup!))
+            else if (!isCounted || _overtakenBy.TryAdd(other, [job.AnyGroup!]) || _overtakenBy[other].Add(job.AnyGroup!))
                 continue;
             else
                 violation =

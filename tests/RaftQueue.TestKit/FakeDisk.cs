@@ -73,9 +73,7 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     /// <summary>Called before each blocking read.</summary>
     public Action? OnRead { get; set; }
 
-    /// <summary>
-    /// Gets or sets a callback that runs before each sync of a file. No lock is held, so the callback may block.
-    /// </summary>
+    /// <summary>Gets or sets a callback that runs before each sync of a file, without a lock, so it may block.</summary>
     public Action? BeforeSync { get; set; }
 
     public long CountOf(DiskOperation kind) => Volatile.Read(ref _counts[(int)kind]);

@@ -77,7 +77,11 @@ public sealed class NewerPeerTests : IDisposable
     public void EveryKindAcceptsFurtherNumbers()
     {
         foreach (NodeMessageKind kind in Enum.GetValues<NodeMessageKind>())
-            Deliver(_follower, FrameKind.Forward, ForwardBytes.Of(kind, [0, 0, 0, 0], isExtended: true));
+            Deliver(
+                _follower,
+                FrameKind.Forward,
+                ForwardBytes.Of(kind, [0, 0, 0, 0], new byte[kind == NodeMessageKind.Health ? sizeof(long) : 0], isExtended: true)
+            );
         _cluster.RunFor(50);
         Assert.Empty(_ignored);
     }

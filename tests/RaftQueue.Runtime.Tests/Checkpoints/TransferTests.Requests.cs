@@ -13,7 +13,10 @@ public sealed partial class TransferTests
     [Fact]
     public void AGrantCoveredByACheckpointIsReportedAsUnknownNotAsEmpty()
     {
-        SimulatedCluster cluster = Loaded(63, jobs: 10);
+        // The isolated node must keep its request until it has installed the checkpoint.
+        var cluster = new SimulatedCluster(3, 1, 63, options => options with { CheckpointLogMiB = 1, LeaderWaitMs = 15_000 });
+        cluster.StartAll();
+        Load(cluster, 10);
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode behind = AFollower(cluster);
         Task<CommandOutcome> waiting = cluster.LeaseAsync(behind, "other", 1, waitMs: 15_000).AsTask();

@@ -180,7 +180,7 @@ class Connections:
                 if not connection.sent:
                     self._connect_timeout.record(connect_seconds)
                 elif request.path == "/v1/leases":
-                    # After a normal close, the kernel would still deliver the request, which would lease jobs to nobody.
+                    # After a normal close, the kernel would still deliver the request, whose jobs no worker receives.
                     connection.reset_on_close()
             raise NoResponseError.caused_by(cause, self._server, sent=connection.sent) from cause
         finally:

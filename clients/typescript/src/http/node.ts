@@ -62,7 +62,7 @@ function exchange({ send, agent, hostname, url, connectTimeout }: Endpoint, requ
     }
 
     function timeOut(): void {
-      // After a normal close, the kernel would still deliver the request, which would lease jobs to nobody. Node.js cannot reset
+      // After a normal close, the kernel would still deliver the request, whose jobs no worker receives. Node.js cannot reset
       // a TLS connection.
       if (request.path === "v1/leases" && isConnected && url.protocol === "http:") outgoing.socket?.resetAndDestroy();
       fail(timeoutError());

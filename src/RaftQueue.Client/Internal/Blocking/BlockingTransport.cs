@@ -58,7 +58,7 @@ internal sealed class BlockingTransport(Uri server, HttpRequestHeaders defaultHe
             // Behind a load balancer, the idle connections may lead to the same frozen node.
             CloseIdle();
 
-            // After a normal close, the kernel would still deliver the request, which would lease jobs to nobody.
+            // After a normal close, the kernel would still deliver the request, whose jobs no worker receives.
             if (!cancellationToken.IsCancellationRequested && message.RequestUri!.Segments is [.., "v1/", "leases"])
                 connection.Socket.ResetsOnClose = true;
             throw;

@@ -24,7 +24,7 @@ public sealed class RunPropertyTests
             .SelectMany(run => run.Schedule.Events)
             .GroupBy(fault => fault.Kind)
             .ToDictionary(kind => kind.Key, kind => kind.Count());
-        FaultKind[] absent = [FaultKind.CorruptState, .. Releases.HasPrevious ? [] : Releases.FaultKinds];
+        FaultKind[] absent = [FaultKind.CorruptState];
         Assert.All(Enum.GetValues<FaultKind>().Except(absent), kind =>
             Assert.InRange(kinds.GetValueOrDefault(kind), 10, int.MaxValue)
         );

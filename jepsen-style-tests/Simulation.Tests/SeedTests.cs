@@ -44,7 +44,7 @@ public sealed class SeedTests(ITestOutputHelper output)
         ];
         Assert.All(longJobs, what => Assert.True(totals.Tally.Accepted.GetValueOrDefault(what) > 0, what));
         string[] events = ["mixed runs", "rollbacks", "version stops", "requests completed", "requests rejected as unsupported"];
-        Assert.All(events, what => Assert.Equal(Releases.HasPrevious, totals.Tally.Upgrades.GetValueOrDefault(what) > 0));
+        Assert.All(events, what => Assert.True(totals.Tally.Upgrades.GetValueOrDefault(what) > 0, what));
     }
 
     /// <summary>
@@ -56,8 +56,6 @@ public sealed class SeedTests(ITestOutputHelper output)
     public async Task DeterminismASeedIsTheSameRunInEveryProcess()
     {
         HashSet<FaultKind> missing = [.. Enum.GetValues<FaultKind>().Where(kind => kind != FaultKind.LoseMessages)];
-        if (!Releases.HasPrevious)
-            missing.ExceptWith(Releases.FaultKinds);
         for (ulong seed = 1; missing.Count > 0 && seed <= 500; seed++)
         {
             FaultSchedule schedule = FaultSchedule.Draw(SeedPlan.Draw(new RandomStreams(seed)), new RandomStreams(seed));

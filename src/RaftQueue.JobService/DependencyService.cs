@@ -48,8 +48,7 @@ public sealed class DependencyService(Node node)
     /// </summary>
     internal Task EndHoldsAsync(IEnumerable<JobId> jobs) =>
         Task.WhenAll(
-            jobs.Where(job => node.ClusterVersionOf(job.Shard) >= ClusterVersions.LastingSubscriptions)
-                .GroupBy(static job => job.Shard)
+            jobs.GroupBy(static job => job.Shard)
                 .Select(shard =>
                     node.SubmitOwnedAsync(shard.Key, CommandType.HoldDependencies, HoldBody([.. shard], ends: true)).AsTask()
                 )

@@ -10,8 +10,8 @@ namespace RaftQueue.JobService;
 public sealed class JobLogService(Node node)
 {
     /// <summary>Reads a job's log, which requires the permission to read its payload.</summary>
-    /// <returns>The read, and the encoded <see cref="JobLogView"/>, or null if the cluster version has no job logs.</returns>
-    public async ValueTask<(ReadOutcome Read, ReadOnlyMemory<byte>? Log)> ReadAsync(
+    /// <returns>The read, and the encoded <see cref="JobLogView"/> if the job was found.</returns>
+    public async ValueTask<(ReadOutcome Read, ReadOnlyMemory<byte> Log)> ReadAsync(
         Caller caller,
         JobId id,
         ReadConsistency consistency
@@ -23,14 +23,12 @@ public sealed class JobLogService(Node node)
             )
             .ConfigureAwait(false);
         if (!read.Found)
-            return (read, null);
+            return (read, default);
         JobAccess.RequireRead(caller, read);
         var reader = new MessagePackReader(read.Result.Span);
         Invariant.That(JobView.TryRead(ref reader, out JobView view), "a job in the state can be read");
         if (!caller.ReadsPayloadOf(view))
             throw AccessDeniedException.Forbidden($"The token '{caller.Name}' may not read payloads, which includes job logs.");
-        if (node.ClusterVersionOf(id.Shard) < ClusterVersions.JobLogs)
-            return (read, null);
         return (read, read.Result[reader.Position..]);
     }
 }

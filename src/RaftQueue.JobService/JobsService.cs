@@ -79,16 +79,9 @@ public sealed class JobsService(Node node)
     }
 
     /// <summary>Cancels a job. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
-    /// <param name="force">Whether to end the job's lease. Check <see cref="FindForceUnsupportedAsync"/> first.</param>
+    /// <param name="force">Whether to end the job's lease.</param>
     public Task<JobOutcome> CancelAsync(Caller caller, JobId id, long? ifVersion, bool force = false) =>
         CancelOrRetryAsync(caller, CommandType.Cancel, id, ifVersion, key: null, force);
-
-    /// <summary>
-    /// Returns null if the cluster version of the job's shard has forced cancels, or else the read that found an older version or
-    /// failed.
-    /// </summary>
-    public Task<ReadOutcome?> FindForceUnsupportedAsync(Caller caller, JobId id) =>
-        ShardVersions.FindOlderAsync(node, [id.Shard], ClusterVersions.ForcedLeaseEnds);
 
     /// <summary>Runs a finished job again. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
     public Task<JobOutcome> RetryAsync(Caller caller, JobId id, long? ifVersion, IdempotencyKey? key) =>
@@ -97,16 +90,9 @@ public sealed class JobsService(Node node)
     public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change) =>
         new(await node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body).ConfigureAwait(false));
 
-    /// <summary>Finishes an external job. Check <see cref="FindLongJobsUnsupportedAsync"/> first.</summary>
+    /// <summary>Finishes an external job.</summary>
     public async Task<JobOutcome> CompleteAsync(Caller caller, JobCompletion completion) =>
         new(await node.SubmitAsync(caller, completion.Id.Shard, CommandType.Complete, completion.Body).ConfigureAwait(false));
-
-    /// <summary>
-    /// Returns null if every shard has <see cref="ClusterVersions.LongJobs"/>, or else the read that found an older version or
-    /// failed. All shards are checked, because a follow-up job, dead letter or moved job can arrive in any of them.
-    /// </summary>
-    public Task<ReadOutcome?> FindLongJobsUnsupportedAsync(Caller caller) =>
-        ShardVersions.FindOlderAsync(node, node.Shards, ClusterVersions.LongJobs);
 
     private async Task<JobOutcome> CancelOrRetryAsync(
         Caller caller,

@@ -27,13 +27,7 @@ public sealed class LimitService(Node node)
 
         return new SharedName(node, name).ChangeAsync(
             claim => PutClaimedAsync(caller, name, CommandEnvelope.WithClaim(command, claim)),
-            async () =>
-                new(
-                    await Task.WhenAll(
-                            node.Shards.Select(shard => node.SubmitOwnedAsync(shard, CommandType.PutLimit, command).AsTask())
-                        )
-                        .ConfigureAwait(false)
-                )
+            async () => new([await node.SubmitOwnedAsync(default, CommandType.PutLimit, command).ConfigureAwait(false)])
         );
     }
 
@@ -77,12 +71,10 @@ public sealed class LimitService(Node node)
                 .Concat(outcomes.Arrivals.Select(static read => read.Result))
         );
 
-    /// <summary>Changes the limit in one shard, which passes the change on to the others, and waits for that.</summary>
+    /// <summary>Changes the limit in the first shard, which passes the change on to the others, and waits for that.</summary>
     private async Task<ShardOutcomes> PutClaimedAsync(Caller caller, byte[] name, byte[] command)
     {
-        // A request in cluster version 1 may have reached only some shards, so the first shard need not have the limit.
-        ReadOutcome[] before = await ReadAsync(caller, name, ReadConsistency.Stale).ConfigureAwait(false);
-        ShardId first = node.Shards[Math.Max(0, Array.FindIndex(before, static read => read.Found))];
+        ShardId first = node.Shards[0];
         CommandOutcome put = await node.SubmitAsync(caller, first, CommandType.PutLimit, command).ConfigureAwait(false);
         if (put is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok })
             return new([put]);

@@ -19,14 +19,6 @@ public sealed class OperationService(Node node)
         BeginAsync(caller, CommandType.Redrive, queue, key);
 
     /// <summary>
-    /// Returns null if the shards have a cluster version that supports the change's filter, which must hold before it is started:
-    /// a node of the previous release would ignore the newer criteria. Otherwise returns the read that found an older version or
-    /// failed.
-    /// </summary>
-    public Task<ReadOutcome?> FindUnsupportedAsync(Caller caller, BulkChange change) =>
-        ShardVersions.FindOlderAsync(node, ShardsOf(caller, change), change.MinClusterVersion);
-
-    /// <summary>
     /// Starts a bulk change in the shard of its queue, or in all shards concurrently if its filter names no queue. If only some
     /// shards started it, repeating the call with the same key starts the rest.
     /// </summary>

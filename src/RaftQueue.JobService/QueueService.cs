@@ -48,7 +48,7 @@ public sealed class QueueService(Node node)
         if (change.DeadLetterQueue is { } target && ShardOf(caller, target) != home)
         {
             ReadOutcome room = await node.ReadAsync(home, ReadConsistency.Linearizable, change.Queue, static (store, name, _) =>
-                    store.ClusterVersion >= ClusterVersions.Capacity && store.HasRoomFor(name)
+                    store.HasRoomFor(name)
                 )
                 .ConfigureAwait(false);
             if (!room.Decided)
@@ -62,13 +62,6 @@ public sealed class QueueService(Node node)
         body = node.WithRemoteUsage(home, body, change.Queue, change.DeadLetterQueue ?? change.Queue);
         return new(await node.SubmitAsync(caller, home, CommandType.PutQueue, body).ConfigureAwait(false));
     }
-
-    /// <summary>
-    /// Returns null if the cluster version of the queue's shard allows a <c>groupConcurrency</c> above
-    /// <see cref="JobLimits.MaxGroupConcurrencyInVersion1"/>, or else the read that found an older version or failed.
-    /// </summary>
-    public Task<ReadOutcome?> FindLargeGroupsUnsupportedAsync(Caller caller, byte[] queue) =>
-        ShardVersions.FindOlderAsync(node, [ShardOf(caller, queue)], ClusterVersions.FairGroups);
 
     /// <summary>Creates a queue unless it exists. Returns null on success, and otherwise the outcome.</summary>
     private async Task<CommandOutcome?> CreateAsync(Caller caller, byte[] queue)

@@ -13,19 +13,6 @@ namespace RaftQueue.JobService;
 /// </summary>
 public sealed class ScheduleService(Node node)
 {
-    private const int MaxReconcileRounds = 32;
-
-    /// <summary>
-    /// Returns null if the schedule's shard has a cluster version that supports it, which must hold before it is put: a leader of
-    /// the previous release could not fire it. Otherwise returns the read that found an older version or failed.
-    /// </summary>
-    public Task<ReadOutcome?> FindUnsupportedAsync(Caller caller, ScheduleDefinition schedule)
-    {
-        schedule.Authorize(caller);
-        ShardId home = QueueName.ShardOf(schedule.Queue, node.Shards.Count);
-        return ShardVersions.FindOlderAsync(node, [home], schedule.MinClusterVersion);
-    }
-
     /// <summary>
     /// Creates or replaces a schedule. If its new queue is in another shard, the call returns when the schedule has arrived
     /// there.
@@ -36,7 +23,8 @@ public sealed class ScheduleService(Node node)
         schedule.Authorize(caller);
         return new SharedName(node, name).ChangeAsync(
             claim => PutClaimedAsync(caller, claim, queue, name, command),
-            () => PutUnclaimedAsync(caller, queue, name, command)
+            async () =>
+                new([await node.SubmitOwnedAsync(default, CommandType.PutSchedule, caller.AddTo(command)).ConfigureAwait(false)])
         );
     }
 
@@ -101,15 +89,10 @@ public sealed class ScheduleService(Node node)
         if (Array.Exists(copies, static read => !read.Decided))
             return new([CommandOutcome.NotApplied(home, NotAppliedReason.CannotRespond)]);
         RequireQueues(caller, copies);
-        ShardId[] holders = [.. node.Shards.Where((_, i) => copies[i].Found)];
-        ShardId holder = holders.Length == 0 || holders.Contains(home) ? home : holders[0];
+        ShardId holder = node.Shards.Where((_, i) => copies[i].Found).FirstOrDefault(home);
         if (holder != home && await CheckRoomAsync(caller, home, queue, command.Length).ConfigureAwait(false) is { } refused)
             return new([refused]);
 
-        // Concurrent requests in cluster version 1 may have left further copies.
-        CommandOutcome[] deleted = await DeleteAsync(caller, name, holders.Except([holder]), claim).ConfigureAwait(false);
-        if (!Array.TrueForAll(deleted, IsOkOrNotFound))
-            return new(deleted);
         CommandOutcome put = await node.SubmitOwnedAsync(
                 holder,
                 CommandType.PutSchedule,
@@ -141,38 +124,6 @@ public sealed class ScheduleService(Node node)
         if (code == ResultCode.Ok)
             code = node.CheckQuotas(bytes, queue);
         return code == ResultCode.Ok ? null : CommandOutcome.Applied(shard, read.Index, code, default);
-    }
-
-    /// <summary>
-    /// Puts a schedule without a claim. With several shards, a schedule that moves is deleted in the old shard first, so that it
-    /// does not fire in both, and stays paused if it was. Concurrent calls that all succeed leave exactly one schedule.
-    /// </summary>
-    private async Task<ShardOutcomes> PutUnclaimedAsync(Caller caller, byte[] queue, byte[] name, byte[] command)
-    {
-        ShardId home = QueueName.ShardOf(queue, node.Shards.Count);
-        ShardId[] others = [.. node.Shards.Where(shard => shard != home)];
-        ReadOutcome[] previous = await ReadAsync(name, others, ReadConsistency.Linearizable).ConfigureAwait(false);
-        int unread = Array.FindIndex(previous, static read => !read.Decided);
-        if (unread >= 0)
-            return new ShardOutcomes([CommandOutcome.NotApplied(others[unread], NotAppliedReason.NoLeader)]);
-        RequireQueues(caller, previous);
-        if (
-            Array.Exists(previous, static read => read.Found)
-            && await CheckRoomAsync(caller, home, queue, command.Length).ConfigureAwait(false) is { } refused
-        )
-            return new([refused]);
-        CommandOutcome[] deleted = await DeleteAsync(caller, name, others).ConfigureAwait(false);
-        if (!Array.TrueForAll(deleted, IsOkOrNotFound))
-            return new ShardOutcomes(deleted);
-        bool isPaused = Array.Exists(previous, IsPaused);
-        CommandOutcome put = await PutInShardAsync(caller, home, name, command, isPaused).ConfigureAwait(false);
-        if (
-            IsOk(put)
-            && others.Length > 0
-            && !await TryReconcileAsync(caller, home, name, command, isPaused).ConfigureAwait(false)
-        )
-            put = CommandOutcome.Unknown(home);
-        return new ShardOutcomes([put, .. deleted]);
     }
 
     private static void RequireQueues(Caller caller, ReadOutcome[] schedules)
@@ -218,58 +169,10 @@ public sealed class ScheduleService(Node node)
         return outcome;
     }
 
-    private async Task<CommandOutcome> PutInShardAsync(Caller caller, ShardId home, byte[] name, byte[] command, bool isPaused)
-    {
-        CommandOutcome put = await node.SubmitOwnedAsync(home, CommandType.PutSchedule, caller.AddTo(command))
-            .ConfigureAwait(false);
-        if (!IsOk(put) || !isPaused)
-            return put;
-        CommandOutcome paused = await node.SubmitOwnedAsync(home, CommandType.PauseSchedule, caller.AddTo(Body(name, null)))
-            .ConfigureAwait(false);
-        // A concurrent request may have deleted the schedule since the put.
-        return paused is { Kind: OutcomeKind.Applied, Code: ResultCode.ScheduleNotFound } ? put : paused;
-    }
-
-    /// <summary>
-    /// Reads all shards until exactly one has the schedule, because concurrent requests can create it in different shards. All
-    /// requests keep the copy in the lowest shard, and put their own again if no copy is left. Returns false if a shard does not
-    /// respond or the requests keep interfering.
-    /// </summary>
-    /// <remarks>
-    /// The reads are not atomic, and a delete can be based on an outdated read. Every write is followed by another read, however,
-    /// so the request that writes last reads the final state and succeeds only if that state has exactly one copy.
-    /// </remarks>
-    private async Task<bool> TryReconcileAsync(Caller caller, ShardId home, byte[] name, byte[] command, bool isPaused)
-    {
-        for (int round = 0; round < MaxReconcileRounds; round++)
-        {
-            ReadOutcome[] reads = await ReadAsync(name, node.Shards, ReadConsistency.Linearizable).ConfigureAwait(false);
-            if (Array.Exists(reads, static read => !read.Decided))
-                return false;
-            ShardId[] holders = [.. node.Shards.Where((_, i) => reads[i].Found)];
-            if (holders.Length == 1)
-                return true;
-            CommandOutcome[] writes =
-                holders.Length == 0
-                    ? [await PutInShardAsync(caller, home, name, command, isPaused).ConfigureAwait(false)]
-                    : await DeleteAsync(caller, name, holders.Skip(1)).ConfigureAwait(false);
-            if (!Array.TrueForAll(writes, IsOkOrNotFound))
-                return false;
-        }
-
-        return false;
-    }
-
     private static bool IsOk(CommandOutcome outcome) => outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
 
     private static bool IsOkOrNotFound(CommandOutcome outcome) =>
         outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.ScheduleNotFound };
-
-    private static bool IsPaused(ReadOutcome read)
-    {
-        var reader = new MessagePackReader(read.Result.Span);
-        return read.Found && ScheduleView.TryRead(ref reader, out ScheduleView view) && view.Paused;
-    }
 
     private Task<ReadOutcome[]> ReadAsync(byte[] name, IEnumerable<ShardId> shards, ReadConsistency consistency) =>
         Task.WhenAll(

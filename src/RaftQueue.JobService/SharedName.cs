@@ -23,7 +23,7 @@ internal sealed class SharedName(Node node, byte[] name)
     /// <param name="change">
     /// Submits commands with the claim. This node's state includes all earlier changes to the name when it is called.
     /// </param>
-    /// <param name="changeUnclaimed">Makes the change in a cluster that has one shard, or no claims yet.</param>
+    /// <param name="changeUnclaimed">Makes the change in a cluster that has one shard.</param>
     public async Task<ShardOutcomes> ChangeAsync(
         Func<NameClaim, Task<ShardOutcomes>> change,
         Func<Task<ShardOutcomes>> changeUnclaimed
@@ -31,8 +31,6 @@ internal sealed class SharedName(Node node, byte[] name)
     {
         if (node.Shards.Count == 1)
             return await changeUnclaimed().ConfigureAwait(false);
-        if (await ShardVersions.FindOlderAsync(node, node.Shards, ClusterVersions.NameClaims).ConfigureAwait(false) is { } older)
-            return older.Decided ? await changeUnclaimed().ConfigureAwait(false) : NotApplied(NotAppliedReason.NoLeader);
         for (int attempt = 0; attempt < MaxAttempts; attempt++)
         {
             await PauseAsync(attempt).ConfigureAwait(false);

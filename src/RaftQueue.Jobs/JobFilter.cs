@@ -81,9 +81,6 @@ public ref struct JobFilter
     /// <summary>Returns whether a unique key has the form of one that <c>uniqueBy</c> derives from a payload.</summary>
     public static bool MayBeDerivedKey(ReadOnlySpan<byte> key) => State.DerivedKey.HasForm(key);
 
-    /// <summary>The cluster version that a shard must have before a command may contain this filter.</summary>
-    public readonly byte MinClusterVersion => HasText || !Ids.IsEmpty ? ClusterVersions.SearchFilters : ClusterVersions.None;
-
     /// <summary>Encodes the shard and the sequence of each job, which together identify it.</summary>
     public static byte[] EncodeIds(IReadOnlyList<JobId> ids)
     {

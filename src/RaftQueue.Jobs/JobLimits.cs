@@ -24,7 +24,6 @@ public static class JobLimits
     /// </summary>
     public const int MaxGroupConcurrency = 1_000_000;
 
-    public const int MaxGroupConcurrencyInVersion1 = 1_000;
     public const int MaxContentTypeBytes = 512;
     public const int MaxErrorBytes = 4096;
     public const int MaxProgressBytes = 65_536;

@@ -51,19 +51,18 @@ public ref struct JobSpec
 
     /// <summary>
     /// The job that enqueued this one as a follow-up. The state machine sets it, and commands contain it only between
-    /// shards. Cluster version 1 ignores it.
+    /// shards.
     /// </summary>
     public JobId? Parent;
 
     /// <summary>
     /// A group that only takes turns with other groups: the job neither waits for its other jobs nor holds them up. It is
-    /// ignored if the job or its queue's defaults have a <see cref="Group"/>, and in cluster version 1.
+    /// ignored if the job or its queue's defaults have a <see cref="Group"/>.
     /// </summary>
     public ReadOnlySpan<byte> UnorderedGroup;
 
     /// <summary>
-    /// Whether the job waits for a <see cref="CompleteCommand"/> instead of a worker. It cannot have dependencies. Cluster
-    /// version 1 ignores it.
+    /// Whether the job waits for a <see cref="CompleteCommand"/> instead of a worker. It cannot have dependencies.
     /// </summary>
     public bool IsExternal;
 

@@ -10,7 +10,7 @@ public sealed class ClusterVersionTests
     public void TheFirstEntrySetsTheVersionAndLaterEntriesOnlyRaiseIt()
     {
         using var replica = new Replica();
-        byte[] versions = [ClusterVersions.Oldest, ClusterVersions.None, ClusterVersions.Newest, ClusterVersions.Oldest];
+        byte[] versions = [ClusterVersions.Oldest, ClusterVersions.None, ClusterVersions.TestOnly, ClusterVersions.Oldest];
         List<byte> applied = [];
         for (int i = 0; i < versions.Length; i++)
         {
@@ -19,7 +19,10 @@ public sealed class ClusterVersionTests
             applied.Add(replica.Store.ClusterVersion);
         }
 
-        Assert.Equal([ClusterVersions.Oldest, ClusterVersions.Oldest, ClusterVersions.Newest, ClusterVersions.Newest], applied);
+        Assert.Equal(
+            [ClusterVersions.Oldest, ClusterVersions.Oldest, ClusterVersions.TestOnly, ClusterVersions.TestOnly],
+            applied
+        );
     }
 
     [Fact]
@@ -30,10 +33,10 @@ public sealed class ClusterVersionTests
         var enqueue = new Command(CommandType.Enqueue, new Incarnation(1), 1, Bodies.Enqueue("mail", single: true, []));
 
         var exception = Assert.Throws<UnsupportedVersionException>(() =>
-            replica.Apply(Entries.Build(2, 1_000, [enqueue], ClusterVersions.Newest + 1))
+            replica.Apply(Entries.Build(2, 1_000, [enqueue], ClusterVersions.TestOnly + 1))
         );
 
-        Assert.Contains($"cluster version {ClusterVersions.Newest + 1}", exception.Message, StringComparison.Ordinal);
+        Assert.Contains($"cluster version {ClusterVersions.TestOnly + 1}", exception.Message, StringComparison.Ordinal);
         Assert.Equal((1, 0), (replica.Store.AppliedIndex.Value, replica.Store.JobCount));
     }
 
@@ -41,8 +44,8 @@ public sealed class ClusterVersionTests
     public void AStateOfAnUnknownVersionIsNotOpened()
     {
         using var replica = new Replica();
-        replica.Apply(Entries.Build(1, 1_000, []));
-        Assert.Throws<UnsupportedVersionException>(() => JobStore.Open(replica.Pages, ClusterVersions.Newest - 1));
+        replica.Apply(Entries.Build(1, 1_000, [], ClusterVersions.TestOnly));
+        Assert.Throws<UnsupportedVersionException>(() => JobStore.Open(replica.Pages));
     }
 
     [Theory]

@@ -9,7 +9,7 @@ namespace RaftQueue.Runtime.Tests;
 public sealed class UpgradeTests : IDisposable
 {
     private const byte Old = ClusterVersions.Oldest;
-    private const byte New = ClusterVersions.Newest;
+    private const byte New = Old + 1;
 
     private readonly HashSet<int> _previousRelease = [1, 2, 3];
     private SimulatedCluster _cluster = null!;
@@ -221,7 +221,7 @@ public sealed class UpgradeTests : IDisposable
         Assert.Throws<UnsupportedVersionException>(() => previous.Restore(previous[1], after));
 
         _cluster.Dispose();
-        _cluster = new SimulatedCluster(1, 2, seed: 3);
+        _cluster = new SimulatedCluster(1, 2, seed: 3, static options => options with { MaxClusterVersion = New });
         _cluster.Restore(_cluster[1], before);
         _cluster.StartAll();
         AwaitVersion(Old);

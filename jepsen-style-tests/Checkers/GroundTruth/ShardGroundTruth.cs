@@ -194,8 +194,6 @@ public sealed class ShardGroundTruth
         int position = 0;
         _model.Index = header.Index.Value;
         bool isBetween = _model.HasRunningOperations;
-        _model.RaiseClusterVersion(header.ClusterVersion);
-        _model.HasParents |= header.ClusterVersion >= ClusterVersions.Flows;
         _model.Begin(header.TimestampMs);
         _entries.Add((_model.Now, header.Term.Value));
         ReadOnlySpan<byte> commands = entry[EntryHeader.Size..];

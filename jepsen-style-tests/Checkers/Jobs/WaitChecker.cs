@@ -31,7 +31,6 @@ public static class WaitChecker
         HashSet<string> withKeys = [.. record.History.Operations.Where(call => call.DerivesKeys).Select(call => call.Queue)];
         foreach (Operation call in record.EndingsByJob.SelectMany(calls => calls))
         {
-            // Only cluster version 2 records parents, and it is the only one that accepts these calls.
             bool fansOut = call.Kind == OperationKind.Release || call.FollowUps.Any(one => one.Job.DependsOn.Count > 0);
             foreach (Model.ModelFollowUp followUp in call.FollowUps)
             {

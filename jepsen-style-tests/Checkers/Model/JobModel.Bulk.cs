@@ -31,7 +31,7 @@ public sealed partial class JobModel
     public string StopMove(ulong number, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: HasCapacityRules))
+        if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
         if (Operation(number) is not { DoneAt: null, Action: BulkAction.Move or BulkAction.MoveBack } move)
             return Head(ResultCode.WrongState);

@@ -20,8 +20,6 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known))
             return known;
-        if (fields.HasFlag(ChangedFields.ResumeState) && !HasLongJobs)
-            return Head(ResultCode.InvalidCommand);
         if (IsForbidden(sequence))
             return Forbidden();
         ModelJob? job = Touch(sequence);

@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -85,7 +84,7 @@ public sealed partial class JobModel
             return response;
         if (key is not null && WasGranted)
             return Head(ResultCode.DuplicateRequest);
-        var request = new ModelLease(max, Supports(ClusterVersions.Prefetch) ? prefetch : 0, leaseMs, worker);
+        var request = new ModelLease(max, prefetch, leaseMs, worker);
         List<ModelJob> granted = request.Granted;
         int overdueBudget = MaxTimersPerEntry;
         _claimBudget = Math.Max(max, 32);
@@ -191,7 +190,7 @@ public sealed partial class JobModel
             return Head(ResultCode.VersionMismatch);
         if (job.State is JobState.Succeeded or JobState.Dead)
             return Head(ResultCode.WrongState);
-        if (force && job.State == JobState.Leased && Supports(ClusterVersions.ForcedLeaseEnds))
+        if (force && job.State == JobState.Leased)
             ForceCancel(job);
         else
             TryCancel(job);
@@ -204,7 +203,7 @@ public sealed partial class JobModel
     public string PutQueue(string name, bool replaceAll, ModelMap patch, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string response, finishes: HasCapacityRules))
+        if (TryRespondFromKey(key, out string response, finishes: true))
             return response;
         bool created = Queue(name) is null;
         if (created && _queues.Count >= Settings.MaxQueues)
@@ -212,7 +211,7 @@ public sealed partial class JobModel
         if (AddsForbiddenLimit(Queue(name), patch))
             return Forbidden();
         string? target = patch["deadLetterQueue"] as string;
-        bool createsTarget = HasCapacityRules && target is not null && target != name && IsOwn(target) && Queue(target) is null;
+        bool createsTarget = target is not null && target != name && IsOwn(target) && Queue(target) is null;
         if (createsTarget && _queues.Count + (created ? 2 : 1) > Settings.MaxQueues)
             return Head(ResultCode.TooManyQueues);
         if (ExceededQuota(createsTarget ? [name, target!] : [name]) is var (exceeded, _))
@@ -244,8 +243,7 @@ public sealed partial class JobModel
             TakeSlot(job);
         job.State = JobState.Leased;
         job.LeaseTurn = ++_leaseTurn;
-        job.DiesAtIfReleased =
-            Supports(ClusterVersions.ExpiryAfterRelease) && job is { HasBegun: false, Runs: 0 } ? job.DiesAt : null;
+        job.DiesAtIfReleased = job is { HasBegun: false, Runs: 0 } ? job.DiesAt : null;
         job.DiesAt = null;
         job.AllowsLateAck = false;
         job.StartedThisRun = true;
@@ -304,10 +302,8 @@ public sealed partial class JobModel
                 Retry = spec.Retry ?? settings.Retry,
                 IsDead = false, // a copy created by a move must not start out dead
                 Error = null,
-                Parent = HasParents ? spec.Parent : null,
-                IsExternal = spec.IsExternal && HasLongJobs,
             },
-            ResumeState = HasLongJobs ? spec.ResumeState : null,
+            ResumeState = spec.ResumeState,
             Payload = spec.Payload,
             PayloadKind = spec.PayloadKind,
             ContentType = ContentTypeOf(queue, spec),
@@ -317,7 +313,7 @@ public sealed partial class JobModel
             KeepMs = spec.KeepMs ?? settings.Default("keepMs"),
             Key = unique,
             Group = spec.Group ?? settings.DefaultText("group"),
-            UnorderedGroup = HasFairGroups ? spec.UnorderedGroup : null,
+            UnorderedGroup = spec.UnorderedGroup,
             Limits = spec.Limits,
             LimitUsage = Limits,
             WindowEnd = spec is { Key: not null, Until: UniqueUntil.Window } ? Now + spec.WindowMs : null,
@@ -355,7 +351,7 @@ public sealed partial class JobModel
     {
         if (holder.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
             return false;
-        if (HasLongJobs && spec.IsExternal && !holder.IsExternal)
+        if (spec.IsExternal && !holder.IsExternal)
             return false;
         if (AddedBy(spec, holder) is not { } added)
             return false;
@@ -368,8 +364,7 @@ public sealed partial class JobModel
             _firing is not null
             && runAt <= Now
             && holder is { State: JobState.Ready, AwaitsDependencies: false }
-            && holder.Priority == priority
-            && Supports(ClusterVersions.ReplaceInPlace);
+            && holder.Priority == priority;
         if (!staysReady && (!keepsPosition || holder.HasGroupSlot))
             RemoveFromLists(holder);
         if (holder.Attempt == 0 && !keepsPosition && holder.Waits.Count == 0)

@@ -100,7 +100,7 @@ public sealed partial class JobModel
         CoverLongJob(job, "dead letter");
         job.Origin = letter.Origin;
         job.DiedIn = letter.DiedIn;
-        job.Log = HasJobLogs ? letter.Log : ModelLog.Empty;
+        job.Log = letter.Log;
         job.Attempts.AddRange(
             letter.Attempts.Select(attempt => new ModelAttempt
             {
@@ -110,7 +110,7 @@ public sealed partial class JobModel
                 EndedAt = Math.Min(attempt.EndedAt!.Value, Now),
                 Outcome = attempt.Outcome,
                 Error = attempt.Error,
-                Count = HasJobLogs ? attempt.Count : 1,
+                Count = attempt.Count,
             })
         );
         return ViewText.Reference(job.Sequence, job.Queue.Name);

@@ -31,7 +31,7 @@ public sealed partial class JobModel
         var missing = new List<string>();
         for (int i = 0; i < sequences.Count; i++)
         {
-            if (ends && HasLastingSubscriptions)
+            if (ends)
                 EndHold(FindIncludingRemoved(sequences[i])?.AsDependency);
             else if (!IsAvailable(sequences[i]))
                 missing.Add($"{i}");
@@ -59,7 +59,6 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
-        mode = HasLastingSubscriptions ? mode : AwaitMode.UntilFinal;
         foreach ((ulong sequence, ulong number) in jobs)
         {
             if (mode == AwaitMode.End)
@@ -101,7 +100,7 @@ public sealed partial class JobModel
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
-        foreach (ulong number in numbers.Take(HasLastingSubscriptions ? numbers.Count : 1))
+        foreach (ulong number in numbers)
         {
             if (
                 _dependencies.GetValueOrDefault(number) is not { IsInUse: true, IsFinal: false, Job: null } dependency
@@ -217,20 +216,13 @@ public sealed partial class JobModel
     private JobState? Depend(ModelJob job, List<JobId> ids)
     {
         JobState? end = null;
-        job.NamesFirstFailure = () => HasLastingSubscriptions;
         foreach (JobId id in ids)
         {
-            ModelDependency dependency =
-                id.Shard == Shard ? DependencyOn(id.Sequence)
-                : HasLastingSubscriptions ? _subscriptionsOfCommand[id]
-                : AddDependency(id, null);
+            ModelDependency dependency = id.Shard == Shard ? DependencyOn(id.Sequence) : _subscriptionsOfCommand[id];
             JobState? failure = Attach(job, dependency);
             end ??= failure;
         }
 
-        IEnumerable<JobId> untilFinal = ids.Where(id => id.Shard != Shard && !HasLastingSubscriptions);
-        foreach (ushort shard in untilFinal.Select(id => id.Shard.Value).Distinct().Order())
-            Send(new ShardId(shard));
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies)
             job.Reason = JobReason.Dependency;

@@ -1,5 +1,3 @@
-using RaftQueue.Primitives;
-
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>
@@ -8,12 +6,10 @@ namespace RaftQueue.Checkers.Model;
 /// </summary>
 public sealed partial class JobModel
 {
-    public bool HasFairGroups => Supports(ClusterVersions.FairGroups);
-
     /// <summary>Adds a job that has become ready to its subqueue. Returns false if it belongs in none.</summary>
     private bool TryEnterSubqueue(ModelJob job)
     {
-        if (job.AnyGroup is null || !HasFairGroups)
+        if (job.AnyGroup is null)
             return false;
         job.SubqueueKey = (job.AnyGroup, job.Priority, string.Join('\n', job.Limits));
         if (!job.Queue.Subqueues.TryGetValue(job.SubqueueKey.Value, out List<ModelJob>? subqueue))

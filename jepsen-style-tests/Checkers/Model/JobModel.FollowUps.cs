@@ -20,9 +20,6 @@ public sealed partial class JobModel
     // The jobs that are held for the current call's messages. Each shard subscribes to a job once, which ends one hold.
     private readonly HashSet<(ShardId Subscriber, ulong Sequence)> _heldForMessages = [];
 
-    /// <summary>Whether the shard's cluster version records the parent of a follow-up.</summary>
-    public bool HasParents { get; set; }
-
     public List<ModelMessage> Sent { get; } = [];
 
     /// <summary>The idempotency keys of the messages received from other shards, with their arrival times.</summary>
@@ -61,7 +58,7 @@ public sealed partial class JobModel
             (string name, PlainJob job) = followUps[i];
             if (!IsOwn(name))
                 continue;
-            if (FirstMissing(job, earlierJobs: HasLongJobs ? i : 0) is not null)
+            if (FirstMissing(job, earlierJobs: i) is not null)
                 return (ResultCode.JobNotFound, i);
             ModelQueue? queue = Queue(name);
             bool isTaken =

@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -28,19 +27,14 @@ public sealed partial class JobModel
         EndLeases(items, key, "nack", (job, item) =>
         {
             EndAttempt(job, "nack", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Failed, item.Text);
-            job.AllowsLateAck = item.AllowsAck && Supports(ClusterVersions.AckAfterNack);
+            job.AllowsLateAck = item.AllowsAck;
             job.RunAtBeforeExpiry = job.RunAt;
             if (!EndsWithFailure(job, item.Dead))
                 BackOff(job, item.DelayMs, _postponedUntil);
         });
 
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
-        EndLeases(
-            HasLongJobs ? items : [.. items.Select(item => item with { FollowUps = [], DependsOn = [] })],
-            key,
-            "release",
-            (job, item) => ReturnToQueue(job, "release", item)
-        );
+        EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item));
 
     /// <summary>
     /// Returns jobs to their queues because the node that requested the leases could not deliver them to its client. Clients
@@ -188,7 +182,7 @@ public sealed partial class JobModel
             job,
             by,
             job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Released,
-            HasJobLogs && !job.CancelRequested ? item.Text : null
+            job.CancelRequested ? null : item.Text
         );
         job.Attempt--;
         if (job is { DiesAtIfReleased: not null, CancelRequested: false })

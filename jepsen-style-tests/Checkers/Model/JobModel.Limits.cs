@@ -11,7 +11,7 @@ public sealed partial class JobModel
     public string PauseQueue(string name, bool isPause, (Int128 Key, Int128 Body)? key = null)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: HasCapacityRules))
+        if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
         bool created = Queue(name) is null;
         if (created && !isPause)

@@ -26,7 +26,7 @@ public sealed partial class JobModel
     public string PutLimit(string name, Limit? limit, (Int128 Key, Int128 Body)? key = null, NameClaim claim = default)
     {
         Last = new ModelEffect();
-        if (TryRespondFromKey(key, out string known, finishes: HasCapacityRules))
+        if (TryRespondFromKey(key, out string known, finishes: true))
             return known;
         bool isNew = Limits.Get(name) is null;
         if (isNew && limit is null)

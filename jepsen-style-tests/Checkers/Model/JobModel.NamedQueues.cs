@@ -1,5 +1,3 @@
-using RaftQueue.Primitives;
-
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>A queue that a schedule or a <c>deadLetterQueue</c> setting names is created, and kept while it is named.</summary>
@@ -7,8 +5,6 @@ public sealed partial class JobModel
 {
     // How often each source queue has named a dead letter queue of this shard, minus how often it has dropped it.
     private readonly Dictionary<(string Queue, string Source), int> _namings = [];
-
-    private bool HasCapacityRules => _clusterVersion >= ClusterVersions.Capacity;
 
     private bool HasRoomForQueue => _queues.Count < Settings.MaxQueues;
 
@@ -25,11 +21,8 @@ public sealed partial class JobModel
     }
 
     private bool IsNamed(ModelQueue queue) =>
-        HasCapacityRules
-        && (
-            _schedules.Values.Any(schedule => schedule.Spec.Queue == queue.Name)
-            || _namings.Any(naming => naming.Key.Queue == queue.Name && naming.Value != 0)
-        );
+        _schedules.Values.Any(schedule => schedule.Spec.Queue == queue.Name)
+        || _namings.Any(naming => naming.Key.Queue == queue.Name && naming.Value != 0);
 
     private void CountNaming(string name, string source, bool isNamed)
     {
@@ -40,16 +33,12 @@ public sealed partial class JobModel
             AddQueue(name);
     }
 
-    private void StopNaming(string name)
-    {
-        if (HasCapacityRules)
-            Queue(name)?.WasNamed = true;
-    }
+    private void StopNaming(string name) => Queue(name)?.WasNamed = true;
 
     private void ChangeDeadLetterQueue(ModelQueue source, string? before)
     {
         string? after = source.Settings.DeadLetterQueue;
-        if (!HasCapacityRules || before == after)
+        if (before == after)
             return;
         foreach ((string? name, bool isNamed) in new[] { (before, false), (after, true) })
         {
@@ -58,11 +47,5 @@ public sealed partial class JobModel
             else if (name is not null)
                 Send(to: default, named: name);
         }
-    }
-
-    private void AdoptDeadLetterQueues()
-    {
-        foreach (ModelQueue queue in _queues.Values.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToList())
-            ChangeDeadLetterQueue(queue, before: null);
     }
 }

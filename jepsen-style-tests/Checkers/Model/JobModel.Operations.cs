@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -18,7 +17,7 @@ public sealed partial class JobModel
 
     private bool OperationsAreFull =>
         _running.Count >= JobLimits.MaxRunningOperations
-        || (HasCapacityRules ? _running.Count : _operations.Count) >= Settings.MaxOperations
+        || _running.Count >= Settings.MaxOperations
         || ExceedsShare(
             _running.Count(operation => operation.Caller?.Queues == _caller?.Queues),
             free: Math.Min(JobLimits.MaxRunningOperations, Settings.MaxOperations) - _running.Count
@@ -77,8 +76,6 @@ public sealed partial class JobModel
     /// <summary>Deletes up to <paramref name="max"/> leased jobs of a deleted queue, oldest lease first.</summary>
     private void DeleteLeased(ModelQueue queue, int max)
     {
-        if (!Supports(ClusterVersions.ForcedLeaseEnds))
-            return;
         IEnumerable<ModelJob> leased = _jobs.Values.Where(job => job.Queue == queue && job.State == JobState.Leased);
         leased.OrderBy(job => job.LeaseTurn).Take(max).ToList().ForEach(Delete);
     }

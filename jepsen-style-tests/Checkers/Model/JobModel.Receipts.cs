@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -14,7 +13,7 @@ public sealed partial class JobModel
     // The ranges of message keys, excluding both ends, whose delivery the sender is known to have confirmed.
     private readonly HashSet<(Int128 After, Int128 Before)> _confirmed = [];
 
-    // The key of the message that is being applied, if the cluster version stores no idempotency key for it.
+    // The key of the message that is being applied, for which only a receipt is stored.
     private Int128? _receiptOnlyKey;
 
     /// <summary>Whether any message from another shard has arrived.</summary>
@@ -22,7 +21,7 @@ public sealed partial class JobModel
 
     /// <summary>
     /// Returns the response to a repeated message from another shard, or null if the message has not taken effect yet. Once the
-    /// sender is known to have confirmed a message, its result is available only from an idempotency key of version 1.
+    /// sender is known to have confirmed a message, its result is no longer available.
     /// </summary>
     /// <param name="key">The message's idempotency key.</param>
     /// <param name="previousKey">The key of the sender's previous unconfirmed message, or of number 0 if there is none.</param>
@@ -33,7 +32,7 @@ public sealed partial class JobModel
             return TryRespondFromKey((key, key), out string known, finishes: true) ? known : Head(ResultCode.WrongState);
         _confirmed.Add((previousKey, key));
         Last.Replayed = _receipts.TryGetValue(key, out string? replay);
-        _receiptOnlyKey = replay is null && _clusterVersion >= ClusterVersions.ReceiptsWithoutKeys ? key : null;
+        _receiptOnlyKey = replay is null ? key : null;
         return replay;
     }
 

@@ -38,9 +38,9 @@ public sealed partial class JobModel
             !created
             && (schedule!.Spec.Cron, schedule.Spec.TimeZone, schedule.Spec.EveryMs) == (spec.Cron, spec.TimeZone, spec.EveryMs)
             && schedule.Spec.DayMatch == spec.DayMatch;
-        if (!created && IsGiven(claim) && !IsOwn(spec.Queue))
+        if (!created && !claim.IsNone && !IsOwn(spec.Queue))
             return MoveSchedule(schedule!, spec, sameTimes, claim);
-        bool createsQueue = HasCapacityRules && Queue(spec.Queue) is null;
+        bool createsQueue = Queue(spec.Queue) is null;
         if (createsQueue && !HasRoomForQueue)
             return Head(ResultCode.TooManyQueues);
         if (ExceededQuota([spec.Queue]) is var (exceeded, _))
@@ -160,7 +160,7 @@ public sealed partial class JobModel
         if (code != ResultCode.Ok)
             (schedule.ErrorAt, schedule.Error) = (Now, code);
         (Last, StateIsFull) = (lastOfCommand, wasFull);
-        if (code.IsQuotaExceeded() || (HasCapacityRules && code is ResultCode.StateFull or ResultCode.TooManyQueues))
+        if (code.IsQuotaExceeded() || code is ResultCode.StateFull or ResultCode.TooManyQueues)
         {
             schedule.Times.Insert(0, time);
             schedule.IsPostponed = true;

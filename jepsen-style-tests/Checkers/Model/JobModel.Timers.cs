@@ -1,6 +1,5 @@
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;
 
@@ -69,7 +68,7 @@ public sealed partial class JobModel
             Fire(_timers.Min);
         }
 
-        while (_recentTimerBudget > 0 && Supports(ClusterVersions.RecentTimers) && HasTimerBacklog && RecentTimer() is { } recent)
+        while (_recentTimerBudget > 0 && HasTimerBacklog && RecentTimer() is { } recent)
         {
             _recentTimerBudget--;
             Coverage.Add("timers that overtook a backlog");

@@ -58,34 +58,16 @@ public sealed class WatchTests
                 State = JobState.Ready,
             }),
         ];
-        Array.ForEach(jobs, job => watch.OnChanged(job, hasFairGroups: true));
+        Array.ForEach(jobs, watch.OnChanged);
         var violations = new List<string?>();
         foreach (ModelJob job in jobs)
         {
             violations.Add(watch.OnLease(job));
             job.State = JobState.Leased;
-            watch.OnChanged(job, hasFairGroups: true);
+            watch.OnChanged(job);
         }
 
         Assert.Equal(isFair, violations.TrueForAll(violation => violation is null));
-    }
-
-    [Fact]
-    public void AJobFromBeforeTheUpgradeServesItsGroup()
-    {
-        var watch = new FairnessWatch();
-        ModelJob[] jobs =
-        [
-            .. "abaab".Select(group => new ModelJob
-            {
-                Queue = _queue,
-                Group = $"{group}",
-                State = JobState.Ready,
-            }),
-        ];
-        Array.ForEach(jobs, job => watch.OnChanged(job, hasFairGroups: job != jobs[1]));
-        Assert.All(jobs[..3], job => Assert.Null(watch.OnLease(job)));
-        Assert.NotNull(watch.OnLease(jobs[3]));
     }
 
     [Theory]

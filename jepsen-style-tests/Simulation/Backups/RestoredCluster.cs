@@ -41,7 +41,7 @@ internal sealed class RestoredCluster : IDisposable
         );
         _cluster.OmitsTimelineFromErrors = true;
         _cluster.Clock.JumpWallMs(originalEndMs + (2 * workload.Settings.IdempotencyWindowMs) - _cluster.Clock.WallUnixMs);
-        using var file = new BackupFile(new MemoryStream(backup), "backup");
+        using var file = new BackupFile(new MemoryStream(backup), "backup", Releases.New);
         Cut = [.. Enumerable.Range(0, workload.Shards).Select(shard => file.CheckpointOf(new ShardId((ushort)shard)).Info.Index)];
     }
 

@@ -345,11 +345,11 @@ internal sealed partial class ClientRequests(
         return Submit(operation, ClientCommands.CancelOrRetry(operation));
     }
 
-    /// <summary>Ends a job's lease. Like a real server, it sends the flag only to a shard whose version supports it.</summary>
+    /// <summary>Ends a job's lease.</summary>
     private ClientCall ForceCancel(JobId job)
     {
         Operation operation = New(OperationKind.Cancel, "", job, key: OneIn(4) ? OwnKey : null);
-        operation.IsForced = _node.Node!.ClusterVersionOf(job.Shard) >= ClusterVersions.ForcedLeaseEnds;
+        operation.IsForced = true;
         return Submit(operation, ClientCommands.CancelOrRetry(operation));
     }
 

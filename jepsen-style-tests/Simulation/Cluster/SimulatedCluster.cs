@@ -112,7 +112,7 @@ internal sealed class SimulatedCluster : IDisposable
     /// <summary>Restores a backup onto the empty disk of a node that is not running. Returns the number of jobs.</summary>
     public long Restore(SimulatedNode node, byte[] backup, bool withoutTokens = false)
     {
-        using var file = new BackupFile(new MemoryStream(backup), "backup");
+        using var file = new BackupFile(new MemoryStream(backup), "backup", Releases.New);
         return BackupRestore
             .Run(file, OptionsOf(node), node.Disk, node.Clock, _streams.Open("restore", node.Id.Value), withoutTokens)
             .Jobs;

@@ -75,7 +75,7 @@ internal sealed class SimulatedNode(NodeId id, FakeDisk disk, FakeClock clock)
     public NodeId Id => id;
 
     /// <summary>The release that the node's next process runs; see <see cref="Releases"/>.</summary>
-    public byte InstalledRelease { get; set; } = Releases.New;
+    public byte InstalledRelease { get; set; } = ClusterVersions.Newest;
 
     /// <summary>The number of times the node was started.</summary>
     public int Lives { get; private set; }

@@ -20,9 +20,7 @@ internal sealed partial class ClientRequests
         OperationKind.Ack,
     ];
 
-    /// <summary>Like a real server, a node accepts long jobs only once it knows that every shard supports them.</summary>
-    private bool UsesLongJobs =>
-        workload.HasLongJobs && _node.Node!.Shards.All(shard => _node.Node.ClusterVersionOf(shard) >= ClusterVersions.LongJobs);
+    private bool UsesLongJobs => workload.HasLongJobs;
 
     /// <summary>Uses a recent lease without taking it, so that several clients write its resume state in any order.</summary>
     private ClientCall ContinueWork(Grant grant) =>

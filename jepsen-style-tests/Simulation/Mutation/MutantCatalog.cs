@@ -119,7 +119,7 @@ internal static class MutantCatalog
         new(Mutant.RetriedExternalJobIsLeased, "P21", 20, WithLongJobs(Operating(Often(3, 2_000, Die)))),
         new(Mutant.WaitUsesAnAttempt, "P22", 20, WithLongJobs(Often(3, 2_000, Die))),
         .. MutantPages.Caught,
-        .. Releases.HasPrevious ? OfUpgrades : [],
+        .. OfUpgrades,
     ];
 
     public static IReadOnlyList<(Mutant Mutant, string Reason)> Others { get; } =
@@ -128,7 +128,6 @@ internal static class MutantCatalog
             Mutant.ReceivedCheckpointNotSynced,
             "opening a checkpoint syncs it, and a torn checkpoint fails its checksums and is fetched again"
         ),
-        .. (Releases.HasPrevious ? [] : OfUpgrades).Select(each => (each.Mutation, "there is only one cluster version")),
     ];
 
     private static Func<ulong, RunCase> Upgrading(Func<SplitMix64, FaultEvent[]> scenario) =>

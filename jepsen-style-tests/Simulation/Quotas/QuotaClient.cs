@@ -31,8 +31,6 @@ internal sealed class QuotaClient(SimulatedCluster cluster, SplitMix64 random, R
         SimulatedNode node = cluster.Nodes[(int)random.NextBelow(cluster.Nodes.Count)];
         if (node is not { Node: { } process, IsRunning: true, IsPaused: false })
             return;
-        if (!process.Shards.All(shard => process.ClusterVersionOf(shard) >= ClusterVersions.Quotas))
-            return;
         var quota = new Quota(
             Patterns[random.NextBelow(Patterns.Length)],
             MaxQueues: random.NextBelow(2) == 0 ? null : random.NextBelow(5),

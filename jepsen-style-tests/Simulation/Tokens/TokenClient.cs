@@ -36,10 +36,7 @@ internal sealed class TokenClient(SimulatedCluster cluster, SplitMix64 random, R
             return;
         _dueMs = NowMs + random.NextBelow(MaxGapMs);
         SimulatedNode node = Any(cluster.Nodes);
-        if (node is not { Node: { } process, IsRunning: true, IsPaused: false })
-            return;
-        // The server accepts these commands only once every shard has a version that knows them.
-        if (process.Shards.All(shard => process.ClusterVersionOf(shard) >= ClusterVersions.AccessTokens))
+        if (node is { Node: not null, IsRunning: true, IsPaused: false })
             Start(node, Any(Names));
     }
 

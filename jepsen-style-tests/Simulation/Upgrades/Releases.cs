@@ -8,10 +8,8 @@ internal static class Releases
 {
     public static byte Previous => ClusterVersions.Oldest;
 
-    public static byte New => ClusterVersions.Newest;
-
-    /// <summary>False while there is only one cluster version. No run mixes releases then.</summary>
-    public static bool HasPrevious => Previous < New;
+    /// <summary>This is <see cref="ClusterVersions.TestOnly"/> as long as only one real version exists.</summary>
+    public static byte New => ClusterVersions.Oldest + 1;
 
     /// <summary>The kinds of faults that occur only in runs that mix releases.</summary>
     public static IReadOnlyList<FaultKind> FaultKinds { get; } =
@@ -21,5 +19,5 @@ internal static class Releases
     public static byte Of(Node process) => process.Parts.Shared.Options.MaxClusterVersion;
 
     /// <summary>Returns whether the run of a seed starts on the previous release, as one in three does.</summary>
-    public static bool AreMixedIn(RandomStreams streams) => HasPrevious && streams.Open("releases").NextBelow(3) == 0;
+    public static bool AreMixedIn(RandomStreams streams) => streams.Open("releases").NextBelow(3) == 0;
 }

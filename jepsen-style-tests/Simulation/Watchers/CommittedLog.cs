@@ -19,14 +19,11 @@ internal sealed class CommittedLog
 
     private readonly SortedList<long, MembershipRecord> _memberships = [];
 
-    // The entry that raised the shard to a cluster version whose messages store no idempotency key.
-    private long _receiptsWithoutKeysFrom = long.MaxValue;
-
     public int Count => _entries.Count;
 
     /// <summary>
     /// The number of committed commands whose idempotency key is stored even if the key table is full: commands such as purges
-    /// that free capacity but are unsafe to repeat and, in cluster version 1, messages from other shards.
+    /// that free capacity but are unsafe to repeat.
     /// </summary>
     public int UnconditionalKeys { get; private set; }
 
@@ -86,14 +83,10 @@ internal sealed class CommittedLog
         if (entry.Membership is { } membership)
             _memberships[entry.Index.Value] = membership;
         _lastByTerm[term.Value] = entry;
-        if (entry.Header.ClusterVersion >= ClusterVersions.ReceiptsWithoutKeys)
-            _receiptsWithoutKeysFrom = Math.Min(_receiptsWithoutKeysFrom, entry.Index.Value);
         for (ReadOnlySpan<byte> rest = entry.Commands; CommandFrame.TryTake(ref rest, out CommandFrame frame); )
         {
             var type = (CommandType)frame.Type;
-            bool isUnconditional = type.IsShardMessage()
-                ? entry.Index.Value < _receiptsWithoutKeysFrom
-                : type.IsAdmittedWhenFull() && !type.IsRepeatable();
+            bool isUnconditional = !type.IsShardMessage() && type.IsAdmittedWhenFull() && !type.IsRepeatable();
             if (isUnconditional && CommandEnvelope.TryRead(frame.Body, out CommandEnvelope envelope) && envelope.HasKey)
                 UnconditionalKeys++;
         }

@@ -120,7 +120,7 @@ public sealed class AuditService : IDisposable
     }
 
     /// <summary>
-    /// Writes an entry to the node's log and, if the cluster version allows it, to the replicated audit log. The server logs
+    /// Writes an entry to the node's log and to the replicated audit log. The server logs
     /// failed authentication separately, without any text that the client sent.
     /// </summary>
     private async Task WriteAsync(AuditEntry entry)
@@ -131,8 +131,7 @@ public sealed class AuditService : IDisposable
                 : $"audit: {entry.Token} from {entry.Address} over {entry.Protocol}: {entry.Action} {entry.Detail}".TrimEnd();
         if (entry.Token.Length > 0)
             _node.Log.Info($"{line} -> {entry.Outcome}{(entry.Count > 1 ? $" ({entry.Count} times)" : "")}");
-        if (_node.ClusterVersionOf(Home) >= ClusterVersions.AccessTokens)
-            await AppendAsync(entry, line).WaitAsync(MaxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await AppendAsync(entry, line).WaitAsync(MaxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task AppendAsync(AuditEntry entry, string line)

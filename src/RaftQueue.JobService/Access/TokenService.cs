@@ -13,16 +13,6 @@ public sealed class TokenService(Node node, AccessService access)
 {
     private static ShardId Home => default;
 
-    /// <summary>
-    /// Returns null if every shard has a cluster version with access tokens, which must hold before a token is created or
-    /// deleted. Otherwise returns the read that found an older version or failed.
-    /// </summary>
-    public async Task<ReadOutcome?> FindUnsupportedAsync(Caller caller)
-    {
-        caller.Require(Roles.Admin);
-        return await ShardVersions.FindOlderAsync(node, node.Shards, ClusterVersions.AccessTokens).ConfigureAwait(false);
-    }
-
     /// <summary>Generates a secret and adds it to the named token, which is created if it does not exist.</summary>
     public async Task<CreatedToken> CreateAsync(Caller caller, TokenDefinition definition)
     {

@@ -10,7 +10,6 @@ internal sealed class FollowUpTargets
 {
     private readonly List<byte[]> _queues = [];
     private JobPrivileges _privileges;
-    private bool _hasReferences;
 
     public bool HasDeadJobs => _privileges.HasDeadJobs;
 
@@ -29,9 +28,6 @@ internal sealed class FollowUpTargets
 
     /// <summary>The jobs of <see cref="Waits"/> that were looked up and are not external.</summary>
     public HashSet<JobId> NotExternal { get; } = [];
-
-    /// <summary>Whether a follow-up job is external or refers to an earlier one.</summary>
-    public bool UsesLongJobs => _privileges.HasExternalJobs || _hasReferences;
 
     /// <summary>Adds the follow-up jobs of one item, and the jobs that it waits for.</summary>
     public void Add(ReadOnlySpan<byte> followUps, ReadOnlySpan<byte> awaited)
@@ -77,8 +73,6 @@ internal sealed class FollowUpTargets
             Invariant.That(each.Current.Shard >= 0, "the dependency of a follow-up names its shard");
             if (MissingDependencies.IdOf(each.Current) is { } id)
                 Dependencies.Add(id);
-            else
-                _hasReferences = true;
         }
     }
 }

@@ -57,16 +57,6 @@ public sealed class QuotaService(Node node)
     }
 
     /// <summary>
-    /// Returns null if every shard has a cluster version with quotas, which must hold before one is changed. Otherwise returns
-    /// the read that found an older version or failed.
-    /// </summary>
-    public Task<ReadOutcome?> FindUnsupportedAsync(Caller caller)
-    {
-        caller.Require(Roles.Admin);
-        return ShardVersions.FindOlderAsync(node, node.Shards, ClusterVersions.Quotas);
-    }
-
-    /// <summary>
     /// Sets a quota, or deletes it if it has no bounds. The outcome is unknown unless every shard has confirmed the change. The
     /// leader of a shard that has not then completes it.
     /// </summary>

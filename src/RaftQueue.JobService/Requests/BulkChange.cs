@@ -12,7 +12,7 @@ public sealed class BulkChange : EncodedRequest
         : base(buffer)
     {
         (Queue, To) = (filter.Queue.ToArray(), to ?? []);
-        (SearchesPayloads, MinClusterVersion) = (filter.SearchesPayloads, filter.MinClusterVersion);
+        SearchesPayloads = filter.SearchesPayloads;
         buffer.Clear();
         BulkCommand.Write(new MessagePackWriter(buffer), IdempotencyKey.EnvelopeOf(key), action, filter, to);
     }
@@ -24,7 +24,4 @@ public sealed class BulkChange : EncodedRequest
     internal byte[] To { get; }
 
     internal bool SearchesPayloads { get; }
-
-    /// <inheritdoc cref="JobFilter.MinClusterVersion"/>
-    internal byte MinClusterVersion { get; }
 }

@@ -11,12 +11,9 @@ internal struct JobPrivileges
 
     public bool HasDeadJobs { readonly get; private set; }
 
-    public bool HasExternalJobs { readonly get; private set; }
-
     public void Add(scoped in JobSpec job)
     {
         HasDeadJobs |= job.IsDead;
-        HasExternalJobs |= job.IsExternal;
         if (!job.Limits.IsEmpty && (_limits is null || !job.Limits.SequenceEqual(_limits[^1])))
             (_limits ??= []).Add(job.Limits.ToArray());
     }

@@ -15,9 +15,6 @@ public sealed class NewJobs : EncodedRequest
     /// <summary>Whether a job is enqueued as dead, which requires the <c>admin</c> role.</summary>
     public bool HasDeadJobs => Privileges.HasDeadJobs;
 
-    /// <summary>Whether a job is external, which requires <see cref="ClusterVersions.LongJobs"/>.</summary>
-    public bool HasExternalJobs => Privileges.HasExternalJobs;
-
     internal byte[] Queue { get; }
 
     internal bool IsSingle { get; }

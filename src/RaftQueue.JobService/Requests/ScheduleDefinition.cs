@@ -28,12 +28,6 @@ public sealed class ScheduleDefinition : EncodedRequest
     /// <summary>Whether the schedule exceeds <see cref="JobLimits.MaxScheduleBytes"/>.</summary>
     public bool IsTooLarge { get; }
 
-    /// <summary>The oldest cluster version at which every node can compute the schedule's occurrences.</summary>
-    public byte MinClusterVersion { get; init; }
-
-    /// <summary>Whether the schedule's jobs are external.</summary>
-    public bool HasExternalJobs => _privileges.HasExternalJobs;
-
     internal byte[] Name { get; }
 
     internal byte[] Queue { get; }

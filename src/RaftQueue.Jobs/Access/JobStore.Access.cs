@@ -1,6 +1,5 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -31,7 +30,7 @@ public sealed partial class JobStore
 
     /// <summary>Returns whether a command would be rejected with <see cref="ResultCode.Unauthorized"/>.</summary>
     public bool IsRevoked(scoped in CommandEnvelope envelope) =>
-        HasCaller(envelope) && CommandCaller.TryRead(envelope.Caller, out CommandCaller caller) && IsRevoked(caller.TokenId);
+        !envelope.Caller.IsEmpty && CommandCaller.TryRead(envelope.Caller, out CommandCaller caller) && IsRevoked(caller.TokenId);
 
     /// <summary>
     /// Returns whether a token name may store another idempotency key, according to the entries that this node has applied.
@@ -42,16 +41,13 @@ public sealed partial class JobStore
 
     private bool IsRevoked(ulong id) => Shard.Value == 0 ? !_state.Tokens.Contains(id) : _state.Revocations.Contains(id);
 
-    private bool HasCaller(scoped in CommandEnvelope envelope) =>
-        !envelope.Caller.IsEmpty && Root.ClusterVersion >= ClusterVersions.AccessTokens;
-
     /// <summary>Executes a client command with the permissions of its caller, if it has one.</summary>
     private ResultCode ExecuteAsCaller(CommandType type, ReadOnlySpan<byte> body)
     {
         if (!CommandEnvelope.TryRead(body, out CommandEnvelope envelope))
             return ResultCode.InvalidCommand;
         _entry.Output.HasRevocation |= type is CommandType.DeleteToken or CommandType.ValidTokens;
-        if (!HasCaller(envelope))
+        if (envelope.Caller.IsEmpty)
             return ExecuteRequest(type, body, envelope);
         if (!CommandCaller.TryRead(envelope.Caller, out CommandCaller caller))
             return ResultCode.InvalidCommand;

@@ -66,12 +66,11 @@ internal sealed class Operations
     public ReadOnlySpan<RunningOperation> Running => CollectionsMarshal.AsSpan(_running);
 
     /// <summary>
-    /// Whether too many operations are running to accept another from the current caller. Cluster version 1 counts finished ones
-    /// too.
+    /// Whether too many operations are running to accept another from the current caller.
     /// </summary>
     public bool IsFull =>
         _running.Count >= JobLimits.MaxRunningOperations
-        || (_state.HasCapacityRules ? _running.Count : _slab.Count) >= _state.Settings.MaxOperations
+        || _running.Count >= _state.Settings.MaxOperations
         || !IsWithinShare(_state.Caller.QueuesHash);
 
     /// <summary>

@@ -22,12 +22,12 @@ public ref struct CommandEnvelope
     public ulong? PreviousMessage;
 
     /// <summary>
-    /// The encoded <see cref="CommandCaller"/>, or empty if the command is unrestricted. Cluster version 1 ignores this field.
+    /// The encoded <see cref="CommandCaller"/>, or empty if the command is unrestricted.
     /// </summary>
     public ReadOnlySpan<byte> Caller;
 
     /// <summary>
-    /// If set, the command takes effect only while this claim is the latest. Cluster version 1 ignores this field.
+    /// If set, the command takes effect only while this claim is the latest.
     /// </summary>
     public NameClaim Claim;
 

@@ -83,7 +83,7 @@ public ref struct LeaseCommand
             && reader.TryEndRecord(rest);
     }
 
-    /// <summary>Cluster version 1 skips this field, so a malformed value must not invalidate the command.</summary>
+    /// <summary>Prefetching is only a hint, so a malformed value does not invalidate the command.</summary>
     private static bool TryReadPrefetch(scoped ref MessagePackReader reader, int maxJobs, out int prefetch)
     {
         bool isRead = reader.TryReadRaw(out ReadOnlySpan<byte> encoded);

@@ -119,10 +119,9 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
 
     /// <summary>
     /// Applies a status update from the shard that stores a dependency to the records with the given numbers. A record ignores
-    /// the update if it already has its final status or a newer update. If <paramref name="sharesResult"/> is set, all records
-    /// with the same result refer to one copy of it.
+    /// the update if it already has its final status or a newer update. All records with the same result share one copy.
     /// </summary>
-    public void Report(ReadOnlySpan<ulong> numbers, scoped in DependencyChangedCommand report, bool sharesResult, long now)
+    public void Report(ReadOnlySpan<ulong> numbers, scoped in DependencyChangedCommand report, long now)
     {
         (BlobRef Blob, long Hash, bool IsShared)? result = null;
         foreach (ulong number in numbers)
@@ -133,7 +132,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
             if (record.IsFinal || report.Version <= record.Version)
                 continue;
             (record.Version, record.Status) = (report.Version, report.Status);
-            if (sharesResult && record.HasSucceeded && !report.Result.IsEmpty)
+            if (record.HasSucceeded && !report.Result.IsEmpty)
             {
                 result = result is { IsShared: true } ? result : FindOrWriteResult(report.Result);
                 (record.Result, record.ResultHash, bool isShared) = result.Value;
@@ -142,7 +141,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
             }
 
             _records.Write(slot, record);
-            Change(slot, report.Status, report.WasCancelled, sharesResult ? default : report.Result, now);
+            Change(slot, report.Status, report.WasCancelled, default, now);
         }
     }
 
@@ -195,8 +194,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     public void BeginHold(long slot, long now)
     {
         DependencyRecord record = this[slot];
-        // A hold that began in cluster version 1 has not been counted.
-        record.Holds += record.Holds == 0 && record.HeldUntil > now ? 2UL : 1UL;
+        record.Holds++;
         _records.Write(slot, record);
         Hold(slot, now + JobLimits.DependencyHoldMs);
     }

@@ -73,9 +73,8 @@ internal sealed class DependencyChanges(
     private void NotifyShards(in TreeEntry timer, DependencyLink link, in DependencyRecord record)
     {
         List<DependencyLink> links = [link];
-        int maxLinks = _state.HasLastingSubscriptions ? Commands.DependencyChangedCommand.MaxNumbers : 1;
         while (
-            links.Count < maxLinks
+            links.Count < Commands.DependencyChangedCommand.MaxNumbers
             && _state.Dependencies.TryNextLink(timer.Value, ref link)
             && _state.Dependencies.TryTakeNext(timer, out _, out link)
         )

@@ -12,7 +12,7 @@ internal static class DependencyError
             return "a dependency had failed"u8.ToArray();
         DependencyRecord record = state.Dependencies[slot];
         // The age of a record depends on the shard of its job, so the order of dependsOn decides among several failures.
-        if (state.HasLastingSubscriptions && state.Dependencies.Unmet.Any(job.Sequence, unmet, record.Number + 1))
+        if (state.Dependencies.Unmet.Any(job.Sequence, unmet, record.Number + 1))
         {
             var stored = new StoredDependencies(state.Jobs.Rare(job).DependsOn);
             int index = 0;

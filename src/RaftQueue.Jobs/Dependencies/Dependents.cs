@@ -95,31 +95,14 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         end = null;
         var dependent = new JobId(job.Sequence, _state.Shard, jobSlot);
         var records = new List<long>(ids.Count);
-        var untilFinal = new List<(JobId, ulong)>();
         foreach (JobId id in ids)
         {
-            long slot;
-            if (id.Shard == _state.Shard)
-            {
-                slot = FindOrAdd(id);
-            }
-            else if (_state.HasLastingSubscriptions)
-            {
-                slot = Subscriptions.SlotOf(id);
-            }
-            else
-            {
-                slot = Add(id, DependencyIndexing.ByNumber, DependencyStatus.Pending);
-                untilFinal.Add((id, _dependencies[slot].Number));
-            }
-
+            long slot = id.Shard == _state.Shard ? FindOrAdd(id) : Subscriptions.SlotOf(id);
             JobState? failure = Attach(dependent, job, slot, runsAfterFailure);
             end ??= failure;
             records.Add(slot);
         }
 
-        if (untilFinal.Count > 0)
-            Subscriptions.Send(untilFinal, static _ => AwaitMode.UntilFinal);
         return records;
     }
 
@@ -176,13 +159,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
     public void Hold(in JobId id) => _dependencies.Hold(FindOrAdd(id), _entry.Now);
 
     /// <summary>Like <see cref="Hold"/>, until the subscription of a dependent in another shard arrives.</summary>
-    public void HoldForOtherShard(in JobId id)
-    {
-        if (_state.HasLastingSubscriptions)
-            _dependencies.BeginHold(FindOrAdd(id), _entry.Now);
-        else
-            _dependencies.Hold(FindOrAdd(id), _entry.Now + JobLimits.DependencyHoldMs);
-    }
+    public void HoldForOtherShard(in JobId id) => _dependencies.BeginHold(FindOrAdd(id), _entry.Now);
 
     public ResultCode ApplyHold(ReadOnlySpan<byte> body)
     {
@@ -195,7 +172,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         for (int i = 0; each.MoveNext(); i++)
         {
             JobId id = IdOf(each.Current) with { Shard = _state.Shard };
-            if (command.Ends && _state.HasLastingSubscriptions)
+            if (command.Ends)
                 EndHold(id);
             else if (IsAvailable(id))
                 HoldForOtherShard(id);
@@ -220,7 +197,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
     {
         if (!AwaitCommand.TryRead(body, out AwaitCommand command))
             return ResultCode.InvalidCommand;
-        AwaitMode mode = _state.HasLastingSubscriptions ? command.Mode : AwaitMode.UntilFinal;
+        AwaitMode mode = command.Mode;
         while (command.TryNext(out Dependency one))
         {
             var id = new JobId(one.Sequence, _state.Shard, one.Slot);
@@ -256,13 +233,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
     {
         if (!DependencyChangedCommand.TryRead(body, out DependencyChangedCommand changed))
             return ResultCode.InvalidCommand;
-        bool isLasting = _state.HasLastingSubscriptions;
-        _dependencies.Report(
-            [changed.Number, .. isLasting ? changed.OtherNumbers : []],
-            changed,
-            sharesResult: isLasting,
-            _entry.Now
-        );
+        _dependencies.Report([changed.Number, .. changed.OtherNumbers], changed, _entry.Now);
         return ResultCode.Ok;
     }
 

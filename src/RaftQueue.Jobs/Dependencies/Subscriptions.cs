@@ -25,7 +25,7 @@ internal sealed class Subscriptions(ShardState state) : JobStorePart(state)
     /// </summary>
     public void Want(ReadOnlySpan<byte> dependsOn)
     {
-        for (var each = new DependencyList(dependsOn); _state.HasLastingSubscriptions && each.MoveNext(); )
+        for (var each = new DependencyList(dependsOn); each.MoveNext(); )
         {
             if (each.Current is { Slot: not 0, Shard: >= 0 } one && one.Shard != _state.Shard.Value)
                 _wanted.Add(new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot));
@@ -81,8 +81,7 @@ internal sealed class Subscriptions(ShardState state) : JobStorePart(state)
     {
         if (_dependencies.Freed.Count == 0)
             return;
-        if (_state.HasLastingSubscriptions)
-            Send(_dependencies.Freed.Where(one => one.Job.Shard != _state.Shard).OrderBy(one => one.Number), _ => AwaitMode.End);
+        Send(_dependencies.Freed.Where(one => one.Job.Shard != _state.Shard).OrderBy(one => one.Number), _ => AwaitMode.End);
         _dependencies.Freed.Clear();
     }
 

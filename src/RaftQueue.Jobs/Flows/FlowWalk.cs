@@ -42,9 +42,6 @@ public sealed class FlowWalk
     /// <summary>Whether the search stopped at one of its limits.</summary>
     public bool IsTruncated { get; private set; }
 
-    /// <summary>Whether the search stopped at a shard whose cluster version does not record flows.</summary>
-    public bool RequiresUpgrade { get; private set; }
-
     /// <summary>Whether the search has skipped a job because its queue is not allowed.</summary>
     public bool HasHiddenJobs { get; private set; }
 
@@ -67,7 +64,7 @@ public sealed class FlowWalk
     /// <summary>Selects the shard for the next step, in rotation. Returns false if the search is complete.</summary>
     public bool TryNextShard(out ShardId shard)
     {
-        for (int i = 0; i < _pending.Length && !IsTruncated && !RequiresUpgrade; i++)
+        for (int i = 0; i < _pending.Length && !IsTruncated; i++)
         {
             shard = new ShardId((ushort)_shard);
             _shard = (_shard + 1) % _pending.Length;
@@ -81,9 +78,8 @@ public sealed class FlowWalk
 
     internal void Advance(ShardState state)
     {
-        RequiresUpgrade = !state.Successors.IsEnabled;
         Queue<Lookup> pending = _pending[state.Shard.Value];
-        for (int lookups = 0; lookups < LookupsPerStep && pending.Count > 0 && !IsTruncated && !RequiresUpgrade; )
+        for (int lookups = 0; lookups < LookupsPerStep && pending.Count > 0 && !IsTruncated; )
         {
             Lookup next = pending.Dequeue();
             int links = next.SuccessorsAfter is { } position ? FindSuccessors(state, position) : Visit(state, next.Job);

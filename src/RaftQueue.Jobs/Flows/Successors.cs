@@ -15,17 +15,11 @@ internal sealed class Successors(ShardState state, OrderedTree tree)
     private const int ShardShift = 40;
     private const ulong OrderMask = (1UL << ShardShift) - 1;
 
-    /// <summary>Whether the shard's cluster version records parents and successors.</summary>
-    public bool IsEnabled => state.Root.ClusterVersion >= Primitives.ClusterVersions.Flows;
-
     /// <summary>Returns the position before the first successor of a job.</summary>
     public static TreeEntry Before(in JobId predecessor) => Entry(predecessor, sequence: 0, slot: 0);
 
-    public void Add(in JobId predecessor, in JobId successor)
-    {
-        if (IsEnabled)
-            tree.Insert(Entry(predecessor, successor.Sequence, successor.Slot));
-    }
+    public void Add(in JobId predecessor, in JobId successor) =>
+        tree.Insert(Entry(predecessor, successor.Sequence, successor.Slot));
 
     /// <summary>Removes the links from a job's parent and dependencies, whose records must still exist, to the job.</summary>
     public void Remove(long slot, in JobRecord job)

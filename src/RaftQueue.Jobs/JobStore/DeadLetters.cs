@@ -142,7 +142,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         {
             Invariant.That(AttemptView.TryRead(ref attempts, out AttemptView attempt), "the attempts were already validated");
             _jobs.Run.Begin((uint)attempt.Attempt, attempt.Worker, Math.Min(attempt.StartedAtMs, _entry.Now), leaseKey: 0);
-            uint repeats = _state.HasJobLogs ? (uint)attempt.Count - 1 : 0;
+            uint repeats = (uint)attempt.Count - 1;
             _jobs.Run.End(attempt.Outcome, attempt.Error, Math.Min(attempt.EndedAtMs!.Value, _entry.Now), repeats);
         }
 

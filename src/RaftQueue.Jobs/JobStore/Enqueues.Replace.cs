@@ -1,6 +1,5 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -25,7 +24,7 @@ internal sealed partial class Enqueues
         if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
             return false;
         // A worker would receive the payload of the external job, which must never be leased.
-        if (spec.IsExternal && _state.HasLongJobs && !job.AwaitsEvent)
+        if (spec.IsExternal && !job.AwaitsEvent)
             return false;
         List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, _earlier);
         bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
@@ -46,11 +45,7 @@ internal sealed partial class Enqueues
         // If every run of a schedule sent its waiting job to the back, the job would never start while the queue's latency
         // exceeds the schedule's period.
         bool staysReady =
-            schedule is not null
-            && keepsPosition
-            && job.State == JobState.Ready
-            && job.Priority == (spec.Priority ?? 0)
-            && _state.Supports(ClusterVersions.ReplaceInPlace);
+            schedule is not null && keepsPosition && job.State == JobState.Ready && job.Priority == (spec.Priority ?? 0);
         if (staysReady)
             _operations.BeforeChange(slot, job);
         else

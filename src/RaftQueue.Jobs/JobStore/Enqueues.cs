@@ -362,8 +362,8 @@ internal sealed partial class Enqueues(
             ScheduledForMs = scheduledForMs,
             FiredAtSequence = job.Sequence,
             Owner = owner,
-            Parent = _state.Successors.IsEnabled ? spec.Parent : null,
-            IsExternal = spec.IsExternal && _state.HasLongJobs,
+            Parent = spec.Parent,
+            IsExternal = spec.IsExternal,
         };
         if (rare.Parent is { } parent)
             _state.Successors.Add(parent, id);
@@ -386,7 +386,7 @@ internal sealed partial class Enqueues(
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         queue.Record.EnqueuedTotal++;
         _state.Recent.Now.Enqueued++;
-        if (!spec.ResumeState.IsEmpty && _state.HasLongJobs)
+        if (!spec.ResumeState.IsEmpty)
             _resumeStates.Replace(ref job, spec.ResumeState, district);
         if (rare.IsExternal || end is not null || (!spec.DependsOn.IsEmpty && HasUnmetDependencies(job)))
             states.Await(queue, slot, ref job, rare.IsExternal);

@@ -33,7 +33,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         {
             if (!_state.IsOwn(each.Current.Queue))
                 continue;
-            if (dependents.IsAnyMissing(each.Current.Job.DependsOn, earlierJobs: _state.HasLongJobs ? rejectedIndex : 0, out _))
+            if (dependents.IsAnyMissing(each.Current.Job.DependsOn, earlierJobs: rejectedIndex, out _))
                 return ResultCode.JobNotFound;
             ReadOnlySpan<byte> key = each.Current.Job.UniqueKey;
             bool isTaken =
@@ -156,7 +156,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         var each = new FollowUp.Reader(followUps);
         if (_entry.NeedsResult && !followUps.IsEmpty)
             writer.WriteArrayHeader(each.Count);
-        JobId? parent = _state.Successors.IsEnabled ? new JobId(ended.Sequence, _state.Shard, ended.Slot) : null;
+        var parent = new JobId(ended.Sequence, _state.Shard, ended.Slot);
         for (var earlier = new FollowUp.Reader(followUps); earlier.MoveNext(); )
         {
             enqueues.NoteReferences(earlier.Current.Job.DependsOn);
@@ -196,7 +196,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     {
         if (!FollowUpsCommand.TryRead(body, out FollowUpsCommand command))
             return ResultCode.InvalidCommand;
-        ulong owner = _state.Root.ClusterVersion >= ClusterVersions.AccessTokens ? command.Owner : 0;
+        ulong owner = command.Owner;
         ShardId? sender = null;
         for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
         {

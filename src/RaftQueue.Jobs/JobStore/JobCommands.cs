@@ -1,7 +1,6 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -29,7 +28,7 @@ internal sealed class JobCommands(
         {
             if (job.State is JobState.Succeeded or JobState.Dead)
                 return ResultCode.WrongState;
-            if (command.Force && job.State == JobState.Leased && _state.Supports(ClusterVersions.ForcedLeaseEnds))
+            if (command.Force && job.State == JobState.Leased)
                 lifecycle.ForceCancel(queue, command.Slot, ref job);
             else
                 lifecycle.TryCancel(queue, command.Slot, ref job);
@@ -112,8 +111,6 @@ internal sealed class JobCommands(
     public ResultCode ApplyChange(ReadOnlySpan<byte> body)
     {
         if (!ChangeCommand.TryRead(body, out ChangeCommand command))
-            return ResultCode.InvalidCommand;
-        if (command.Fields.HasFlag(ChangedFields.ResumeState) && !_state.HasLongJobs)
             return ResultCode.InvalidCommand;
         if (_state.Caller.IsForbiddenJob(command.Slot, command.Sequence))
             return ResultCode.Forbidden;

@@ -32,7 +32,6 @@ public sealed partial class JobStore
     {
         ArgumentNullException.ThrowIfNull(output);
         Invariant.That(header.Index == AppliedIndex.Next, "entries are applied in log order");
-        bool hadCapacityRules = _state.HasCapacityRules;
         if (header.ClusterVersion > Root.ClusterVersion)
         {
             ClusterVersions.RequireSupported(header.ClusterVersion, _maxClusterVersion);
@@ -52,8 +51,6 @@ public sealed partial class JobStore
         ReadOnlySpan<byte> commands = entryBytes[EntryHeader.Size..];
         if (IsFirstEntryAfterRestore(commands))
             ResumeFromBackup();
-        if (_state.HasCapacityRules && !hadCapacityRules)
-            _state.NamedQueues.AdoptSettings();
         // Ticks work off a backlog in steps that the leader sizes, so that it does not delay every request.
         if (!HasTimerBacklog)
             _entry.AllowTimers(JobLimits.TimersPerEntry);
@@ -274,10 +271,8 @@ public sealed partial class JobStore
     }
 
     /// <summary>A receipt detects duplicates, so a key would only take space from clients' keys.</summary>
-    private bool IsCoveredByReceipt(CommandType type, in CommandEnvelope envelope) =>
-        type.IsShardMessage()
-        && envelope.PreviousMessage is not null
-        && Root.ClusterVersion >= ClusterVersions.ReceiptsWithoutKeys;
+    private static bool IsCoveredByReceipt(CommandType type, in CommandEnvelope envelope) =>
+        type.IsShardMessage() && envelope.PreviousMessage is not null;
 
     /// <summary>
     /// If this message from another shard has already been applied, replays the result stored in its receipt and returns true.
@@ -357,7 +352,7 @@ public sealed partial class JobStore
                 _idempotency.Remove(slot);
         }
 
-        if (HasCapacityForKey || (_state.HasCapacityRules ? type.IsAdmittedWhenFull() : type.IsFinishing()))
+        if (HasCapacityForKey || type.IsAdmittedWhenFull())
             return false;
         code = ResultCode.IdempotencyFull;
         return true;

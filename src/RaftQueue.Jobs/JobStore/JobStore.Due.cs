@@ -20,7 +20,7 @@ public sealed partial class JobStore
             _lifecycle.TrimAfterFinish();
         }
 
-        if (_entry.TimersLeft == 0 && _state.Supports(ClusterVersions.RecentTimers))
+        if (_entry.TimersLeft == 0)
             FireRecent();
     }
 

@@ -152,7 +152,7 @@ public sealed partial class JobStore : IDisposable
     public bool HasRoomFor(ReadOnlySpan<byte> queueName) => _state.HasRoomForQueue || _queues.Find(queueName) is not null;
 
     /// <summary>Creates an empty state in a new page store.</summary>
-    /// <param name="maxClusterVersion">The newest version to accept. Tests lower it to act as the previous release.</param>
+    /// <param name="maxClusterVersion">The newest version to accept. Tests change it to act as another release.</param>
     public static JobStore Create(PageStore pages, ShardId shard, byte maxClusterVersion = ClusterVersions.Newest)
     {
         ArgumentNullException.ThrowIfNull(pages);

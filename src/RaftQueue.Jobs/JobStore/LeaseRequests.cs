@@ -59,11 +59,10 @@ internal sealed class LeaseRequests(
     /// </summary>
     private void GrantAll(scoped in LeaseCommand command)
     {
-        int prefetch = _state.Supports(ClusterVersions.Prefetch) ? command.Prefetch : 0;
         var budget = new LeaseBudget
         {
-            Jobs = command.MaxJobs + prefetch,
-            Prefetch = prefetch,
+            Jobs = command.MaxJobs + command.Prefetch,
+            Prefetch = command.Prefetch,
             Bytes = command.MaxBytes,
             Promotions = JobLimits.TimersPerEntry,
             Claims = Math.Max(command.MaxJobs, MinClaimsPerRequest),

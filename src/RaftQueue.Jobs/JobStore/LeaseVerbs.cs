@@ -56,7 +56,7 @@ internal sealed class LeaseVerbs(
         bool isForbidden = false;
         for (int i = 0; i < command.Count; i++)
         {
-            if (!TItem.TryRead(ref items, out TItem item) || (_state.HasJobLogs && !item.HasValidOptionalFields))
+            if (!TItem.TryRead(ref items, out TItem item) || !item.HasValidOptionalFields)
                 return ResultCode.InvalidCommand;
             isForbidden |= _state.Caller.IsForbiddenJob(item.Lease.Slot, item.Lease.Sequence);
         }
@@ -95,7 +95,7 @@ internal sealed class LeaseVerbs(
 
     private void Nack(scoped in NackItem item, in MessagePackWriter writer)
     {
-        LeaseEnd end = item.AllowsAck && _state.Supports(ClusterVersions.AckAfterNack) ? LeaseEnd.NackAllowingAck : LeaseEnd.Nack;
+        LeaseEnd end = item.AllowsAck ? LeaseEnd.NackAllowingAck : LeaseEnd.Nack;
         if (!TryEnd(item.Lease, LeaseEnd.Nack, item.FollowUps, writer, out JobRecord job, out QueueState queue))
             return;
         long slot = item.Lease.Slot;
@@ -126,11 +126,7 @@ internal sealed class LeaseVerbs(
             job.Time = Math.Min(_entry.Now + item.LeaseMs, lifecycle.AttemptDeadline(job));
             _timers.Insert(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
             job.Version++;
-            if (
-                !item.Progress.IsEmpty
-                || (!item.Logs.IsEmpty && _state.HasJobLogs)
-                || (!item.Resume.IsEmpty && _state.HasLongJobs)
-            )
+            if (!item.Progress.IsEmpty || !item.Logs.IsEmpty || !item.Resume.IsEmpty)
             {
                 _jobs.Run.Load(job.Run);
                 if (!item.Progress.IsEmpty)
@@ -158,8 +154,8 @@ internal sealed class LeaseVerbs(
 
     private void ReleaseLease(scoped in ReleaseItem item, LeaseEnd end, in MessagePackWriter writer)
     {
-        ReadOnlySpan<byte> next = _state.HasLongJobs ? item.FollowUps : default;
-        ReadOnlySpan<byte> awaited = _state.HasLongJobs ? item.DependsOn : default;
+        ReadOnlySpan<byte> next = item.FollowUps;
+        ReadOnlySpan<byte> awaited = item.DependsOn;
         if (!TryEnd(item.Lease, end, next, writer, out JobRecord job, out QueueState queue, awaited))
             return;
         if (awaited.IsEmpty)
@@ -189,7 +185,7 @@ internal sealed class LeaseVerbs(
     )
     {
         long slot = item.Lease.Slot;
-        bool keepsReason = _state.HasJobLogs && !job.Has(JobFlags.CancelRequested);
+        bool keepsReason = !job.Has(JobFlags.CancelRequested);
         lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Released, keepsReason ? item.Reason : default);
         _resumeStates.Apply(ref job, item.Resume);
         job.Attempt--;

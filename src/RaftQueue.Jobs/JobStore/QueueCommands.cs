@@ -1,14 +1,12 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Configures, pauses and deletes queues. A deleted queue and its jobs disappear immediately for all clients, and its name can be
-/// reused. A purge then frees their pages. Leased jobs go first, because they hold permits. In cluster version 1, they remain
-/// until their token is used or their lease expires.
+/// reused. A purge then frees their pages. Leased jobs go first, because they hold permits.
 /// </summary>
 internal sealed class QueueCommands(
     ShardState state,
@@ -32,8 +30,6 @@ internal sealed class QueueCommands(
         if (!MapMerge.TryMerge(before, command.Settings, new MessagePackWriter(merged)))
             return ResultCode.InvalidCommand;
         if (!QueueSettings.TryParse(merged.WrittenSpan, out QueueSettings parsed))
-            return ResultCode.InvalidCommand;
-        if (parsed.GroupConcurrency > JobLimits.MaxGroupConcurrencyInVersion1 && !_state.Supports(ClusterVersions.FairGroups))
             return ResultCode.InvalidCommand;
         if (queue is not null && _state.Caller.KeepsHeaders && DefaultHeaders.Find(command.Settings).IsEmpty)
             KeepHeaders(queue, merged);
@@ -107,8 +103,7 @@ internal sealed class QueueCommands(
     /// changes only other settings needs no room, even if the dead letter queue has been deleted.
     /// </summary>
     private byte[]? MissingDeadLetterQueue(scoped in PutQueueCommand command) =>
-        _state.HasCapacityRules
-        && PutQueueCommand.DeadLetterQueueOf(command.Settings) is { } name
+        PutQueueCommand.DeadLetterQueueOf(command.Settings) is { } name
         && _state.IsOwn(name)
         && _queues.Find(name) is null
         && !command.Queue.SequenceEqual(name)

@@ -1,6 +1,5 @@
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -11,8 +10,7 @@ namespace RaftQueue.Jobs;
 /// </summary>
 /// <remarks>
 /// The limits are part of a subqueue's identity, so that a head that a limit holds back never hides a job that could start.
-/// Released jobs, and jobs that became ready at cluster version 1, are in no subqueue. See
-/// docs/decisions/0031-groups-take-turns.md.
+/// Released jobs are in no subqueue. See docs/decisions/0031-groups-take-turns.md.
 /// </remarks>
 internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobStorePart(state)
 {
@@ -21,7 +19,7 @@ internal sealed class GroupTurns(ShardState state, LimitedJobs limited) : JobSto
     /// </summary>
     public bool TryEnter(QueueState queue, long slot, ref JobRecord job)
     {
-        if (!MayHaveGroup(queue, job) || !_state.Supports(ClusterVersions.FairGroups) || KeyOf(job) is not { } key)
+        if (!MayHaveGroup(queue, job) || KeyOf(job) is not { } key)
             return false;
         queue.Record.JobsInSubqueues++;
         if (job.IsLimited)

@@ -1,6 +1,5 @@
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -32,7 +31,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         {
             job.Set(JobFlags.Grouped);
         }
-        else if (!spec.UnorderedGroup.IsEmpty && _state.Supports(ClusterVersions.FairGroups))
+        else if (!spec.UnorderedGroup.IsEmpty)
         {
             rare.Group = spec.UnorderedGroup;
             queue.Record.HasUnorderedGroups = true;

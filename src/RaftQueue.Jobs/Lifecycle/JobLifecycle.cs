@@ -1,6 +1,5 @@
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Views;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -30,7 +29,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void Grant(QueueState queue, long slot, ref JobRecord job, long leaseMs, ReadOnlySpan<byte> worker, long leaseKey)
     {
         bool mayExpireAgain = job.Has(JobFlags.Expires) && !job.Has(JobFlags.HasBegun) && job.Runs == 0;
-        long expiresAt = mayExpireAgain && _state.Supports(ClusterVersions.ExpiryAfterRelease) ? job.Time : 0L;
+        long expiresAt = mayExpireAgain ? job.Time : 0L;
         // Acquire the permits first: removing the job from its wait list checks whether permits remain for the next job.
         _states.Limited.AcquirePermits(job, starts: true);
         _states.Leave(queue, slot, ref job, usesTurn: true);
@@ -349,7 +348,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public ulong DeleteOldestLeased(QueueState queue)
     {
         long slot = queue.Record.Leased.Head;
-        if (slot == 0 || !_state.Supports(ClusterVersions.ForcedLeaseEnds))
+        if (slot == 0)
             return 0;
         JobRecord job = _jobs.Load(slot);
         Delete(queue, slot, ref job);

@@ -21,7 +21,7 @@ internal sealed class LimitCommands(ShardState state) : JobStorePart(state)
         if (isNew && !HasRoom())
             return ResultCode.LimitsFull;
         Set(command);
-        if (_state.Claims.IsGiven(command.Envelope.Claim))
+        if (!command.Envelope.Claim.IsNone)
             SendToOtherShards(command);
         _entry.MixOutcome(isNew ? 1UL : 0);
         if (!_entry.NeedsResult || command.Limit is null)

@@ -21,7 +21,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
     /// <param name="endsLease">Whether no further call on this lease can add lines.</param>
     public void Append(in JobRecord job, ReadOnlySpan<byte> lines, bool endsLease)
     {
-        if (lines.IsEmpty || !_state.HasJobLogs)
+        if (lines.IsEmpty)
             return;
         using var stored = new PooledBuffer();
         if (!_jobs.Run.Log.IsNone)
@@ -51,7 +51,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
     /// <summary>Gives a new job the log of the dead job that it continues.</summary>
     public void Inherit(ReadOnlySpan<byte> encoded)
     {
-        if (encoded.IsEmpty || !_state.HasJobLogs)
+        if (encoded.IsEmpty)
             return;
         Invariant.That(JobLogView.TryRead(encoded, out JobLogView log), "the log was already validated");
         log.Calls = default;

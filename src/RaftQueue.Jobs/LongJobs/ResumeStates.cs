@@ -12,7 +12,7 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
     /// <summary>Applies a write of the job's current lease, unless a later write of that lease has overtaken it.</summary>
     public void Apply(ref JobRecord job, scoped in ResumeWrite write)
     {
-        if (write.IsEmpty || !_state.HasLongJobs || write.Sequence < _jobs.Run.ResumeSequence)
+        if (write.IsEmpty || write.Sequence < _jobs.Run.ResumeSequence)
             return;
         _jobs.Run.ResumeSequence = write.Sequence ?? _jobs.Run.ResumeSequence;
         Set(write.State.SequenceEqual("null"u8) ? default : write.State);

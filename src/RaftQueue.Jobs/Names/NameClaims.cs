@@ -19,10 +19,7 @@ internal sealed class NameClaims(ShardState state, OrderedTree tree)
         return new NameStatus(entry.Value, entry.Minor, state.Timers.HasMessageThrough((ulong)entry.Minor));
     }
 
-    /// <summary>Returns whether a command has a claim. Cluster version 1 ignores claims.</summary>
-    public bool IsGiven(NameClaim claim) => !claim.IsNone && state.Root.ClusterVersion >= ClusterVersions.NameClaims;
-
-    public bool IsSuperseded(NameClaim claim) => IsGiven(claim) && Find(claim.Bucket).Value != claim.Ballot;
+    public bool IsSuperseded(NameClaim claim) => !claim.IsNone && Find(claim.Bucket).Value != claim.Ballot;
 
     public ResultCode Claim(NameClaim claim)
     {

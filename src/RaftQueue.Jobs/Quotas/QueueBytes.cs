@@ -1,7 +1,6 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -50,13 +49,13 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
     public void BeginEntry()
     {
         _last = null; // The previous entry may have removed the queue.
-        if (state.Root.FirstCountedSequence == 0 && state.Supports(ClusterVersions.Quotas))
+        if (state.Root.FirstCountedSequence == 0)
             state.Root.FirstCountedSequence = state.Root.LastSequence + 1;
     }
 
     public void Add(in JobRecord job, long bytes)
     {
-        if (bytes == 0 || !IsCounted(job))
+        if (bytes == 0)
             return;
         QueueState queue = _last?.Page.Value == job.Queue ? _last : _last = state.Queues.At(job.Queue);
         queue.Record.JobBytes += bytes;
@@ -70,7 +69,7 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
     /// </summary>
     public void KeepResult(in JobRecord job, BlobRef result)
     {
-        if (result.IsNone || !IsCounted(job))
+        if (result.IsNone)
             return;
         TreeEntry entry = EntryOf(job, result);
         if (!IsKeptInQueue(entry))
@@ -84,9 +83,6 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
         if (!result.IsNone && EntryOf(job, result) is var entry && keptResults.Remove(entry) && !IsKeptInQueue(entry))
             Add(job, -result.Length);
     }
-
-    private bool IsCounted(in JobRecord job) =>
-        state.Root.FirstCountedSequence != 0 && job.Sequence >= state.Root.FirstCountedSequence;
 
     private bool IsKeptInQueue(in TreeEntry entry) =>
         keptResults.TryNext(entry with { Value = 0 }, out TreeEntry first)

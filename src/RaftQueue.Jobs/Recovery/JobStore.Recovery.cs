@@ -44,7 +44,6 @@ public sealed partial class JobStore
     internal long Resubscribe(long slot)
     {
         _pages.BeginStep();
-        AwaitMode mode = _state.HasLastingSubscriptions ? AwaitMode.Lasting : AwaitMode.UntilFinal;
         var subscriptions = new List<(JobId, ulong)>();
         for (int i = 0; i < JobLimits.MaxMessagesInFlight && (slot = _state.Dependencies.NextRecord(slot)) != 0; i++)
         {
@@ -52,12 +51,11 @@ public sealed partial class JobStore
             if (record.Job.Shard == Shard || record.IsFinal)
                 continue;
             // The message that begins a lasting subscription holds a reference until it has been delivered.
-            if (mode == AwaitMode.Lasting)
-                _state.Dependencies.Retain(slot);
+            _state.Dependencies.Retain(slot);
             subscriptions.Add((record.Job, record.Number));
         }
 
-        _dependents.Subscriptions.Send(subscriptions, _ => mode);
+        _dependents.Subscriptions.Send(subscriptions, static _ => AwaitMode.Lasting);
         return slot;
     }
 

@@ -116,8 +116,6 @@ public static class ShardReconciliation
     private static void ShareRevocations(OfflineShard[] shards)
     {
         OfflineShard home = shards[0];
-        if (!CommandType.ValidTokens.ExistsIn(home.Store.ClusterVersion))
-            return;
         AccessTokenSet all = home.Store.AccessTokens;
         foreach (IGrouping<string, AccessToken> token in all.Tokens.GroupBy(static secret => secret.Name, StringComparer.Ordinal))
         {

@@ -17,7 +17,7 @@ internal sealed partial class RecurringJobs
     /// </summary>
     public ResultCode CheckRoom(ReadOnlySpan<byte> queue, ReadOnlySpan<byte> callerQueues) =>
         !HasRoom(callerQueues) ? ResultCode.SchedulesFull
-        : _state.HasCapacityRules && _queues.Find(queue) is null && !_state.HasRoomForQueue ? ResultCode.TooManyQueues
+        : _queues.Find(queue) is null && !_state.HasRoomForQueue ? ResultCode.TooManyQueues
         : ResultCode.Ok;
 
     /// <summary>Returns whether another schedule fits, and is within the share of a caller with these patterns.</summary>

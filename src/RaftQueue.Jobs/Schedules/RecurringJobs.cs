@@ -86,17 +86,16 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         bool created = slot == 0;
         if (!created && IsForbidden(slot))
             return ResultCode.Forbidden;
-        if (!created && _state.Claims.IsGiven(command.Envelope.Claim) && TryMove(slot, command))
+        if (!created && !command.Envelope.Claim.IsNone && TryMove(slot, command))
             return ResultCode.Ok;
         if (created && !HasRoom(_state.Caller.IsRestricted ? _state.Caller.Queues : QueuePatterns.All))
             return ResultCode.SchedulesFull;
         ReadOnlySpan<byte> queue = Schedules.QueueOf(command.Spec);
-        if (_state.HasCapacityRules && _queues.Find(queue) is null && !_state.HasRoomForQueue)
+        if (_queues.Find(queue) is null && !_state.HasRoomForQueue)
             return ResultCode.TooManyQueues;
         if (_state.Admission.Check(queue, GrowthOf(slot, command)) is not ResultCode.Ok and var exceeded)
             return exceeded;
-        if (_state.HasCapacityRules)
-            _state.NamedQueues.Create(queue);
+        _state.NamedQueues.Create(queue);
         if (created)
             slot = _schedules.Create(command.Name);
         ScheduleRecord schedule = _schedules.Load(slot);
@@ -107,7 +106,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         // unchanged schedule.
         if (created || !SpecOf(schedule).HasSameTiming(command.Spec))
             _schedules.Restart(slot, ref schedule, ++_state.Root.LastSequence, _entry.Now);
-        _schedules.SetSpec(ref schedule, command.EncodedSpec, _state.HasCapacityRules ? NamedQueues.HashOf(queue) : 0);
+        _schedules.SetSpec(ref schedule, command.EncodedSpec, NamedQueues.HashOf(queue));
         _schedules.Save(slot, ref schedule);
         _entry.MixOutcome(schedule.Number);
         if (_entry.NeedsResult)
@@ -209,7 +208,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         _schedules.RunSkipped(slot, _entry.Now);
         schedule = _schedules.Load(slot);
         (schedule.ErrorAtMs, schedule.Error) = (_entry.Now, code);
-        if (code.IsQuotaExceeded() || (_state.HasCapacityRules && code is ResultCode.StateFull or ResultCode.TooManyQueues))
+        if (code.IsQuotaExceeded() || code is ResultCode.StateFull or ResultCode.TooManyQueues)
         {
             schedule.AddFirst(time);
             _schedules.SetPostponed(slot, ref schedule, true);

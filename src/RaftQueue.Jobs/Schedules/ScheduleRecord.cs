@@ -57,7 +57,7 @@ internal struct ScheduleRecord
     /// <summary>If the last job was created before the schedule moved here: that job's shard plus 1. Otherwise 0.</summary>
     public ushort LastShardPlusOne;
 
-    /// <summary>The <see cref="NamedQueues.HashOf"/> of the schedule's queue, or 0 if cluster version 1 stored it.</summary>
+    /// <summary>The <see cref="NamedQueues.HashOf"/> of the schedule's queue.</summary>
     public long QueueHash;
 
     /// <summary>Whether the first of <see cref="Times"/> was refused and waits for capacity, without a timer.</summary>

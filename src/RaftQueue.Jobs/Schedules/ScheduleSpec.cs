@@ -31,7 +31,6 @@ public ref struct ScheduleSpec
     /// <summary>The body of the single-job <see cref="EnqueueCommand"/> that is applied when the schedule fires.</summary>
     public ReadOnlySpan<byte> Enqueue;
 
-    /// <summary><see cref="DayMatch.Both"/> requires <see cref="Primitives.ClusterVersions.ExtendedCron"/>.</summary>
     public DayMatch DayMatch;
 
     public readonly void Write(in MessagePackWriter writer)

@@ -58,7 +58,7 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
             CountForQueue(schedule, 1);
             if (!schedule.IsPostponed)
                 continue;
-            Postponed.Add(QueueHashOf(schedule), slot);
+            Postponed.Add(schedule.QueueHash, slot);
             RunSkipped(slot, schedule.ErrorAtMs);
         }
     }
@@ -86,9 +86,9 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
             return;
         schedule.IsPostponed = isPostponed;
         if (isPostponed)
-            Postponed.Add(QueueHashOf(schedule), slot);
+            Postponed.Add(schedule.QueueHash, slot);
         else
-            Postponed.Remove(QueueHashOf(schedule), slot);
+            Postponed.Remove(schedule.QueueHash, slot);
     }
 
     /// <summary>Returns the slot of the schedule with this name, or 0 if there is none.</summary>
@@ -202,12 +202,9 @@ internal sealed class Schedules(PageStore pages, int header, BlobStore blobs, Ti
         _slab.Free(slot);
     }
 
-    private long QueueHashOf(in ScheduleRecord schedule) =>
-        schedule.QueueHash != 0 ? schedule.QueueHash : NamedQueues.HashOf(QueueOf(schedule));
-
     private void CountForQueue(in ScheduleRecord schedule, int sign)
     {
-        long hash = QueueHashOf(schedule);
+        long hash = schedule.QueueHash;
         long bytes = sign * BytesOf(schedule.Spec.Length);
         ref (byte[] Queue, int Count, long Bytes) sum = ref CollectionsMarshal.GetValueRefOrAddDefault(
             _byQueue,

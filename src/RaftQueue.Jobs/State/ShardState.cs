@@ -30,7 +30,6 @@ internal sealed class ShardState
             () => IsLarge,
             Bytes
         );
-        Jobs.Run.MergesReleases = () => HasJobLogs;
         Keys = new UniqueKeys(new HashIndex(pages, PageNumber.Root, RootPage.UniqueKeysHeader), Jobs);
         Idempotency = new IdempotencyKeys(
             new RecordSlab(pages, PageNumber.Root, RootPage.IdempotencyHeader, IdempotencyRecord.RecordSize),
@@ -144,21 +143,6 @@ internal sealed class ShardState
     /// Whether the state exceeds its high-water mark. New jobs are then rejected, so that existing ones can still finish.
     /// </summary>
     public bool IsFull => Settings.StateHighWaterPages > 0 && Pages.AllocatedPages > Settings.StateHighWaterPages;
-
-    /// <summary>Whether the cluster version has job logs and merged releases. An earlier version ignores their fields.</summary>
-    public bool HasJobLogs => Root.ClusterVersion >= ClusterVersions.JobLogs;
-
-    /// <summary>Whether the cluster version has resume states, external jobs, and references and waits in follow-ups.</summary>
-    public bool HasLongJobs => Supports(ClusterVersions.LongJobs);
-
-    /// <summary>Returns whether the rules of one of the <see cref="ClusterVersions"/> apply.</summary>
-    public bool Supports(byte version) => Root.ClusterVersion >= version;
-
-    /// <inheritdoc cref="ClusterVersions.LastingSubscriptions"/>
-    public bool HasLastingSubscriptions => Root.ClusterVersion >= ClusterVersions.LastingSubscriptions;
-
-    /// <inheritdoc cref="ClusterVersions.Capacity"/>
-    public bool HasCapacityRules => Root.ClusterVersion >= ClusterVersions.Capacity;
 
     public bool HasRoomForQueue => Queues.Count < Settings.MaxQueues;
 

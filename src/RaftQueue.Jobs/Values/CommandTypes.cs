@@ -11,18 +11,14 @@ public static class CommandTypes
     public static bool ExistsIn(this CommandType type, byte clusterVersion) =>
         (ushort)type switch
         {
-            (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 => clusterVersion >= 1,
-            >= 80 and <= 84 => clusterVersion >= ClusterVersions.AccessTokens,
-            85 => clusterVersion >= ClusterVersions.Capacity,
-            >= 87 and <= 89 => clusterVersion >= ClusterVersions.NameClaims,
-            90 or 91 => clusterVersion >= ClusterVersions.Quotas,
-            92 => clusterVersion >= ClusterVersions.LongJobs,
+            (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 or (>= 80 and <= 85) or (>= 87 and <= 92) =>
+                clusterVersion >= ClusterVersions.First,
             _ => false,
         };
 
     /// <summary>
     /// Returns whether the command finishes work, frees capacity, or results from work that finished in another shard, or is
-    /// a revocation or an audit entry. In cluster version 1, only these commands pass a full table of idempotency keys.
+    /// a revocation or an audit entry.
     /// </summary>
     public static bool IsFinishing(this CommandType type) =>
         type

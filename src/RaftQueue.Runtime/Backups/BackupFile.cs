@@ -26,10 +26,11 @@ public sealed class BackupFile : IDisposable
     /// </summary>
     /// <param name="stream">A seekable stream, which is closed with this instance.</param>
     /// <param name="name">The name to use in error messages.</param>
-    public BackupFile(Stream stream, string name)
-        : this(Rewound(stream, name), name, copy: null) { }
+    /// <param name="maxClusterVersion">The newest version to accept. Tests change it to act as another release.</param>
+    public BackupFile(Stream stream, string name, byte maxClusterVersion = ClusterVersions.Newest)
+        : this(Rewound(stream, name), name, copy: null, maxClusterVersion) { }
 
-    private BackupFile(Stream stream, string name, Stream? copy)
+    private BackupFile(Stream stream, string name, Stream? copy, byte maxClusterVersion)
     {
         _stream = stream;
         _name = name;
@@ -49,7 +50,7 @@ public sealed class BackupFile : IDisposable
         if (end.Kind != BackupBlock.Kinds.End || _stream.ReadByte() >= 0)
             throw Corrupt(_position);
         foreach (StoredShard shard in _shards.Where(static shard => shard.ClusterVersion != ClusterVersions.None))
-            ClusterVersions.RequireSupported(shard.ClusterVersion, ClusterVersions.Newest);
+            ClusterVersions.RequireSupported(shard.ClusterVersion, maxClusterVersion);
         Copy(end);
     }
 
@@ -61,7 +62,7 @@ public sealed class BackupFile : IDisposable
     /// <summary>The cluster time of the oldest shard state in the backup, in Unix milliseconds.</summary>
     public long TakenAtMs => _shards.Min(shard => shard.Checkpoint.Info.TimestampMs);
 
-    /// <inheritdoc cref="BackupFile(Stream, string)"/>
+    /// <inheritdoc cref="BackupFile(Stream, string, byte)"/>
     public static BackupFile Open(string path)
     {
         var stream = new FileStream(
@@ -94,7 +95,7 @@ public sealed class BackupFile : IDisposable
     {
         using (source)
         {
-            using var backup = new BackupFile(source, name, copy);
+            using var backup = new BackupFile(source, name, copy, ClusterVersions.Newest);
             return new BackupSummary(
                 backup.ClusterId,
                 backup._position,

@@ -172,8 +172,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     private int CommitMsToReport(AppliedView applied)
     {
         long commitMs = replica.Raft.CommitTimes.MinMs;
-        bool isNeeded =
-            commitMs >= SlowCommitMs && applied is { Tables.Limits: > 0, ClusterVersion: >= ClusterVersions.CommitTimes };
+        bool isNeeded = commitMs >= SlowCommitMs && applied.Tables.Limits > 0;
         return isNeeded ? (int)Math.Min(commitMs, TickCommand.MaxCommitMs) : 0;
     }
 

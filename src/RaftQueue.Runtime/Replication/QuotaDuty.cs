@@ -25,7 +25,7 @@ internal sealed class QuotaDuty(ShardReplica replica)
         _notBefore = nowMicroseconds + IntervalMicroseconds;
         QuotaTable[] tables = [.. replica.Loop.Shards.Select(static shard => shard.Apply.Store.Quotas)];
         SyncQuotasCommand command = SyncQuotasCommand.For(replica.Shard, tables);
-        if (!command.IsNeededBy(tables[replica.Shard.Value]) || !replica.Proposals.IsSupported(CommandType.SyncQuotas))
+        if (!command.IsNeededBy(tables[replica.Shard.Value]))
             return;
         _index = replica.Raft.LastIndex.Next;
         replica.Proposals.AddOwn(CommandType.SyncQuotas, command.Encode());

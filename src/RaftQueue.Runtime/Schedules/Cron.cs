@@ -26,9 +26,8 @@ public sealed class Cron
         ["@daily"] = "0 0 * * *",
         ["@midnight"] = "0 0 * * *",
         ["@hourly"] = "0 * * * *",
-        // These are written with a question mark, so that they count as extended syntax.
-        ["@every_minute"] = "* * * * ?",
-        ["@every_second"] = "* * * * * ?",
+        ["@every_minute"] = "* * * * *",
+        ["@every_second"] = "* * * * * *",
     };
 
     private static readonly CronField[] Fields =
@@ -65,9 +64,6 @@ public sealed class Cron
             : [$"{values[3]} {values[4]} {values[5]}"];
         _expressions = [.. days.Select(day => CronExpression.Parse($"{time} {day}", CronFormat.IncludeSeconds))];
     }
-
-    /// <summary>Whether the expression uses syntax that Vixie cron does not have, other than the field for seconds.</summary>
-    public bool IsExtended => Array.Exists(_values, static values => values.IsExtended);
 
     /// <summary>Parses a cron expression.</summary>
     /// <param name="error">

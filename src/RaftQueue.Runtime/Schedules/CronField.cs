@@ -45,7 +45,7 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
         values = new CronValues();
         if (RelativeDay(text.ToUpperInvariant()) is { } day)
         {
-            (values.RelativeDay, values.IsExtended, error) = (day, true, "");
+            (values.RelativeDay, error) = (day, "");
             return true;
         }
 
@@ -105,7 +105,6 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
             return $"{ends[0]} is not a valid {Name}: use {AllowedValues}.";
         if (ends.Length > 0 && !isOpenEnded && !TryParseValue(ends[^1], out last))
             return $"{ends[^1]} is not a valid {Name}: use {AllowedValues}.";
-        values.IsExtended |= steps[0] == "?" || isOpenEnded || first > last;
         // A reversed range wraps around, and its step continues across the wrap. A week has seven days, although Sunday has two
         // numbers.
         int period = this == DayOfWeek ? 7 : Max - Min + 1;

@@ -9,9 +9,6 @@ internal sealed class CronValues
     /// <summary>A day that depends on the month, such as <c>L</c> or <c>1#2</c>, in the syntax of Cronos.</summary>
     public string? RelativeDay { get; set; }
 
-    /// <summary>Whether the field uses syntax that Vixie cron does not have.</summary>
-    public bool IsExtended { get; set; }
-
     /// <summary>Returns the field in the syntax of Cronos.</summary>
     public override string ToString() => RelativeDay ?? string.Join(',', Numbers);
 }

@@ -20,9 +20,6 @@ public sealed class Recurrence
         _everyMs = everyMs;
     }
 
-    /// <inheritdoc cref="Cron.IsExtended"/>
-    public bool IsExtended => _cron is { IsExtended: true };
-
     /// <summary>Creates a recurrence from a cron expression. On failure, returns false and a user-facing error message.</summary>
     public static bool TryFromCron(
         string expression,

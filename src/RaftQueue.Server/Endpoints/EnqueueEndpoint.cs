@@ -31,8 +31,6 @@ internal static class EnqueueEndpoint
             return invalid;
         if (request.Jobs!.HasDeadJobs)
             RequestAudit.NoteDeadJobs(context);
-        if (request.Jobs.HasExternalJobs && await LongJobEndpoints.RequireSupportAsync(context) is { } unsupported)
-            return unsupported;
 
         // A request that waits on a full queue keeps its body in memory. If there is no capacity for the body, the request does
         // not wait.

@@ -11,11 +11,6 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>GET /v1/jobs/{id}/flow</c>: the jobs that are connected to a job through parents and dependencies.</summary>
 internal static class FlowEndpoint
 {
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        $"Flows require cluster version {ClusterVersions.Flows}. Update all nodes, then run 'raftqueue cluster upgrade'."
-    );
-
     public static async Task<Problem?> GetAsync(RequestContext context)
     {
         var query = new QueryParameters(context.Http.Request);
@@ -24,7 +19,7 @@ internal static class FlowEndpoint
             return error;
         if (!JobEndpoints.TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        (ReadOutcome[] reads, List<FlowJob>? jobs, bool isTruncated) = await context.Services.Flows.ReadAsync(
+        (ReadOutcome[] reads, List<FlowJob> jobs, bool isTruncated) = await context.Services.Flows.ReadAsync(
             context.Caller,
             id,
             consistency,
@@ -32,8 +27,6 @@ internal static class FlowEndpoint
         );
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
-        if (jobs is null)
-            return UpgradeRequired;
         if (jobs.Count == 0)
             return Outcomes.Refused(ResultCode.JobNotFound);
         return await context.WriteAsync(

@@ -23,11 +23,6 @@ internal static class JobEndpoints
         "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
         + "or one of its dependencies was deleted or expired before it succeeded (see dependencies).";
 
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        "Ending a lease with force requires cluster version 2. Update all nodes, and then run 'raftqueue cluster upgrade'."
-    );
-
     // The service decides whether the role suffices for the particular job.
     private static readonly AccessPolicy ReadJob = new(Roles.Read | Roles.Enqueue);
     private static readonly AccessPolicy ReadDependencies = new(Roles.Read | Roles.Enqueue | Roles.Work);
@@ -130,8 +125,6 @@ internal static class JobEndpoints
             return problem;
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        if (force && await context.Services.Jobs.FindForceUnsupportedAsync(context.Caller, id) is { } older)
-            return older.Decided ? UpgradeRequired : Outcomes.NotApplied(NotAppliedReason.NoLeader);
         return await context.RespondAsync(context.Services.Jobs.CancelAsync(context.Caller, id, version, force), WriteJobAsync);
     }
 
@@ -165,9 +158,6 @@ internal static class JobEndpoints
         var request = new JobChangeRequest(context.Server.Limits, context.Scratch, id, version, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        bool clearsState = request.Changed.HasFlag(ChangedFields.ResumeState);
-        if (clearsState && await LongJobEndpoints.RequireSupportAsync(context) is { } unsupported)
-            return unsupported;
         return await context.RespondAsync(
             context.Services.Jobs.ChangeAsync(context.Caller, request.Change!),
             WriteJobAsync,

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Http;
 using RaftQueue.Jobs;
-using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
@@ -10,12 +9,6 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>GET /v1/jobs/{id}/logs</c>.</summary>
 internal static class JobLogEndpoint
 {
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        $"Job logs are stored from cluster version {ClusterVersions.JobLogs}. "
-            + "Update all nodes, then run 'raftqueue cluster upgrade'."
-    );
-
     public static async Task<Problem?> GetAsync(RequestContext context)
     {
         var query = new QueryParameters(context.Http.Request);
@@ -24,14 +17,12 @@ internal static class JobLogEndpoint
             return error;
         if (!JobEndpoints.TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        (ReadOutcome read, ReadOnlyMemory<byte>? log) = await context.Services.Logs.ReadAsync(context.Caller, id, consistency);
+        (ReadOutcome read, ReadOnlyMemory<byte> log) = await context.Services.Logs.ReadAsync(context.Caller, id, consistency);
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
             return Outcomes.Refused(ResultCode.JobNotFound);
-        if (log is not { } encoded)
-            return UpgradeRequired;
-        return await context.WriteAsync(StatusCodes.Status200OK, encoded, static (reply, found) => TryWrite(reply, found.Span));
+        return await context.WriteAsync(StatusCodes.Status200OK, log, static (reply, found) => TryWrite(reply, found.Span));
     }
 
     private static bool TryWrite(ReplyWriter reply, ReadOnlySpan<byte> encoded)

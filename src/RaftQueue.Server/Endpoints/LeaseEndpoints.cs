@@ -27,9 +27,6 @@ internal static class LeaseEndpoints
             return invalid;
         if (request.Finish?.Any(static verb => verb.Batch.HasDeadJobs) == true)
             RequestAudit.NoteDeadJobs(context);
-        bool usesLongJobs = request.Finish?.Any(static verb => verb.Batch.UsesLongJobs) == true;
-        if (usesLongJobs && await LongJobEndpoints.RequireSupportAsync(context) is { } unsupported)
-            return unsupported;
         // While this node is stopping, send lease requests to another node. A request with an idempotency key is still served,
         // because it may be a retry of one that was already granted jobs.
         if (key is null && context.Server.Stopping.IsCancellationRequested)

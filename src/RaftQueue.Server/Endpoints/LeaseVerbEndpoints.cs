@@ -31,8 +31,6 @@ internal static class LeaseVerbEndpoints
             return invalid;
         if (request.Batch.HasDeadJobs)
             RequestAudit.NoteDeadJobs(context);
-        if (request.Batch.UsesLongJobs && await LongJobEndpoints.RequireSupportAsync(context) is { } unsupported)
-            return unsupported;
 
         Task<LeaseVerbResults> submitted = context.Services.Leases.FinishForWorkerAsync(context.Caller, request.Batch);
         context.ReleaseScratch();

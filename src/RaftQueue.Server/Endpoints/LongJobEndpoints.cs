@@ -2,22 +2,15 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
-using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
 
 namespace RaftQueue.Server.Endpoints;
 
-/// <summary><c>POST /v1/jobs/{id}/complete</c>, and the version check for all features of long jobs.</summary>
+/// <summary><c>POST /v1/jobs/{id}/complete</c>.</summary>
 internal static class LongJobEndpoints
 {
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        "External jobs, resumeState, references in then, and then or dependsOn in a release require cluster version 2. "
-            + "Update all nodes, and then run 'raftqueue cluster upgrade'."
-    );
-
     private static readonly Problem NotWaiting = new(
         ProblemCode.WrongState,
         "The job is not waiting for an event: it is not external, was completed with another outcome, has expired, "
@@ -26,15 +19,6 @@ internal static class LongJobEndpoints
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
         routes.MapPost("/v1/jobs/{id}/complete", server.Handle(AccessPolicy.Enqueue, WorkLane.Finishing, CompleteAsync));
-
-    /// <summary>Returns null if every shard has a cluster version with long jobs, and otherwise the problem to report.</summary>
-    public static async Task<Problem?> RequireSupportAsync(RequestContext context) =>
-        await context.Services.Jobs.FindLongJobsUnsupportedAsync(context.Caller) switch
-        {
-            null => null,
-            { Decided: true } => UpgradeRequired,
-            _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
-        };
 
     private static async Task<Problem?> CompleteAsync(RequestContext context)
     {
@@ -48,8 +32,6 @@ internal static class LongJobEndpoints
         var request = new CompleteRequest(context.Server.Limits, context.Scratch, id, key);
         if (context.Scratch.Body.Length > 0 && context.Parse(request) is { } invalid)
             return invalid;
-        if (await RequireSupportAsync(context) is { } unsupported)
-            return unsupported;
         JobCompletion completion = request.Completion ?? new(context.Scratch.Command, key, id, result: default, error: default);
         return await context.RespondAsync(
             context.Services.Jobs.CompleteAsync(context.Caller, completion),

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
-using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
@@ -19,12 +18,6 @@ namespace RaftQueue.Server.Endpoints;
 internal static class OperationEndpoints
 {
     private static readonly AccessPolicy ReadProgress = new(Roles.Read | Roles.Operate);
-
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        $"A bulk filter with payloadContains, errorContains or id requires cluster version {ClusterVersions.SearchFilters}. "
-            + "Update all nodes, then run 'raftqueue cluster upgrade'."
-    );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
@@ -67,13 +60,7 @@ internal static class OperationEndpoints
         var request = new BulkRequest(context.Server.Limits, context.Scratch, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        OperationService operations = context.Services.Operations;
-        return await operations.FindUnsupportedAsync(context.Caller, request.Change!) switch
-        {
-            null => await RespondAsync(context, operations.ChangeAsync(context.Caller, request.Change!)),
-            { Decided: true } => UpgradeRequired,
-            _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
-        };
+        return await RespondAsync(context, context.Services.Operations.ChangeAsync(context.Caller, request.Change!));
     }
 
     private static async Task<Problem?> RespondAsync(RequestContext context, Task<ShardOutcomes> sent)

@@ -18,12 +18,6 @@ namespace RaftQueue.Server.Endpoints;
 /// </summary>
 internal static class QueueEndpoints
 {
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        $"A groupConcurrency above {JobLimits.MaxGroupConcurrencyInVersion1} requires cluster version "
-            + $"{ClusterVersions.FairGroups}. Update all nodes, then run 'raftqueue cluster upgrade'."
-    );
-
     private static readonly NameListing Listing = new(
         "queues",
         static (context, consistency, after, limit) =>
@@ -84,11 +78,6 @@ internal static class QueueEndpoints
         var request = new QueueSettingsRequest(context.Server.Limits, context.Scratch, queue, replaceAll);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        if (
-            request.GroupConcurrency > JobLimits.MaxGroupConcurrencyInVersion1
-            && await context.Services.Queues.FindLargeGroupsUnsupportedAsync(context.Caller, queue) is { } older
-        )
-            return older.Decided ? UpgradeRequired : Outcomes.NotApplied(NotAppliedReason.NoLeader);
         return await context.RespondAsync(
             context.Services.Queues.ConfigureAsync(context.Caller, request.Change!),
             (_, result) =>

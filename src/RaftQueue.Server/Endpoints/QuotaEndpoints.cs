@@ -17,11 +17,6 @@ namespace RaftQueue.Server.Endpoints;
 /// <summary><c>/v1/quotas</c>: lists, reads, sets and deletes quotas.</summary>
 internal static class QuotaEndpoints
 {
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        $"Quotas require cluster version {ClusterVersions.Quotas}. Update all nodes, then run 'raftqueue cluster upgrade'."
-    );
-
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         routes.MapGetAndHead("/v1/quotas", server.Handle(AccessPolicy.Read, WorkLane.NewWork, ListAsync));
@@ -88,13 +83,12 @@ internal static class QuotaEndpoints
         if (context.Parse(request) is { } invalid)
             return invalid;
         Quota quota = request.Quota;
-        return await RequireSupportAsync(context)
-            ?? await context.RespondAsync(context.Services.Quotas.PutAsync(context.Caller, quota), (context, result) =>
-                context.WriteAsync(
-                    result.IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK,
-                    ToJson(new QuotaStatus(quota, context.Services.Quotas.UsageOf(context.Caller, quota)))
-                )
-            );
+        return await context.RespondAsync(context.Services.Quotas.PutAsync(context.Caller, quota), (context, result) =>
+            context.WriteAsync(
+                result.IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK,
+                ToJson(new QuotaStatus(quota, context.Services.Quotas.UsageOf(context.Caller, quota)))
+            )
+        );
     }
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)
@@ -104,21 +98,12 @@ internal static class QuotaEndpoints
         if (PatternOf(context) is not { } pattern)
             return NotFound;
         var withoutBounds = new Quota(pattern, null, null);
-        return await RequireSupportAsync(context)
-            ?? await context.RespondAsync(context.Services.Quotas.PutAsync(context.Caller, withoutBounds), static (context, _) =>
-            {
-                context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
-                return Task.FromResult<Problem?>(null);
-            });
-    }
-
-    private static async Task<Problem?> RequireSupportAsync(RequestContext context) =>
-        await context.Services.Quotas.FindUnsupportedAsync(context.Caller) switch
+        return await context.RespondAsync(context.Services.Quotas.PutAsync(context.Caller, withoutBounds), static (context, _) =>
         {
-            null => null,
-            { Decided: true } => UpgradeRequired,
-            _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
-        };
+            context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
+            return Task.FromResult<Problem?>(null);
+        });
+    }
 
     private static JsonObject ToJson(QuotaStatus status) =>
         new()

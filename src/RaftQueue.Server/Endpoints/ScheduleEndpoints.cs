@@ -24,12 +24,6 @@ internal static class ScheduleEndpoints
             ScheduleReplies.TryWrite(reply, caller, shard, ref row)
     );
 
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        "A schedule with extended cron syntax (such as L, W, #, ? or 0/15), dayMatch \"both\" or a Windows time zone requires "
-            + $"cluster version {ClusterVersions.ExtendedCron}. Update all nodes, then run 'raftqueue cluster upgrade'."
-    );
-
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
     {
         routes.MapGetAndHead("/v1/schedules", server.Handle(AccessPolicy.Read, WorkLane.NewWork, Listing.ListAsync));
@@ -85,10 +79,6 @@ internal static class ScheduleEndpoints
         var request = new ScheduleRequest(context.Server.Limits, context.Scratch, name);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        if (await context.Services.Schedules.FindUnsupportedAsync(context.Caller, request.Definition!) is { } older)
-            return older.Decided ? UpgradeRequired : Outcomes.NotApplied(NotAppliedReason.NoLeader);
-        if (request.Definition!.HasExternalJobs && await LongJobEndpoints.RequireSupportAsync(context) is { } unsupported)
-            return unsupported;
         Task<ShardOutcomes> sent = context.Services.Schedules.PutAsync(context.Caller, request.Definition!);
         context.ReleaseScratch();
         ShardOutcomes outcomes = await sent;

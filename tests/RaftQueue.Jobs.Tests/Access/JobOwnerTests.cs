@@ -101,26 +101,6 @@ public sealed class JobOwnerTests : IDisposable
         Assert.Equal(0UL, OwnerOf(Created(_shard)));
     }
 
-    /// <summary>The previous release skips the caller and the owner as unknown fields, so this release must too.</summary>
-    [Fact]
-    public void ClusterVersion1IgnoresCallersAndOwners()
-    {
-        Enqueue(null, new PlainJob());
-        string remote = BulkShard.QueueOf(1, "next");
-        _shard.RunAs(_caller, CommandType.Ack, Bodies.Ack(_shard.Lease(Work), followUps: [new(remote, new())]));
-        byte[] enqueue = Bodies.Enqueue(Work, false, [new PlainJob()]);
-        using var replica = new Replica();
-        Command[] commands =
-        [
-            new(CommandType.Enqueue, Replica.Local, 1, new PlainCaller(999, "other", Owner).AddTo(enqueue)),
-            new(CommandType.Enqueue, Replica.Local, 2, Commands.CommandEnvelope.WithCaller(enqueue, [0x01])),
-            new(CommandType.FollowUps, Replica.Local, 3, Assert.Single(_shard.Store.Messages()).Body),
-        ];
-        replica.Apply(Entries.Build(1, 1_000, commands, clusterVersion: 1));
-        Assert.Equal([ResultCode.Ok, ResultCode.Ok, ResultCode.Ok], replica.Output.Codes);
-        Assert.Equal([0UL, 0UL, 0UL], replica.Output.Created!.Select(job => replica.Snapshot(job)!.Owner));
-    }
-
     private static JobId Created(Shard shard) => Assert.Single(shard.Replica.Output.Created!);
 
     private JobId Enqueue(PlainCaller? caller, PlainJob job)

@@ -41,8 +41,6 @@ internal static class ByteRecount
         for (long slot = 0; (slot = state.Jobs.Next(slot, state.Jobs.HighWater)) != 0; )
         {
             JobRecord job = state.Jobs.Load(slot);
-            if (job.Sequence < state.Root.FirstCountedSequence)
-                continue;
             (BlobRef log, BlobRef resumeState) = state.Jobs.Run.BlobsOf(job.Run);
             long bytes = 128 + job.Payload.Length + job.Rare.Length + job.Run.Length + log.Length + resumeState.Length;
             var dependencies = new StoredDependencies(state.Jobs.Rare(job).DependsOn);

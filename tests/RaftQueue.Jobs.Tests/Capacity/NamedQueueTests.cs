@@ -1,7 +1,6 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Paths;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Capacity;
@@ -76,27 +75,6 @@ public sealed class NamedQueueTests
         Assert.StartsWith("Ok", PutSchedule(shards, "one", Source), StringComparison.Ordinal);
         Assert.StartsWith("TooManyQueues", PutSchedule(shards, "one", target), StringComparison.Ordinal);
         Assert.True(SurvivesItsLastJob(shards, Source));
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(1)]
-    public void QueuesThatWereNamedInClusterVersion1AreKeptAfterTheUpgrade(ushort shard)
-    {
-        using var shards = new TwoShards(ClusterVersions.Oldest);
-        (string target, string scheduled) = (QueueOf(shard, "dead"), QueueOf(shard, "scheduled"));
-        SetDeadLetterQueue(shards, Source, target);
-        PutSchedule(shards, "one", scheduled);
-        Assert.Equal((false, false), (SurvivesItsLastJob(shards, target), SurvivesItsLastJob(shards, scheduled)));
-
-        shards.Upgrade();
-        Assert.Equal((true, true), (SurvivesItsLastJob(shards, target), SurvivesItsLastJob(shards, scheduled)));
-        shards.Restore();
-        Assert.True(SurvivesItsLastJob(shards, scheduled));
-
-        SetDeadLetterQueue(shards, Source, null);
-        shards.Run(scheduled, CommandType.DeleteSchedule, Bodies.Schedule("one"));
-        Assert.Equal((false, false), (shards.Exists(target), shards.Exists(scheduled)));
     }
 
     [Theory]

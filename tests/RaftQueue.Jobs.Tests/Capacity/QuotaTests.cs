@@ -4,7 +4,6 @@ using RaftQueue.Jobs.Tests.Bulk;
 using RaftQueue.Jobs.Tests.Paths;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Capacity;
 
@@ -24,20 +23,6 @@ public sealed class QuotaTests
         Assert.Equal(ResultCode.QueueQuotaExceeded, Enqueue(shard, "team.c"));
         Assert.Equal(ResultCode.Ok, Enqueue(shard, "team"));
         Assert.Equal(new QuotaUsage(2, 3 * 1_128), shard.Store.Quotas.Find("team.*")!.Local);
-    }
-
-    [Fact]
-    public void JobsFromBeforeTheUpgradeAreNeitherCountedNorSubtracted()
-    {
-        using var shard = new Shard { ClusterVersion = 1 };
-        Enqueue(shard, "q");
-        shard.ClusterVersion = ClusterVersions.Quotas;
-        shard.Run(CommandType.PutQuota, QuotaBodies.Put("q", maxBytes: 5_000));
-        Enqueue(shard, "q");
-        shard.Run(CommandType.Ack, Bodies.Ack(shard.Lease("q"), "1"));
-        Assert.Equal(new QuotaUsage(1, 1_128), shard.Store.Quotas.Find("q")!.Local);
-        shard.Run(CommandType.Purge, Bodies.Operation("q"));
-        Assert.Equal(0, shard.Store.Quotas.Find("q")!.Local.Bytes);
     }
 
     [Fact]

@@ -5,16 +5,12 @@ using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;
 
-/// <summary>Directed steps for access tokens and the audit log, which do nothing before cluster version 2.</summary>
+/// <summary>Directed steps for access tokens and the audit log.</summary>
 internal sealed partial class ClusterWorkload
 {
-    private bool HasAccessTokens => cluster.StoreOf(0).ClusterVersion >= ClusterVersions.AccessTokens;
-
     /// <summary>Rotates a token, and leaves a secret, a list of valid secrets and an audit entry in the state.</summary>
     private void UseAccessTokens()
     {
-        if (!HasAccessTokens)
-            return;
         cluster.Run(0, CommandType.DeleteToken, AccessBodies.Delete("rotated"));
         CreateToken(expiresAtMs: cluster.Now);
         PlainCaller older = CreateToken();
@@ -63,8 +59,6 @@ internal sealed partial class ClusterWorkload
     /// <summary>Overflows the audit log with entries of two sources, whose counts are then often equal.</summary>
     private void FillAuditLog()
     {
-        if (!HasAccessTokens)
-            return;
         byte[][] bodies =
         [
             .. new[] { Roles.Operate, Roles.Admin }.Select(role => AccessBodies.Audit(AccessBodies.Entry("t", role))),

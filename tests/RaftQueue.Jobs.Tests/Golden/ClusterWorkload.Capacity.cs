@@ -6,14 +6,12 @@ using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;
 
-/// <summary>Directed steps for full tables and a full state, which do nothing before cluster version 2.</summary>
+/// <summary>Directed steps for full tables and a full state.</summary>
 internal sealed partial class ClusterWorkload
 {
     /// <summary>Postpones a schedule for both reasons, and evicts finished operations.</summary>
     private void ExhaustCapacity()
     {
-        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.Capacity)
-            return;
         string queue = QueueOf(0, "postponed");
         cluster.Run(queue, CommandType.PutSchedule, Bodies.PutSchedule("postponed", new() { EveryMs = 1_000, Queue = queue }));
         ScheduleTiming timing = cluster.StoreOf(0).AwaitingTimes().First(one => one.Name.AsSpan().SequenceEqual("postponed"u8));
@@ -34,8 +32,6 @@ internal sealed partial class ClusterWorkload
     /// <summary>Fills a quota of both shards, which remains in the checkpoints.</summary>
     private void ExhaustQuotas()
     {
-        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.Quotas)
-            return;
         cluster.Run(0, CommandType.PutQuota, QuotaBodies.Put("bounded*", maxQueues: 2, maxBytes: 1_000));
         foreach (int shard in new[] { 1, 0 })
         {

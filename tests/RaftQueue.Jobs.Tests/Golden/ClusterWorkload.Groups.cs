@@ -1,16 +1,13 @@
-using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;
 
-/// <summary>Directed steps for fairness between groups, which do nothing before cluster version 2.</summary>
+/// <summary>Directed steps for fairness between groups.</summary>
 internal sealed partial class ClusterWorkload
 {
     /// <summary>Fills a group until its size is stored, next to unordered groups with and without a limit.</summary>
     private void TakeTurns()
     {
-        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.FairGroups)
-            return;
         string queue = QueueOf(0, "turns");
         cluster.PutQueue(queue, ("groupConcurrency", 1_002L));
         cluster.Enqueue(queue, Jobs(1_000, _ => new() { Group = "g" }));

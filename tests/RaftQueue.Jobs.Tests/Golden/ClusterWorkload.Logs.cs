@@ -1,18 +1,15 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;
 
-/// <summary>Directed steps for job logs and merged releases, which do nothing before cluster version 2.</summary>
+/// <summary>Directed steps for job logs and merged releases.</summary>
 internal sealed partial class ClusterWorkload
 {
     /// <summary>Overflows a log with repeated calls, and sends it to a dead letter queue in the other shard.</summary>
     private void UseJobLogs()
     {
-        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.JobLogs)
-            return;
         string queue = QueueOf(0, "logging");
         cluster.PutQueue(queue, ("deadLetterQueue", QueueOf(1, "logged")));
         cluster.Enqueue(queue, Jobs(1, _ => new()));

@@ -1,22 +1,18 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;
 
 /// <summary>
-/// Directed steps for the parts of long jobs that span shards, which do nothing before cluster version 2. The model-based test
-/// covers the rest.
+/// Directed steps for the parts of long jobs that span shards. The model-based test covers the rest.
 /// </summary>
 internal sealed partial class ClusterWorkload
 {
     /// <summary>Leaves a job with a resume state and two waits, so that the checkpoints contain one.</summary>
     private void UseLongJobs()
     {
-        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.LongJobs)
-            return;
         CopyLongJobs();
         (string queue, string other) = (QueueOf(0, "importing"), QueueOf(1, "importing"));
         List<JobId> events = cluster.Enqueue(other, Jobs(2, _ => new() { IsExternal = true }));

@@ -1,19 +1,16 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;
 
-/// <summary>Directed steps for claims and lasting subscriptions, which do nothing before cluster version 2.</summary>
+/// <summary>Directed steps for claims and lasting subscriptions.</summary>
 internal sealed partial class ClusterWorkload
 {
     /// <summary>Sets a limit, and moves a schedule that has run, with a superseded claim in between.</summary>
     private void UseClaims()
     {
-        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.NameClaims)
-            return;
         NameClaim older = NameClaim.Of(bucket: 7, ballot: 1);
         NameClaim newer = NameClaim.Of(bucket: 7, ballot: 2);
         cluster.RunEverywhere(CommandType.ClaimName, NameBodies.Claim(older));
@@ -39,8 +36,6 @@ internal sealed partial class ClusterWorkload
     /// </summary>
     private void ShareResults()
     {
-        if (cluster.StoreOf(0).ClusterVersion < ClusterVersions.LastingSubscriptions)
-            return;
         (string source, string kept, string purged) = (QueueOf(0, "sharing"), QueueOf(1, "kept"), QueueOf(1, "purged"));
         JobId job = cluster.Enqueue(source, new PlainJob())[0];
         cluster.Run(0, CommandType.HoldDependencies, Bodies.HoldDependencies(job));

@@ -71,7 +71,7 @@ public sealed class GoldenLogTests : IClassFixture<GoldenGenerator>
 
     [Fact]
     public void OnlyTheNewestVersionCanBeOpen() =>
-        Assert.InRange(GoldenFiles.LastFrozenVersion, ClusterVersions.Oldest, ClusterVersions.Newest);
+        Assert.InRange(GoldenFiles.LastFrozenVersion, ClusterVersions.Newest - 1, ClusterVersions.Newest);
 
     /// <summary>Applies the entries that follow the replay's state, and compares each interval with its stored hashes.</summary>
     private static void Verify(GoldenFiles files, int number, LogReplay replay, List<byte[]> log)

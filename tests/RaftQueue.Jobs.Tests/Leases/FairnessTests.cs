@@ -166,20 +166,6 @@ public sealed class FairnessTests : IDisposable
     }
 
     [Fact]
-    public void JobsThatWereReadyBeforeTheUpgradeKeepTheirPositions()
-    {
-        _shard.ClusterVersion = 1;
-        Assert.StartsWith("InvalidCommand", SetGroupConcurrency(1_001), StringComparison.Ordinal);
-        SetGroupConcurrency(1_000);
-        Enqueue("a1 a2 a3 b1");
-        Enqueue("u1 u2", job => new PlainJob { UnorderedGroup = job.Group });
-        _shard.ClusterVersion = 2;
-        Enqueue("a4 a5 a6 b2");
-        _shard.Run(CommandType.Cancel, Bodies.CancelOrRetry(IdOf("a2")));
-        Assert.Equal("a1 a3 b1 u1 u2 a4 b2 a5 a6", Lease(100));
-    }
-
-    [Fact]
     public void APurgeFindsEveryJobWhileLeasesMoveTheGroupsJobsForward()
     {
         SetGroupConcurrency(JobLimits.MaxGroupConcurrency);

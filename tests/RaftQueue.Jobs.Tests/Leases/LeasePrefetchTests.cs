@@ -107,15 +107,6 @@ public sealed class LeasePrefetchTests : IDisposable
         Assert.Equal(ids[..2], _shard.Lease("q", pullAheadMs: 100, prefetch: 10).Select(token => token.Job));
     }
 
-    /// <summary>Nodes of the previous release skip the field, and must reach the same state.</summary>
-    [Fact]
-    public void ClusterVersionOnePrefetchesNothing()
-    {
-        _shard.ClusterVersion = 1;
-        List<JobId> ids = _shard.Enqueue("q", Plain, Plain);
-        Assert.Equal(ids[..1], Lease());
-    }
-
     private List<JobId> Lease(int maxJobs = 1, int prefetch = 10) =>
         [.. _shard.Lease("q", maxJobs, prefetch: prefetch).Select(token => token.Job)];
 }

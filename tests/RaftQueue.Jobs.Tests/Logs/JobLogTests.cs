@@ -189,36 +189,6 @@ public sealed class JobLogTests : IDisposable
         );
     }
 
-    [Fact]
-    public void ClusterVersion1IgnoresLogsAndReasons()
-    {
-        string Run(bool withFields)
-        {
-            using var replica = new Replica();
-            long index = 0;
-            List<LeaseToken> tokens = [];
-            void Apply(CommandType type, byte[] body)
-            {
-                index++;
-                replica.Apply(Entries.Build(index, 1, [new Command(type, Replica.Local, (ulong)index, body)], clusterVersion: 1));
-                ResultText.Of(type, false, replica.Results()[0], [], tokens);
-            }
-
-            Apply(CommandType.Enqueue, Bodies.Enqueue("q", false, [new PlainJob()]));
-            for (int i = 0; i < 2; i++)
-            {
-                Apply(CommandType.Lease, Bodies.Lease(["q"]));
-                Apply(CommandType.Extend, Bodies.Extend(tokens[^1..], 1_000, logs: withFields ? Large : null));
-                Apply(CommandType.Release, Bodies.Release(tokens[^1..], reason: withFields ? "reason" : null));
-            }
-
-            Assert.Equal(2, replica.Snapshot(tokens[0].Job)!.Attempts.Split(';').Length);
-            return $"{replica.Job(tokens[0].Job)} {replica.Pages.AllocatedPages}";
-        }
-
-        Assert.Equal(Run(withFields: false), Run(withFields: true));
-    }
-
     private static long PagesAfter(string removal, ModelLog.Line[] logs)
     {
         using var shard = new Shard();

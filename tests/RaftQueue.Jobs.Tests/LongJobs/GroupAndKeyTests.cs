@@ -31,7 +31,6 @@ public sealed class GroupAndKeyTests : IDisposable
     public void TheModelLetsAJobThatWaitedContinueFirstAfterItWasPostponed()
     {
         var model = new JobModel(new ReplicatedSettings());
-        model.RaiseClusterVersion(2);
         GroupWatch.Attach(model, Assert.Fail);
         model.Begin(1_000);
         model.Enqueue(Queue, false, [new PlainJob { IsExternal = true }, new PlainJob { Group = "g" }], key: null);

@@ -1,6 +1,5 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Primitives;
 using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
@@ -13,8 +12,6 @@ public sealed partial class ModelRun
     private readonly SortedSet<ulong> _secretIds = []; // including the revoked ones
     private bool _hasCallers;
     private PlainCaller? _caller;
-
-    private bool HasCallers => _hasCallers && _local.Store.ClusterVersion >= ClusterVersions.AccessTokens;
 
     /// <summary>Picks the caller of a step's commands, or none. Its token is usually valid.</summary>
     private PlainCaller? AnyCaller(Choices choices)

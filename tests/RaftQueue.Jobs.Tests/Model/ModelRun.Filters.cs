@@ -12,8 +12,6 @@ public sealed partial class ModelRun
     private ModelFilter Filter(Choices choices)
     {
         ModelFilter filter = BasicFilter(choices);
-        if (_local.Store.ClusterVersion < ClusterVersions.SearchFilters)
-            return filter;
         return filter with
         {
             PayloadContains = choices.OneIn(5) ? choices.Of("1", "2", "\"K\": ", "z\":") : null,

@@ -117,7 +117,7 @@ public sealed partial class ModelRun
                 DelayMs = choices.OneIn(3) ? choices.Of(0, 400) : null,
                 Text = choices.OneIn(2) ? "no handler" : null,
                 Started = choices.OneIn(3),
-                FollowUps = HasLongJobs ? FollowUps(choices) : [],
+                FollowUps = FollowUps(choices),
                 Resume = AnyResume(choices),
             }
         );

@@ -2,7 +2,6 @@ using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
-using RaftQueue.Primitives;
 using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
@@ -18,9 +17,7 @@ public sealed partial class ModelRun
 
     private static readonly string LargeState = $"\"{new string('s', JobLimits.MaxInlineBytes)}\"";
 
-    private bool HasLongJobs => _local.Store.ClusterVersion >= ClusterVersions.LongJobs;
-
-    private ModelResume? AnyResume(Choices choices) => HasLongJobs && choices.OneIn(2) ? Resume(choices) : null;
+    private ModelResume? AnyResume(Choices choices) => choices.OneIn(2) ? Resume(choices) : null;
 
     private static ModelResume Resume(Choices choices) =>
         new(choices.OneIn(30) ? LargeState : choices.Of("null", "0", "[1]", "{\"step\":2}"), choices.Of<long?>(null, 0, 1, 300));
@@ -140,7 +137,7 @@ public sealed partial class ModelRun
     /// <summary>Makes some follow-ups depend on earlier ones.</summary>
     private List<ModelFollowUp> WithReferences(List<ModelFollowUp> followUps, Choices choices)
     {
-        for (int i = 1; i < followUps.Count && HasLongJobs; i++)
+        for (int i = 1; i < followUps.Count; i++)
         {
             if (followUps[i].Job is not { IsExternal: false } job || choices.OneIn(2))
                 continue;

@@ -2,7 +2,6 @@ using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Capacity;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Primitives;
 using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Model;
@@ -14,8 +13,6 @@ public sealed partial class ModelRun
 
     private bool _hasQuotas;
     private RemoteUsage? _remoteUsage;
-
-    private bool HasQuotas => _hasQuotas && _local.Store.ClusterVersion >= ClusterVersions.Quotas;
 
     private void ManageQuotas(Choices choices)
     {

@@ -21,7 +21,7 @@ public sealed partial class ModelRun
         {
             case 0 or 1 or 2:
                 PlainSchedule schedule = ScheduleOf(choices);
-                schedule = schedule with { Job = schedule.Job with { IsExternal = HasLongJobs && choices.OneIn(6) } };
+                schedule = schedule with { Job = schedule.Job with { IsExternal = choices.OneIn(6) } };
                 Add(CommandType.PutSchedule, Bodies.PutSchedule(name, schedule), () => _model.PutSchedule(name, schedule));
                 break;
             case 3:
@@ -38,7 +38,7 @@ public sealed partial class ModelRun
             case 5 when choices.OneIn(3):
                 Add(CommandType.DeleteSchedule, Bodies.Schedule(name), () => _model.DeleteSchedule(name));
                 break;
-            case 6 or 7 when _local.Store.ClusterVersion >= Primitives.ClusterVersions.NameClaims:
+            case 6 or 7:
                 ChangeName(name, choices);
                 break;
             default:

@@ -96,7 +96,7 @@ public sealed partial class ModelRun : IDisposable
             run._hasLimits = steps.Count > 0 && steps[0].Seed % 2 == 0;
             run._hasCallers = steps.Count > 0 && steps[0].Seed % 3 == 0;
             run._hasQuotas = steps.Count > 0 && steps[0].Seed % 5 < 2;
-            if (run.HasQuotas)
+            if (run._hasQuotas)
                 run.PutQuota(new Quota("*", MaxQueues: null, MaxBytes: 4_000));
             if (steps.Count > 0 && steps[0].Seed % 8 == 0)
                 run.EnqueueBacklog();
@@ -154,17 +154,17 @@ public sealed partial class ModelRun : IDisposable
             25 or 26 => Move,
             27 => ReceiveFromOtherShard,
             28 when _hasLimits => PutLimit,
-            29 when HasCallers => ManageAccess,
-            30 when HasQuotas => ManageQuotas,
-            31 when HasLongJobs => Work,
-            32 when HasLongJobs => Wait,
-            33 when HasLongJobs => Complete,
-            34 when HasLongJobs => Steer,
+            29 when _hasCallers => ManageAccess,
+            30 when _hasQuotas => ManageQuotas,
+            31 => Work,
+            32 => Wait,
+            33 => Complete,
+            34 => Steer,
             _ => choices =>
                 Add(CommandType.Tick, Bodies.Tick(1 + choices.Below(400)), () => ResultText.Head(ResultCode.Ok, false, _index)),
         };
-        _caller = HasCallers ? AnyCaller(new Choices(~step.Seed)) : null;
-        _remoteUsage = HasQuotas ? AnyRemoteUsage(new Choices(step.Seed / 2)) : null;
+        _caller = _hasCallers ? AnyCaller(new Choices(~step.Seed)) : null;
+        _remoteUsage = _hasQuotas ? AnyRemoteUsage(new Choices(step.Seed / 2)) : null;
         run(new Choices(step.Seed));
         (_caller, _remoteUsage) = (null, null);
     }
@@ -244,7 +244,7 @@ public sealed partial class ModelRun : IDisposable
             Group = choices.OneIn(2) ? choices.Of("g", "h") : null,
             UnorderedGroup = choices.OneIn(2) ? choices.Of("g", "u") : null,
             Limits = _hasLimits && choices.OneIn(2) ? SomeLimits(choices) : [],
-            IsExternal = HasLongJobs && choices.OneIn(10),
+            IsExternal = choices.OneIn(10),
         };
         return NormalizeUniqueOptions(job);
     }
@@ -292,9 +292,7 @@ public sealed partial class ModelRun : IDisposable
     private void Change(Choices choices)
     {
         JobId id = AnyJob(choices);
-        var fields = (ChangedFields)(
-            1 + choices.Below((int)(HasLongJobs ? ChangedFields.All : ChangedFields.All & ~ChangedFields.ResumeState))
-        );
+        var fields = (ChangedFields)(1 + choices.Below((int)ChangedFields.All));
         if (choices.OneIn(2))
             fields = choices.Of(
                 ChangedFields.Payload,
@@ -486,8 +484,6 @@ public sealed partial class ModelRun : IDisposable
         _local.Output.ByteQuotaVerdicts.ForEach(_model.ByteQuotaVerdicts.Enqueue);
         _model.EndsFull = _local.Output.IsStateFull;
         _model.Index = _index;
-        _model.RaiseClusterVersion(_local.Store.ClusterVersion);
-        _model.HasParents = _local.Store.ClusterVersion >= Primitives.ClusterVersions.Flows;
         _model.Begin(_now);
         for (int i = 0; i < results.Count; i++)
             Compare(_pending[i], results[i]);

@@ -124,16 +124,6 @@ public sealed class FlowTests : IDisposable
         Assert.True(_shards.Walk(parts[0], out _).IsTruncated);
     }
 
-    /// <summary>The previous release skips the parent in a message as an unknown field, so this release must too.</summary>
-    [Fact]
-    public void ClusterVersion1IgnoresTheParent()
-    {
-        using var replica = new Replica();
-        byte[] enqueue = Bodies.Enqueue(First, false, [new PlainJob { Parent = new JobId(7, default, 1) }]);
-        replica.Apply(Entries.Build(1, 1_000, [new Command(CommandType.Enqueue, Replica.Local, 1, enqueue)], clusterVersion: 1));
-        Assert.Null(replica.Snapshot(Assert.Single(replica.Output.Created!))!.Parent);
-    }
-
     private static PlainJob After(params JobId[] jobs) =>
         new()
         {

@@ -11,9 +11,8 @@ internal sealed class TwoShards : IDisposable
 {
     private readonly Shard[] _shards = [new(new Replica(shard: 0)), new(new Replica(shard: 1))];
 
-    public TwoShards(byte clusterVersion = Primitives.ClusterVersions.Newest)
+    public TwoShards()
     {
-        Array.ForEach(_shards, shard => shard.ClusterVersion = clusterVersion);
         foreach (Shard shard in _shards)
             shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2 }));
     }
@@ -63,12 +62,6 @@ internal sealed class TwoShards : IDisposable
     {
         Array.ForEach(_shards, shard => Capacity.ByteRecount.Check(shard.Replica));
         return QuotaTable.Sum(_shards.Select(shard => shard.Store.Quotas), pattern);
-    }
-
-    public void Upgrade()
-    {
-        Array.ForEach(_shards, shard => shard.ClusterVersion = Primitives.ClusterVersions.Newest);
-        Advance(0);
     }
 
     public ModelLog? Log(JobId id) => _shards[id.Shard.Value].Replica.Log(id);

@@ -32,7 +32,7 @@ public sealed class RandomCutTests
     private static void Check(int seed)
     {
         var random = new Random(seed);
-        using var lost = new LoggedCluster(seed % 4 == 0 ? ClusterVersions.Oldest : ClusterVersions.Newest);
+        using var lost = new LoggedCluster(ClusterVersions.Oldest);
         var history = new RandomHistory(lost, random);
         history.Run(steps: 250);
         // The logs of a real node end close to each other, so half of the cuts are in the last fifth.

@@ -69,7 +69,7 @@ internal sealed class RandomHistory(LoggedCluster cluster, Random random)
                 MoveSchedule(shard);
                 break;
             case 59:
-                cluster.Shards[shard].RaiseVersion(cluster.Now, ClusterVersions.Newest);
+                cluster.Shards[shard].RaiseVersion(cluster.Now, ClusterVersions.TestOnly);
                 break;
             case < 65:
                 cluster.Run(shard, CommandType.Tick, Bodies.Empty());

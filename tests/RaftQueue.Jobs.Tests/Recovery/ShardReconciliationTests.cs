@@ -252,12 +252,12 @@ public sealed class ShardReconciliationTests : IDisposable
 
     [Theory]
     [InlineData(0, ClusterVersions.Oldest)]
-    [InlineData(1, ClusterVersions.Newest)]
+    [InlineData(1, ClusterVersions.TestOnly)]
     public void AllShardsGetTheHighestClusterVersionAmongThem(int upgraded, byte expected)
     {
         using var lost = new LoggedCluster(ClusterVersions.Oldest);
         foreach (LoggedShard shard in lost.Shards.Take(upgraded))
-            shard.RaiseVersion(lost.Now, ClusterVersions.Newest);
+            shard.RaiseVersion(lost.Now, ClusterVersions.TestOnly);
         FollowUp(lost);
 
         using LoggedCluster recovered = lost.CutAfter(lost.Position).Recover();

@@ -21,7 +21,7 @@ public sealed class Replica : IDisposable
     {
         _options = new PageStoreOptions { CheckReads = checkReads, MaxResidentPages = residentPages };
         Pages = PageStore.Create(_options, file);
-        Store = JobStore.Create(Pages, new ShardId(shard));
+        Store = JobStore.Create(Pages, new ShardId(shard), ClusterVersions.TestOnly);
     }
 
     public PageStore Pages { get; private set; }
@@ -49,7 +49,7 @@ public sealed class Replica : IDisposable
     public void Reopen()
     {
         Store.Dispose();
-        Store = JobStore.Open(Pages);
+        Store = JobStore.Open(Pages, ClusterVersions.TestOnly);
     }
 
     /// <summary>Writes and commits a checkpoint, then reopens the store from it.</summary>
@@ -65,7 +65,7 @@ public sealed class Replica : IDisposable
         Store.Dispose();
         Pages.Dispose();
         Pages = file.Load(_options);
-        Store = JobStore.Open(Pages);
+        Store = JobStore.Open(Pages, ClusterVersions.TestOnly);
     }
 
     public CheckpointInfo Checkpoint() =>

@@ -57,22 +57,6 @@ public sealed class ExtendedCronTests
     }
 
     [Theory]
-    [InlineData("*/5 0-23/2 1,15 jan-mar 5-7", false)]
-    [InlineData("@daily", false)]
-    [InlineData("@every_minute", true)]
-    [InlineData("@every_second", true)]
-    [InlineData("0/5 * * * *", true)]
-    [InlineData("0 1,22-2 * * *", true)]
-    [InlineData("0 0 ? * *", true)]
-    [InlineData("0 0 L * *", true)]
-    [InlineData("0 0 * * 1#2", true)]
-    public void ReportsSyntaxThatThePreviousReleaseRejects(string text, bool isExtended)
-    {
-        Assert.True(Cron.TryParse(text, DayMatch.Either, TimeZoneInfo.Utc, out Cron? cron, out string error), error);
-        Assert.Equal(isExtended, cron.IsExtended);
-    }
-
-    [Theory]
     [InlineData("W. Europe Standard Time", 120)]
     [InlineData("Pacific Standard Time", -420)]
     [InlineData("India Standard Time", 330)]

@@ -113,55 +113,6 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
         Assert.Equal(choice == SecretChoice.All, await IsRevokedInSecondShardAsync(newer));
     }
 
-    [Fact]
-    public async Task NothingOfTheSecondClusterVersionIsWrittenBeforeTheUpgrade()
-    {
-        _cluster.MaxClusterVersion = 1;
-        await _cluster.InitializeAsync();
-        _cluster.MaxClusterVersion = ClusterVersions.AccessTokens;
-        await _cluster.RestartAsync();
-
-        long before = await FirstShardIndexAsync();
-        Reply refused = await Admin.SendAsync("POST /v1/tokens", ApiClient.TokenBody("early", "read"));
-        Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
-        Assert.Equal("upgrade_required", await Admin.OutcomeAsync("DELETE /v1/tokens/early"));
-        Assert.Equal("upgrade_required", await Admin.OutcomeAsync($"GET /v1/jobs/{new JobId(1, default, 1)}/flow"));
-        Assert.Equal("upgrade_required", await Admin.OutcomeAsync($"DELETE /v1/jobs/{new JobId(1, default, 1)}?force=true"));
-        refused = await Admin.SendAsync("POST /v1/jobs/bulk", """{"action":"delete","filter":{"errorContains":"a"}}""");
-        Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
-        refused = await Admin.SendAsync("PUT /v1/queues/large-groups", """{"groupConcurrency":1001}""");
-        Assert.Equal((409, "upgrade_required"), (refused.Status, refused.Code));
-        await Admin.OkAsync("GET /v1/jobs?payloadContains=a");
-        await Admin.OkAsync($"PUT /v1/queues/{_cluster.NewQueue(shard: 1)}", "{}");
-        Assert.Equal(before, await FirstShardIndexAsync());
-        Assert.Empty(await Admin.ListAsync("/v1/audit", "entries"));
-        Assert.Empty(await Admin.ListAsync("/v1/tokens", "tokens"));
-        Assert.Contains(_cluster.Log.Lines, static line => line.Contains("PUT /v1/queues/", StringComparison.Ordinal));
-        Assert.Equal("+OK", await Admin.HelloAsync());
-        string queue = _cluster.NewQueue();
-        JsonNode job = await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", "{}", ("Idempotency-Key", "k"));
-
-        _cluster.MaxClusterVersion = 1;
-        await _cluster.RestartAsync();
-        await Admin.OkAsync($"GET /v1/jobs/{job["id"]}");
-
-        _cluster.MaxClusterVersion = ClusterVersions.AccessTokens;
-        await _cluster.RestartAsync();
-        await Admin.OkAsync("POST /v1/cluster/upgrade");
-        ApiClient reader = await Admin.CreateTokenAsync("reader", "read");
-        Assert.Equal("+OK", await reader.HelloAsync());
-        Assert.Equal(
-            ["POST /v1/cluster/upgrade", "POST /v1/tokens"],
-            (await reader.AuditOfAsync("AdminToken")).Select(static entry => (string?)entry["action"])
-        );
-        JsonNode repeated = await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", "{}", ("Idempotency-Key", "k"));
-        Assert.Equal((string?)job["id"], (string?)repeated["id"]);
-    }
-
-    /// <summary>Returns the index of the first shard's last applied entry.</summary>
-    private async Task<long> FirstShardIndexAsync() =>
-        long.Parse((await Admin.SendAsync("GET /v1/audit")).Header("RaftQueue-Index")!.Split(':')[1], provider: null);
-
     /// <summary>Submits a command as a node would that has not applied the first shard's deletion yet.</summary>
     private async Task<bool> IsRevokedInSecondShardAsync(Caller caller)
     {

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using RaftQueue.Server.Tests.Access;
 using RaftQueue.Server.Tests.Support;
 
 namespace RaftQueue.Server.Tests.Http;
@@ -66,20 +65,6 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
             Assert.Single(leased.Json["jobs"]!.AsArray());
             await node.Http.SendAsync(HttpMethod.Delete, $"/v1/schedules/{queue}", null, null);
         }
-    }
-
-    [Fact]
-    public async Task AClusterAtVersion1RejectsSchedulesThatThePreviousReleaseCannotFire()
-    {
-        await using var old = new SecuredCluster { MaxClusterVersion = 1 };
-        await old.InitializeAsync();
-        Task<string> PutOldAsync(string fields) =>
-            old.Admin.OutcomeAsync("PUT /v1/schedules/s", $$"""{"queue":"q",{{fields}}}""");
-        Assert.Equal("upgrade_required", await PutOldAsync(""" "cron":"0 0 L * *" """));
-        Assert.Equal("upgrade_required", await PutOldAsync(""" "cron":"0 0 1 * 1","dayMatch":"both" """));
-        Assert.Equal("upgrade_required", await PutOldAsync(""" "cron":"@daily","timeZone":"Tokyo Standard Time" """));
-        Assert.Equal("ok", await PutOldAsync(""" "cron":"0 0 1 * 1","dayMatch":"either","timeZone":"Asia/Tokyo" """));
-        Assert.Equal("ok", await PutOldAsync(""" "cron":"@daily","timeZone":"UTC" """));
     }
 
     [Fact]

@@ -1,16 +1,11 @@
-using RaftQueue.Primitives;
-
 namespace RaftQueue.Checkers.Model;
 
 /// <summary>Resume states, which a lease stores and every later lease of the job receives.</summary>
 public sealed partial class JobModel
 {
-    /// <summary>Whether the cluster version has resume states, external jobs, references in follow-ups and waits.</summary>
-    public bool HasLongJobs => Supports(ClusterVersions.LongJobs);
-
     private void StoreResumeState(ModelJob job, ModelResume? write)
     {
-        if (write is null || !HasLongJobs)
+        if (write is null)
             return;
         if (write.Sequence < job.ResumeSequence)
         {

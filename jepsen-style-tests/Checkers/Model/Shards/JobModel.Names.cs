@@ -23,7 +23,7 @@ public sealed partial class JobModel
     /// <summary>Returns the response to a command whose claim has been superseded, or null if the command may run.</summary>
     public string? RejectSuperseded(NameClaim claim)
     {
-        if (!IsGiven(claim) || _nameClaims.GetValueOrDefault(claim.Bucket).Ballot == claim.Ballot)
+        if (claim.IsNone || _nameClaims.GetValueOrDefault(claim.Bucket).Ballot == claim.Ballot)
             return null;
         Last = new ModelEffect();
         return Head(ResultCode.WrongState);
@@ -49,8 +49,6 @@ public sealed partial class JobModel
         return Accept(null, "");
     }
 
-    private bool IsGiven(NameClaim claim) => !claim.IsNone && _clusterVersion >= ClusterVersions.NameClaims;
-
     private void PassOn(NameClaim claim, ShardId to)
     {
         Send(to);
@@ -59,7 +57,7 @@ public sealed partial class JobModel
 
     private void PassOnLimit(NameClaim claim)
     {
-        for (ushort shard = 0; IsGiven(claim) && shard < Settings.Shards; shard++)
+        for (ushort shard = 0; !claim.IsNone && shard < Settings.Shards; shard++)
         {
             if (shard != Shard.Value)
                 PassOn(claim, new ShardId(shard));

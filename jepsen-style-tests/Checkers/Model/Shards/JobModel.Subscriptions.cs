@@ -10,13 +10,9 @@ public sealed partial class JobModel
     private readonly List<ModelDependency> _subscriptions = [];
     private readonly Dictionary<JobId, ModelDependency> _subscriptionsOfCommand = [];
 
-    private bool HasLastingSubscriptions => _clusterVersion >= ClusterVersions.LastingSubscriptions;
-
     /// <summary>Subscribes once to each job of another shard among these dependencies.</summary>
     private void Subscribe(IEnumerable<Dependency> dependencies)
     {
-        if (!HasLastingSubscriptions)
-            return;
         _subscriptionsOfCommand.Clear();
         IEnumerable<JobId> remote = dependencies
             .Where(one => one.Slot != 0 && !IsOwn(one))
@@ -32,12 +28,8 @@ public sealed partial class JobModel
 
     private void EndUnusedSubscriptions()
     {
-        if (HasLastingSubscriptions)
-        {
-            foreach (ModelDependency[] message in InMessages(_subscriptions.Where(one => !one.IsInUse)))
-                Send(message[0].Id.Shard);
-        }
-
+        foreach (ModelDependency[] message in InMessages(_subscriptions.Where(one => !one.IsInUse)))
+            Send(message[0].Id.Shard);
         _subscriptions.RemoveAll(one => !one.IsInUse);
     }
 
@@ -56,8 +48,7 @@ public sealed partial class JobModel
 
     private void HoldForOtherShard(ModelDependency dependency)
     {
-        if (HasLastingSubscriptions)
-            dependency.Holds += dependency.Holds == 0 && dependency.HeldUntil > Now ? 2 : 1;
+        dependency.Holds++;
         Hold(dependency, JobLimits.DependencyHoldMs);
     }
 
@@ -75,7 +66,7 @@ public sealed partial class JobModel
     {
         List<(bool IsRemote, ulong Dependent, int Shard)> links =
         [
-            .. dependency.Links.GetViewBetween(first, (true, ulong.MaxValue, 0)).Take(HasLastingSubscriptions ? 1_000 : 1),
+            .. dependency.Links.GetViewBetween(first, (true, ulong.MaxValue, 0)).Take(1_000),
         ];
         dependency.LastNotified = links[^1];
         if (dependency.IsFinal)

@@ -182,9 +182,6 @@ public sealed class ModelJob
     /// <summary>The lasting subscriptions of other shards to this job.</summary>
     public HashSet<(ulong Number, Primitives.ShardId Shard)> Subscribers { get; } = [];
 
-    /// <summary>Whether the cluster version names the first of several failed dependencies, in the order of dependsOn.</summary>
-    internal Func<bool>? NamesFirstFailure { get; set; }
-
     /// <summary>The sequence numbers of up to 100 jobs in the same shard that are still waiting for this job's outcome.</summary>
     public string Dependents =>
         string.Join(
@@ -454,12 +451,7 @@ public sealed class ModelJob
     {
         (ModelDependency? failed, DependencyStatus seen) = Unmet
             .Where(pair => pair.Value != DependencyStatus.Pending)
-            .OrderBy(pair =>
-                (
-                    pair.Value != DependencyStatus.Lost,
-                    NamesFirstFailure!() ? (ulong)Dependencies.IndexOf(pair.Key) : pair.Key.Number
-                )
-            )
+            .OrderBy(pair => (pair.Value != DependencyStatus.Lost, Dependencies.IndexOf(pair.Key)))
             .FirstOrDefault();
         if (failed is null)
             return "a dependency had failed";

@@ -7,13 +7,11 @@ namespace RaftQueue.Checkers.Model;
 /// other group gets two jobs of the same priority and limits.
 /// </summary>
 /// <remarks>
-/// The check does not use the model's subqueues. As documented, released jobs and jobs from before the upgrade to cluster version
-/// 2 keep their positions, so they are not counted.
+/// The check does not use the model's subqueues. As documented, released jobs keep their positions and are not counted.
 /// </remarks>
 public sealed class FairnessWatch
 {
     private readonly HashSet<ModelJob> _ready = [];
-    private readonly HashSet<ModelJob> _fromVersion1 = [];
 
     // For each ready job, the groups that got a job since it became ready or its own group last got one.
     private readonly Dictionary<ModelJob, HashSet<string>> _overtakenBy = [];
@@ -23,7 +21,7 @@ public sealed class FairnessWatch
     {
         ArgumentNullException.ThrowIfNull(model);
         var watch = new FairnessWatch();
-        model.Changed += job => watch.OnChanged(job, model.HasFairGroups);
+        model.Changed += watch.OnChanged;
         model.Granting += job =>
         {
             if (watch.OnLease(job) is { } violation)
@@ -32,36 +30,28 @@ public sealed class FairnessWatch
     }
 
     /// <summary>Records that a job was created or changed.</summary>
-    public void OnChanged(ModelJob job, bool hasFairGroups)
+    public void OnChanged(ModelJob job)
     {
         ArgumentNullException.ThrowIfNull(job);
         if (job.AnyGroup is null)
             return;
         _overtakenBy.Remove(job);
         _ready.Remove(job);
-        if (job is not { State: JobState.Ready, IsRemoved: false, WasRequeued: false })
-            _fromVersion1.Remove(job);
-        else if (!hasFairGroups)
-            _fromVersion1.Add(job);
-        else if (!_fromVersion1.Contains(job))
+        if (job is { State: JobState.Ready, IsRemoved: false, WasRequeued: false })
             _ready.Add(job);
     }
 
     /// <summary>Records that a job is about to be leased. Returns why that is unfair, or null if it is fair.</summary>
     public string? OnLease(ModelJob job)
     {
-        // A job from before the upgrade overtakes no group, but its own group does get a job.
-        bool isCounted = _ready.Contains(job);
-        if (!isCounted && !_fromVersion1.Contains(job))
+        if (!_ready.Contains(job))
             return null;
         string? violation = null;
         foreach (ModelJob other in _ready.Where(other => Competes(job, other)))
         {
             if (other.AnyGroup == job.AnyGroup)
                 _overtakenBy.Remove(other);
-            else if (!isCounted || _overtakenBy.TryAdd(other, [job.AnyGroup!]) || _overtakenBy[other].Add(job.AnyGroup!))
-                continue;
-            else
+            else if (!_overtakenBy.TryAdd(other, [job.AnyGroup!]) && !_overtakenBy[other].Add(job.AnyGroup!))
                 violation =
                     $"job {job.Sequence} is the second of group {job.AnyGroup} to start "
                     + $"while job {other.Sequence} waits for a turn of group {other.AnyGroup}";

@@ -16,7 +16,7 @@ public ref struct ExtendItem : ILeaseVerbItem<ExtendItem>
     /// <summary>The lines to add to the job's log (see <see cref="LogLines"/>), or empty if there are none.</summary>
     public ReadOnlySpan<byte> Logs;
 
-    /// <summary>The job's new resume state, if any. Cluster version 1 ignores it.</summary>
+    /// <summary>The job's new resume state, if any.</summary>
     public ResumeWrite Resume;
 
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);

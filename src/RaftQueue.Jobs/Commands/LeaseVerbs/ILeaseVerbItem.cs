@@ -11,7 +11,7 @@ public interface ILeaseVerbItem<TSelf>
     LeaseReference Lease { get; }
 
     /// <summary>
-    /// Whether the optional fields are valid. <see cref="TryRead"/> does not check this, because cluster version 1 skips them.
+    /// Whether the optional fields are valid. <see cref="TryRead"/> does not check this, because an item is read several times.
     /// </summary>
     bool HasValidOptionalFields { get; }
 

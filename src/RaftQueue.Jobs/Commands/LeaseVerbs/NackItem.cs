@@ -33,7 +33,7 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
     /// </summary>
     public bool AllowsAck;
 
-    /// <summary>The job's new resume state, if any. Cluster version 1 ignores it.</summary>
+    /// <summary>The job's new resume state, if any.</summary>
     public ResumeWrite Resume;
 
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);

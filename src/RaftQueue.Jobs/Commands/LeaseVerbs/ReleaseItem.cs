@@ -4,7 +4,6 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// One lease in a release command: <c>[ slot, sequence, fence, delayMs|nil ; reason, started, resume, followUps, dependsOn ]</c>.
-/// Cluster version 1 ignores the optional fields.
 /// </summary>
 public ref struct ReleaseItem : ILeaseVerbItem<ReleaseItem>
 {

@@ -14,7 +14,7 @@ public ref struct FollowUpsCommand
     public CommandEnvelope Envelope;
     public ReadOnlySpan<byte> FollowUps;
 
-    /// <summary>The <see cref="CommandCaller.Owner"/> of the command that ended the job. Cluster version 1 ignores it.</summary>
+    /// <summary>The <see cref="CommandCaller.Owner"/> of the command that ended the job.</summary>
     public ulong Owner;
 
     public static bool TryRead(ReadOnlySpan<byte> body, out FollowUpsCommand command)

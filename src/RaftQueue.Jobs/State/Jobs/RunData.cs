@@ -69,11 +69,6 @@ internal sealed class RunData(BlobStore blobs)
     /// <summary>The bytes that the data, its log and its resume state took up when the data was last loaded or saved.</summary>
     public int StoredBytes { get; private set; }
 
-    /// <summary>
-    /// Returns whether consecutive releases are merged, and releases are displaced from a full history before other attempts.
-    /// </summary>
-    public Func<bool> MergesReleases { get; set; } = static () => false;
-
     public ReadOnlySpan<byte> Progress => Bytes(_progress);
 
     public ReadOnlySpan<byte> Result => Bytes(_result);
@@ -157,7 +152,7 @@ internal sealed class RunData(BlobStore blobs)
     public void Begin(uint number, ReadOnlySpan<byte> worker, long now, long leaseKey)
     {
         // An attempt that follows a release may be merged into it, so it displaces nothing until it has ended.
-        if (AttemptCount == JobLimits.RetainedAttempts && !(IsReleased(AttemptCount - 1) && MergesReleases()))
+        if (AttemptCount == JobLimits.RetainedAttempts && !IsReleased(AttemptCount - 1))
             Displace();
         _attempts[AttemptCount++] = new RunAttempt
         {
@@ -202,7 +197,7 @@ internal sealed class RunData(BlobStore blobs)
     /// </summary>
     public void Compact()
     {
-        if (AttemptCount > 1 && IsReleased(AttemptCount - 1) && IsReleased(AttemptCount - 2) && MergesReleases())
+        if (AttemptCount > 1 && IsReleased(AttemptCount - 1) && IsReleased(AttemptCount - 2))
         {
             RunAttempt last = _attempts[--AttemptCount];
             ref RunAttempt earlier = ref _attempts[AttemptCount - 1];
@@ -294,7 +289,7 @@ internal sealed class RunData(BlobStore blobs)
         int index = 0;
         while (index < AttemptCount && !IsReleased(index))
             index++;
-        if (index == AttemptCount || !MergesReleases())
+        if (index == AttemptCount)
             index = 0;
         _attempts.AsSpan(index + 1).CopyTo(_attempts.AsSpan(index));
         AttemptCount--;

@@ -16,8 +16,8 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     public const int HeaderSize = 2 * OrderedTree.HeaderSize;
 
     // Up to this many holders of a group are counted by reading their entries, which span a few pages. A larger group stores its
-    // size. Cluster version 1 stores no sizes, and has no larger groups.
-    private const int MaxCountedHolders = JobLimits.MaxGroupConcurrencyInVersion1;
+    // size.
+    private const int MaxCountedHolders = 1_000;
 
     // The jobs that hold a group slot, keyed by (group, the job's sequence number).
     private readonly OrderedTree _holders = new(pages, queue, headerOffset);

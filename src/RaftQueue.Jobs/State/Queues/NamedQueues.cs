@@ -22,7 +22,7 @@ internal sealed class NamedQueues(ShardState state, OrderedTree references)
 
     public bool Contains(ReadOnlySpan<byte> queue)
     {
-        if (!state.HasCapacityRules || queue.IsEmpty)
+        if (queue.IsEmpty)
             return false;
         long hash = HashOf(queue);
         return state.Schedules.NamesQueue(hash)
@@ -39,7 +39,7 @@ internal sealed class NamedQueues(ShardState state, OrderedTree references)
     /// <summary>Lets a queue that has lost a reference be removed at the end of the entry, if nothing else keeps it.</summary>
     public void Release(ReadOnlySpan<byte> name)
     {
-        if (!state.HasCapacityRules || state.Queues.Find(name) is not { } queue)
+        if (state.Queues.Find(name) is not { } queue)
             return;
         queue.Record.WasNamed = true;
         state.Queues.MarkDirty(queue);
@@ -48,23 +48,12 @@ internal sealed class NamedQueues(ShardState state, OrderedTree references)
     /// <summary>Records that the <c>deadLetterQueue</c> of <paramref name="source"/> has changed. Null means none.</summary>
     public void ChangeDeadLetterQueue(ReadOnlySpan<byte> source, byte[]? before, byte[]? after)
     {
-        if (!state.HasCapacityRules || before.AsSpan().SequenceEqual(after))
+        if (before.AsSpan().SequenceEqual(after))
             return;
         if (before is not null)
             Route(source, before, isNamed: false);
         if (after is not null)
             Route(source, after, isNamed: true);
-    }
-
-    /// <summary>Records the references of the settings that an earlier cluster version stored.</summary>
-    public void AdoptSettings()
-    {
-        // Naming a queue may create it, which shifts the positions in the table.
-        foreach (QueueState queue in Enumerable.Range(0, state.Queues.Count).Select(i => state.Queues[i]).ToList())
-        {
-            ChangeDeadLetterQueue(queue.Name, before: null, queue.Settings.DeadLetterQueue);
-            state.Queues.TrimSettings();
-        }
     }
 
     /// <summary>Returns the <c>deadLetterQueue</c> settings of this shard's queues.</summary>
@@ -87,8 +76,6 @@ internal sealed class NamedQueues(ShardState state, OrderedTree references)
     /// </summary>
     public void Rebuild(IEnumerable<(byte[] Source, byte[] Queue)> settings)
     {
-        if (!state.HasCapacityRules)
-            return;
         for (int i = 0; i < state.Queues.Count; i++)
         {
             if (Contains(state.Queues[i].Name))

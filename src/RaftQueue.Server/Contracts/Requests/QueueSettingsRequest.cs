@@ -59,9 +59,6 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     /// <summary>The parsed settings. They are complete only if the body is valid.</summary>
     public QueueSettingsChange? Change { get; private set; }
 
-    /// <summary>The <c>groupConcurrency</c> that the request sets, or null if it sets none.</summary>
-    public long? GroupConcurrency { get; private set; }
-
     public override bool IsShownInAudit => true;
 
     /// <summary>Headers need the same permission as payloads, which not every reader of the audit log has.</summary>
@@ -107,7 +104,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
                 FieldReading.Integer(ref reader, _errors, name, 1, MaxJobs);
                 break;
             case "groupConcurrency":
-                GroupConcurrency = FieldReading.Integer(ref reader, _errors, name, 1, JobLimits.MaxGroupConcurrency);
+                FieldReading.Integer(ref reader, _errors, name, 1, JobLimits.MaxGroupConcurrency);
                 break;
             case "onFull":
                 FieldReading.Choice(ref reader, _errors, name, WhenFull);

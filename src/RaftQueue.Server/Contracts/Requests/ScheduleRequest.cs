@@ -1,7 +1,6 @@
 using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
-using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 
 namespace RaftQueue.Server.Contracts;
@@ -19,7 +18,6 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
     private MissedChoice _missed;
     private DayMatch? _dayMatch;
     private bool _skipsOverlap;
-    private bool _isExtended;
     private long? _everyMs;
     private string? _cron;
     private string? _zone;
@@ -136,11 +134,6 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         {
             _errors.Add("cron", "This expression never matches a date.");
         }
-        else
-        {
-            bool isWindowsZone = _zone is not null && !_zone.Equals(zone.Id, StringComparison.OrdinalIgnoreCase);
-            _isExtended = recurrence.IsExtended || _dayMatch == DayMatch.Both || isWindowsZone;
-        }
     }
 
     private void Write(ReadOnlySpan<byte> text, scoped in JobSpec job)
@@ -155,10 +148,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
             Job = text,
             DayMatch = _dayMatch ?? default,
         };
-        Definition = new ScheduleDefinition(scratch.Command, schedule, Queue, spec, job)
-        {
-            MinClusterVersion = _isExtended ? ClusterVersions.ExtendedCron : ClusterVersions.None,
-        };
+        Definition = new ScheduleDefinition(scratch.Command, schedule, Queue, spec, job);
         if (Definition.IsTooLarge)
             _errors.Add(ProblemCode.PayloadTooLarge, "job", "Is too large for a schedule.");
     }

@@ -24,11 +24,6 @@ internal static class TokenEndpoints
         "This node accepts every request, so a token would restrict nothing. Set AdminToken on all nodes first."
     );
 
-    private static readonly Problem UpgradeRequired = new(
-        ProblemCode.UpgradeRequired,
-        $"Tokens require cluster version {ClusterVersions.AccessTokens}. Update all nodes, then run 'raftqueue cluster upgrade'."
-    );
-
     private static readonly Problem HasTwoSecrets = new(
         ProblemCode.WrongState,
         "This token already has two secrets. First delete one with DELETE /v1/tokens/{name}?older=true or ?newer=true."
@@ -84,8 +79,6 @@ internal static class TokenEndpoints
         var request = new TokenRequest(context.Scratch.Errors, context.Server.Clock.WallUnixMs);
         if (context.Parse(request) is { } invalid)
             return invalid;
-        if (await RequireSupportAsync(context) is { } unsupported)
-            return unsupported;
         if (context.Caller == Caller.Anonymous)
             return NoAdminToken;
         CreatedToken created = await context.Services.Tokens.CreateAsync(context.Caller, request.ToDefinition());
@@ -118,8 +111,6 @@ internal static class TokenEndpoints
         byte[] name = Encoding.UTF8.GetBytes(context.Http.Request.RouteValues["name"] as string ?? "");
         if (!QueueName.IsValid(name))
             return NotFound;
-        if (await RequireSupportAsync(context) is { } unsupported)
-            return unsupported;
         SecretChoice choice =
             older ? SecretChoice.Older
             : newer ? SecretChoice.Newer
@@ -140,12 +131,4 @@ internal static class TokenEndpoints
                 }
         );
     }
-
-    private static async Task<Problem?> RequireSupportAsync(RequestContext context) =>
-        await context.Services.Tokens.FindUnsupportedAsync(context.Caller) switch
-        {
-            null => null,
-            { Decided: true } => UpgradeRequired,
-            _ => Outcomes.NotApplied(NotAppliedReason.NoLeader),
-        };
 }

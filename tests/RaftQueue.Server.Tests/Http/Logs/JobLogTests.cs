@@ -168,16 +168,6 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
     }
 
     [Fact]
-    public async Task AClusterAtVersion1FinishesJobsWithoutTheirLines()
-    {
-        await using var old = new SecuredCluster { MaxClusterVersion = 1 };
-        await old.InitializeAsync();
-        (string id, string token) = await LeaseNewAsync(old.Admin, old.NewQueue());
-        await CallAsync(old.Admin, "ack", token, """ "logs":[{"message":"line"}]""");
-        Assert.Equal("upgrade_required", await old.Admin.OutcomeAsync($"GET /v1/jobs/{id}/logs"));
-    }
-
-    [Fact]
     public async Task ABackupContainsTheLogs()
     {
         await using var own = new SecuredCluster();

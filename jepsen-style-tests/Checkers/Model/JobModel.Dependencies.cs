@@ -53,7 +53,7 @@ public sealed partial class JobModel
         ShardId from,
         IReadOnlyList<(ulong Sequence, ulong Number)> jobs,
         (Int128 Key, Int128 Body)? key,
-        AwaitMode mode = AwaitMode.UntilFinal
+        AwaitMode mode
     )
     {
         Last = new ModelEffect();
@@ -68,13 +68,12 @@ public sealed partial class JobModel
             }
 
             Touch(sequence);
-            ModelDependency dependency = DependencyOn(sequence, acceptsRemoved: mode == AwaitMode.UntilFinal);
+            ModelDependency dependency = DependencyOn(sequence, acceptsRemoved: false);
             if (dependency.IsFinal)
                 Hold(dependency, 0);
             else
                 dependency.Links.Add((true, number, from.Value));
-            if (mode != AwaitMode.UntilFinal)
-                dependency.Job?.Subscribers.Add((number, from));
+            dependency.Job?.Subscribers.Add((number, from));
             if (mode == AwaitMode.LastingAfterHold)
                 EndHold(dependency);
             if (dependency.Status != DependencyStatus.Pending)

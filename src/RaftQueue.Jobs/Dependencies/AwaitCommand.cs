@@ -5,12 +5,12 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// Subscribes another shard to jobs in this shard that its jobs depend on, or ends such subscriptions:
-/// <c>[ envelope, [ shard, [ dependency, … ] ; mode ] ]</c>. Each <see cref="Dependency"/> has a subscription number.
+/// <c>[ envelope, [ shard, [ dependency, … ], mode ] ]</c>. Each <see cref="Dependency"/> has a subscription number.
 /// </summary>
 public ref struct AwaitCommand
 {
     private const int RequiredFields = 2;
-    private const int RequiredContentFields = 2;
+    private const int RequiredContentFields = 3;
     private const ulong MaxNumber = (1UL << 52) - 1;
 
     public CommandEnvelope Envelope;
@@ -31,16 +31,15 @@ public ref struct AwaitCommand
         in MessagePackWriter writer,
         ShardId shard,
         ReadOnlySpan<Dependency> dependencies,
-        AwaitMode mode = AwaitMode.UntilFinal
+        AwaitMode mode
     )
     {
-        RecordWriter record = writer.WriteRecordHeader(RequiredContentFields);
+        writer.WriteRecordHeader(RequiredContentFields);
         writer.WriteInt64(shard.Value);
         writer.WriteArrayHeader(dependencies.Length);
         foreach (Dependency dependency in dependencies)
             dependency.Write(writer);
-        if (record.BeginOptional(mode != AwaitMode.UntilFinal))
-            writer.WriteInt64((byte)mode);
+        writer.WriteInt64((byte)mode);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out AwaitCommand command)
@@ -71,8 +70,7 @@ public ref struct AwaitCommand
                 return false;
         }
 
-        AwaitMode mode = AwaitMode.UntilFinal;
-        bool isRead = reader.TryReadAbsent(ref contentRest) || reader.TryReadEnum(out mode);
+        bool isRead = reader.TryReadEnum(out AwaitMode mode);
         command.Mode = mode;
         return isRead && reader.TryEndRecord(contentRest);
     }

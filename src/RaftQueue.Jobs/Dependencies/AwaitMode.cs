@@ -3,9 +3,6 @@ namespace RaftQueue.Jobs.Commands;
 /// <summary>What an <see cref="AwaitCommand"/> does to its subscriptions. The numbers are stored in logs.</summary>
 public enum AwaitMode : byte
 {
-    /// <summary>Begins subscriptions that end when their job's status is final. Cluster version 1 has no other mode.</summary>
-    UntilFinal = 0,
-
     /// <summary>Begins subscriptions that count as dependents of their jobs until the sender ends them.</summary>
     Lasting = 1,
 

@@ -209,7 +209,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
 
             current.TryTouch(id.Slot, id.Sequence, out _, out _);
             // Only a hold keeps the result of a removed job. A job that waits for that result must not continue without it.
-            long slot = FindOrAdd(id, acceptsGhost: mode == AwaitMode.UntilFinal);
+            long slot = FindOrAdd(id, acceptsGhost: false);
             var link = DependencyLink.OfShard(slot, command.Shard, one.Number);
             DependencyRecord record = _dependencies[slot];
             if (record.IsFinal)
@@ -218,7 +218,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
                 _dependencies.Hold(slot, _entry.Now);
             else
                 _dependencies.AddShard(slot, link);
-            if (mode != AwaitMode.UntilFinal && record.Indexing == DependencyIndexing.Current)
+            if (record.Indexing == DependencyIndexing.Current)
                 _dependencies.MarkAwaited(id, command.Shard, one.Number);
             if (mode == AwaitMode.LastingAfterHold)
                 _dependencies.EndHold(slot, _entry.Now);

@@ -45,13 +45,8 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
         return bytes;
     }
 
-    /// <summary>Starts counting with the next job, if the cluster version has quotas. Called before each entry.</summary>
-    public void BeginEntry()
-    {
-        _last = null; // The previous entry may have removed the queue.
-        if (state.Root.FirstCountedSequence == 0)
-            state.Root.FirstCountedSequence = state.Root.LastSequence + 1;
-    }
+    /// <summary>Called before each entry, because the previous one may have removed the cached queue.</summary>
+    public void BeginEntry() => _last = null;
 
     public void Add(in JobRecord job, long bytes)
     {

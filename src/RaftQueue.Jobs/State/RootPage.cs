@@ -86,12 +86,6 @@ internal struct RootPage
     /// </summary>
     public byte ClusterVersion;
 
-    /// <summary>
-    /// The sequence from which jobs count toward <see cref="QueueRecord.JobBytes"/>, or 0 in cluster version 1. Counting the jobs
-    /// that existed at the upgrade would mean reading all of them.
-    /// </summary>
-    public ulong FirstCountedSequence;
-
     /// <summary>How long a commit takes according to the last tick, or 0 if commits are fast.</summary>
     public int CommitMs;
 

@@ -116,7 +116,7 @@ public sealed partial class ModelRun
             }
 
             _subscribers.AddRange(jobs);
-            Await(jobs, key, choices.Of(AwaitMode.UntilFinal, AwaitMode.Lasting, AwaitMode.LastingAfterHold));
+            Await(jobs, key, choices.Of(AwaitMode.Lasting, AwaitMode.LastingAfterHold));
             return;
         }
 

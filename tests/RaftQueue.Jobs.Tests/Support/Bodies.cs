@@ -257,7 +257,7 @@ public static class Bodies
         Primitives.ShardId from,
         Dependency[] jobs,
         (int Key, int Body)? idempotency = null,
-        AwaitMode mode = AwaitMode.UntilFinal
+        AwaitMode mode = AwaitMode.Lasting
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>

@@ -67,6 +67,9 @@ public sealed partial class RunRecord
 
     public History History { get; }
 
+    /// <summary>Receives the exemptions that the checkers use.</summary>
+    public Exemptions Exemptions { get; init; } = new();
+
     /// <summary>Returns the attempt number of a lease as reported to a client, or null if no client received the lease.</summary>
     public long? AttemptOf(JobId job, ulong fence) =>
         _attempts.Value.TryGetValue((job.Shard, fence), out long attempt) ? attempt : null;

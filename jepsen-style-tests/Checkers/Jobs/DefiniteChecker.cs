@@ -23,7 +23,9 @@ public static class DefiniteChecker
     public static void Check(RunRecord record, Func<LogGrant, bool> mayExpire)
     {
         if (record.Truth is { } truth)
-            Check(record.History, truth.Shards.SelectMany(shard => shard.Grants), mayExpire);
+            Check(record.History, truth.Shards.SelectMany(shard => shard.Grants), grant =>
+                record.Exemptions.Allow(Exemption.UndeliveredLease, mayExpire(grant))
+            );
     }
 
     /// <summary>Checks the clients' history against the leases that the Raft log granted.</summary>

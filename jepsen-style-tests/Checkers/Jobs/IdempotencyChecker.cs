@@ -131,7 +131,7 @@ public static class IdempotencyChecker
     {
         // If the run's idempotency key table is very small, treat the key of an ack or similar call as expired. The server may
         // not have stored it, because repeating such a call is harmless even without a key.
-        if (first.IsFinishing && record.HasFewKeys)
+        if (record.Exemptions.Allow(Exemption.FinishingKeyNotStored, first.IsFinishing && record.HasFewKeys))
             return true;
         if (first.Kind == OperationKind.Lease)
             return record.Truth is not { } log

@@ -44,7 +44,7 @@ public static class FinishingChecker
             );
             bool isStalled = call.ReturnedNs - call.InvokedNs >= StalledNs;
             Require.That(
-                reason != Overloaded || call.FoundNoCapacity || isStalled,
+                reason != Overloaded || record.Exemptions.Allow(Exemption.FinishingOverloaded, call.FoundNoCapacity || isStalled),
                 $"P11: {call} was rejected as {reason} although there was capacity for calls that finish work"
             );
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 
 namespace RaftQueue.Simulation;
@@ -113,6 +114,8 @@ internal sealed class RunTally
     /// <summary>Counts the jobs that manual retries and bulk changes affected, according to the reference model.</summary>
     public ModelCoverage Steered { get; } = new();
 
+    public Exemptions Exemptions { get; } = new();
+
     public static RunTally Empty() => new() { Runs = 0 };
 
     public void WantsMajority() => MajorityWanted++;
@@ -124,6 +127,7 @@ internal sealed class RunTally
         StartsChecked = starts.Checked;
         StartsCorrupted = starts.Corrupted;
         StartsUnchecked = starts.Unchecked;
+        Exemptions.Count(Exemption.LogCorruptedTwice, starts.Unchecked);
         foreach ((string why, int times) in starts.Failed)
             Count(StartsThatFailed, why, times);
         CorruptedNodesRecovered = corruptDisks.Count;
@@ -163,6 +167,7 @@ internal sealed class RunTally
         foreach ((string what, int times) in run.Upgrades)
             Count(Upgrades, what, times);
         Steered.Add(run.Steered);
+        Exemptions.Add(run.Exemptions);
         Runs += run.Runs;
         Evictions += run.Evictions;
         RunsThatEvict += run.Evictions > 0 ? 1 : 0;
@@ -186,7 +191,8 @@ internal sealed class RunTally
                 + $"upgrades: {Join(Upgrades)}\n"
                 + $"majority only: planned in {MajorityWanted} of {Runs} runs, {Join(Majority)}; queues: {Join(Queues)}; "
                 + $"concurrent client calls: {CallsDuringMajority}\n"
-                + $"after all faults had healed: {Join(Healed)}"
+                + $"after all faults had healed: {Join(Healed)}\n"
+                + $"exemptions used (see EXEMPTIONS.md): {Exemptions}"
         );
 
     private static string Join(SortedDictionary<string, int> counts) =>

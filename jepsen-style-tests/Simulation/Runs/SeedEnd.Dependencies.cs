@@ -34,7 +34,7 @@ internal sealed partial class SeedEnd
             Complete(node, end, cancels ? ClientCommands.CancelOrRetry(end) : ClientCommands.Complete(end));
         }
 
-        RunTally.Count(tally.Healed, "external jobs that still waited", waiting.Count);
+        tally.Exemptions.Count(Exemption.AwaitedEvent, waiting.Count);
         return waiting.Count > 0;
     }
 
@@ -56,7 +56,7 @@ internal sealed partial class SeedEnd
             Complete(node, cancel, ClientCommands.CancelOrRetry(cancel));
         }
 
-        RunTally.Count(tally.Healed, "jobs that still waited for a failed dependency", blocked.Count);
+        tally.Exemptions.Count(Exemption.RetriedWithoutDependency, blocked.Count);
         return blocked.Count > 0;
     }
 
@@ -73,9 +73,7 @@ internal sealed partial class SeedEnd
         using var view = new PooledBuffer();
         for (int shard = 0; shard < workload.Shards; shard++)
         {
-            JobStore store = cluster
-                .Nodes.Select(node => node.Node!.Parts.Applies[shard].Store)
-                .MaxBy(each => each.AppliedIndex.Value)!;
+            JobStore store = NewestStore(new ShardId((ushort)shard));
             using var found = new PooledBuffer();
             long next = 0;
             do next = store.FindJobs(wanted, default, new ListedJob(long.MaxValue, ulong.MaxValue, 0), next, found);

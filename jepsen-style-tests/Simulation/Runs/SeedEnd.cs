@@ -127,7 +127,7 @@ internal sealed partial class SeedEnd(
             }
 
             foreach (string name in workload.QueueNames)
-                Drain(name, end);
+                Drain(name, ref end);
         } while (
             workload.QueueNames.Any(name => Counts(name).Unfinished > 0)
             || HasPendingWork()
@@ -139,13 +139,16 @@ internal sealed partial class SeedEnd(
             RequireSpaceRecovered(name);
     }
 
-    private void Drain(string queue, long end)
+    private void Drain(string queue, ref long end)
     {
         while (Counts(queue) is { Unfinished: > 0 } before)
         {
             Require.That(cluster.Clock.MonotonicMicroseconds < end, $"P11: queue {queue} is not drained within {DrainMs} ms");
             Operation lease = LeaseAndAck(queue);
-            if (before.Ready > 0 && lease is { End: OperationEnd.Applied, Code: ResultCode.Empty })
+            // Under limits, the time depends on the rates, and the reference model checks the empty responses.
+            if (_hasLimits)
+                end += lease.Grants.Count * MaxMsPerPermit * 1000;
+            else if (before.Ready > 0 && lease is { End: OperationEnd.Applied, Code: ResultCode.Empty })
                 Require.That(
                     Counts(queue).Ready == 0,
                     $"P11: a lease request returned empty although {before.Ready} jobs of {queue} were ready before it "
@@ -187,6 +190,7 @@ internal sealed partial class SeedEnd(
         var record = new RunRecord(history)
         {
             Truth = truth,
+            Exemptions = tally.Exemptions,
             IdleJobs = _idleJobs,
             FinalJobs = !ended
                 ? []
@@ -388,6 +392,7 @@ internal sealed partial class SeedEnd(
         if (IsStateFull(queue))
         {
             RunTally.Count(tally.Healed, "queues whose state stayed full");
+            tally.Exemptions.Count(Exemption.NoCapacityForNewWork);
             return;
         }
 

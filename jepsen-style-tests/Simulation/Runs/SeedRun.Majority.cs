@@ -74,7 +74,7 @@ internal sealed partial class SeedRun
         // After a bit flip, the nodes need one more node's state hash to decide whose state is correct. That node may be one that
         // stays down, so progress cannot be required.
         if (_cluster.CorruptedStates.Any)
-            return "skipped: a bit flipped in a state";
+            return Skip(Exemption.StateInDoubt, "a bit flipped in a state");
         _faults.Budget.Observe();
         List<SimulatedNode> nodes =
         [
@@ -85,7 +85,7 @@ internal sealed partial class SeedRun
         {
             // No majority ever stored the first entry, so the cluster has not formed yet.
             Require.That(!_faults.Budget.HasBegun, "corruption leaves a majority intact");
-            return "skipped: no majority ever stored the first entry";
+            return Skip(Exemption.NoIntactMajority, "no majority ever stored the first entry");
         }
 
         while (
@@ -95,7 +95,7 @@ internal sealed partial class SeedRun
         )
             majority++;
         if (!_faults.Budget.FormsQuorum(nodes.Take(majority)))
-            return "skipped: the intact nodes are not a majority of every membership";
+            return Skip(Exemption.NoIntactMajority, "the intact nodes are not a majority of every membership");
         History.Fault($"only {string.Join(' ', nodes.Take(majority).Select(node => node.Id))} heal");
         foreach (SimulatedNode other in nodes.Skip(majority))
             Afflict(other, random);
@@ -115,6 +115,13 @@ internal sealed partial class SeedRun
 
         RequireStableLeaders([.. nodes.Take(majority)]);
         return RunTally.MajorityMade;
+    }
+
+    /// <summary>Counts an exemption, and returns the label of the skipped check.</summary>
+    private string Skip(Exemption exemption, string reason)
+    {
+        Tally.Exemptions.Count(exemption);
+        return $"skipped: {reason}";
     }
 
     /// <summary>
@@ -183,7 +190,7 @@ internal sealed partial class SeedRun
             // it can accept no new job. The cluster is still live, because it committed the rejected enqueue and the empty lease
             // request.
             if (isEmpty && Now - since >= FullMicroseconds)
-                return (false, "skipped: the state is full and no job is left to finish");
+                return (false, Skip(Exemption.NoCapacityForNewWork, "the state is full and no job is left to finish"));
             long took = Now - since - _longestMicroseconds - Math.Min(_lostMicroseconds, MaxLostMicroseconds);
             Require.That(
                 took < boundMs * 1000,
@@ -204,9 +211,9 @@ internal sealed partial class SeedRun
             if (!TryCall(asked, () => _end.Enqueue(node, queue), out Operation enqueue))
                 continue;
             if (enqueue is { End: OperationEnd.Applied, Code: ResultCode.TooManyQueues })
-                return (false, "skipped: too many queues");
+                return (false, Skip(Exemption.NoCapacityForNewWork, "too many queues"));
             if (enqueue.End == OperationEnd.Applied && enqueue.Code.IsQuotaExceeded())
-                return (false, "skipped: a quota is exceeded");
+                return (false, Skip(Exemption.NoCapacityForNewWork, "a quota is exceeded"));
             bool isFull = SeedEnd.IsFull(enqueue);
             if (!enqueue.IsOk && !isFull)
                 continue;

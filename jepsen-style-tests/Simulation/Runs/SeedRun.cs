@@ -236,6 +236,7 @@ internal sealed partial class SeedRun : IDisposable
         Heal();
         _end.DeleteSchedules();
         _end.Drain();
+        _end.LiftLimits();
         new IdleWorkers(_cluster, _end, History, Tally, _streams.Open("idle workers")).Verify(Workload);
         new FullQueue(_cluster, _end, History, Tally, _streams.Open("full queue")).Verify("q0");
         new PromptResponses(_cluster, _end, History, Times, Tally).Verify(Workload.Queues);
@@ -308,7 +309,7 @@ internal sealed partial class SeedRun : IDisposable
         _quotas?.Finish();
         _end.HealedMs = _cluster.Clock.WallUnixMs;
         _end.ProbeEveryNode();
-        _end.LiftLimits();
+        _end.EndPauses();
     }
 
     /// <summary>

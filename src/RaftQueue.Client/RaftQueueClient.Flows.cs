@@ -6,7 +6,6 @@ public sealed partial class RaftQueueClient
     /// Returns the jobs that are connected to a job through follow-ups and dependencies, or null if the job does not exist. The
     /// flow ends at jobs that the token may not read. A removed job still connects its follow-ups and dependents.
     /// </summary>
-    /// <exception cref="RaftQueueException">The cluster version is 1 (<c>upgrade_required</c>).</exception>
     public Task<Flow?> GetFlowAsync(string id, CancellationToken cancellationToken = default) =>
         FindAsync(
             new ApiRequest(HttpMethod.Get, JobPath(id) + "/flow"),

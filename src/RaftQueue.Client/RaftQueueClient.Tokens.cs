@@ -11,8 +11,7 @@ public sealed partial class RaftQueueClient
     /// <see cref="GetTokensAsync"/> whether a secret was created, and revoke it before you try again.
     /// </remarks>
     /// <exception cref="RaftQueueException">
-    /// The token already has two secrets or the nodes have no <c>AdminToken</c> (<c>wrong_state</c>), or the cluster version is
-    /// too low (<c>upgrade_required</c>).
+    /// The token already has two secrets or the nodes have no <c>AdminToken</c> (<c>wrong_state</c>).
     /// </exception>
     public Task<CreatedToken> CreateTokenAsync(NewToken token, CancellationToken cancellationToken = default) =>
         _api.SendAsync(

@@ -168,7 +168,7 @@ public sealed partial class RaftQueueClient : IDisposable
     /// group and unique key are freed, although its handler continues until the worker notices that the lease has ended.
     /// </summary>
     /// <exception cref="RaftQueueException">
-    /// The job has already succeeded or is dead (<c>wrong_state</c>), or the cluster version is 1 (<c>upgrade_required</c>).
+    /// The job has already succeeded or is dead (<c>wrong_state</c>).
     /// </exception>
     public Task<Job?> ForceCancelAsync(string id, CancellationToken cancellationToken = default) =>
         FindAsync(

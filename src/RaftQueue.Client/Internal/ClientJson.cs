@@ -93,8 +93,7 @@ internal sealed record LeaseItems
     public IEnumerable<Reschedule>? Reschedules { get; init; }
 
     /// <summary>
-    /// Returns the items of one operation without log lines and without a release's <c>reason</c> and <c>started</c>, or null if
-    /// they have none.
+    /// Returns the items of one operation without log lines and without a release's reason, or null if they have none.
     /// </summary>
     public LeaseItems? WithoutDiagnostics() =>
         Acks?.Any(ack => ack.Logs is not null) == true ? this with { Acks = Acks.Select(ack => ack with { Logs = null }) }
@@ -113,10 +112,10 @@ internal sealed record LeaseItems
             {
                 Reschedules = Reschedules.Select(again => again with { Logs = null }),
             }
-        : Releases?.Any(release => release.Reason is not null || release.Started) == true
+        : Releases?.Any(release => release.Reason is not null) == true
             ? this with
             {
-                Releases = Releases.Select(release => release with { Reason = null, Started = false }),
+                Releases = Releases.Select(release => release with { Reason = null }),
             }
         : null;
 

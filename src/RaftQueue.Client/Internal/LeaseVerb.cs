@@ -76,8 +76,9 @@ internal sealed class LeaseVerb<TItem>(
                 response = await api.SendAsync(RequestOf(sent), cancellationToken).ConfigureAwait(false);
             }
             catch (RaftQueueException exception)
-                when (ShouldOmitDiagnostics(exception, canBeSplit) && sent.WithoutDiagnostics() is { } plain)
+                when (exception.Status == 413 && !canBeSplit && sent.WithoutDiagnostics() is { } plain)
             {
+                // Log lines or a reason that make the request too large must not keep a job from finishing.
                 response = await api.SendAsync(RequestOf(plain), cancellationToken).ConfigureAwait(false);
             }
 
@@ -101,15 +102,6 @@ internal sealed class LeaseVerb<TItem>(
 
         return results;
     }
-
-    /// <summary>
-    /// Returns whether log lines or the details of a release may have caused a rejection, because an older node does not know
-    /// them or they made the request too large. Neither may keep a job from finishing. A batch that is too large keeps them if
-    /// the caller will split it.
-    /// </summary>
-    private static bool ShouldOmitDiagnostics(RaftQueueException exception, bool canBeSplit) =>
-        (exception.Status == 413 && !canBeSplit)
-        || exception.Errors.Any(error => error.Pointer.Split('/') is [.., "logs" or "reason" or "started"]);
 
     private int SizeOf(TItem item) => 100 + length(item);
 

@@ -34,7 +34,6 @@ public sealed partial class JobRun
     /// The name was used before in this run, the result cannot be serialized, the job's state would exceed 64 KiB, or the stored
     /// state has another format. The job fails permanently, even if the handler catches the exception.
     /// </exception>
-    /// <exception cref="RaftQueueException">The cluster version is 1 (<c>upgrade_required</c>).</exception>
     public Task<T> StepAsync<T>(string name, Func<Task<T>> body)
     {
         ArgumentNullException.ThrowIfNull(body);

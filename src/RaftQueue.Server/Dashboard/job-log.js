@@ -35,7 +35,7 @@ export function JobLog({ job, path }) {
     if (shownVersion.current !== job.version) refresh();
     shownVersion.current = job.version;
   }, [job.version]);
-  if (error?.code === 'upgrade_required' || error?.code === 'job_not_found') return null;
+  if (error?.code === 'job_not_found') return null;
   if (!error && !data?.logs.length && !data?.dropped) return null;
   return html`
     <section class="card">

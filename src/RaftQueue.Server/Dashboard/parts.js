@@ -1,7 +1,6 @@
 // Components shared by several views: state badges, timestamps, notices and buttons with confirmation dialogs.
 import { html, useEffect, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
-import { useLive } from './api.js';
 import { dateTime, relative, shortId } from './format.js';
 import { session } from './session.js';
 
@@ -53,17 +52,11 @@ export function Copyable({ text, label }) {
     aria-label=${label}>${copied ? 'Copied' : 'Copy'}</button>`;
 }
 
-/** A hook that returns a notice if the cluster cannot store tokens or audit records, and null otherwise. */
-export function useUnavailable(subject) {
-  const version = useLive('cluster', 5000).data?.clusterVersion ?? Infinity;
-  if (!session.token) {
-    return html`<p class="notice">${subject} require the <code>AdminToken</code> setting. Without it, every client has full
-      ${' '}access. Set it on all nodes and restart them.</p>`;
-  }
-  return version < 2
-    ? html`<p class="notice">${subject} require cluster version 2, and this cluster has version ${version}.
-    ${' '}Update all nodes, then run <code>raftqueue cluster upgrade</code>.</p>`
-    : null;
+/** Returns a notice if the cluster cannot store tokens or audit records, and null otherwise. */
+export function unavailableNotice(subject) {
+  if (session.token) return null;
+  return html`<p class="notice">${subject} require the <code>AdminToken</code> setting. Without it, every client has full
+    ${' '}access. Set it on all nodes and restart them.</p>`;
 }
 
 /** A self-updating relative time, such as "5 min ago", with the full timestamp on hover and for screen readers. */

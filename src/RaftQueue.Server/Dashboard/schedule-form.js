@@ -44,7 +44,6 @@ function body(values, schedule) {
   const { payload: _, ...job } = schedule?.job ?? {};
   job.type = values.type || undefined;
   if (values.payload.trim()) job.payload = JSON.parse(values.payload, exact);
-  // The default is omitted, because the previous release does not know the field.
   const dayMatch = values.dayMatch === 'both' ? 'both' : undefined;
   const when =
     values.kind === 'every'

@@ -81,21 +81,16 @@ public sealed class WorkerLogTests
     }
 
     [Theory]
-    [InlineData("ack", 400)]
-    [InlineData("release", 400)]
-    [InlineData("ack", 413)]
-    public async Task AJobFinishesAlthoughTheNodeRejectsItsLinesOrReason(string verb, int status)
+    [InlineData("ack")]
+    [InlineData("release")]
+    public async Task AJobFinishesAlthoughItsLinesOrReasonAreTooLarge(string verb)
     {
-        string rejection =
-            status == 413
-                ? """{"code":"payload_too_large"}"""
-                : """{"code":"invalid_request","errors":[{"pointer":"/items/0/FIELD","detail":"Unknown field"}]}""";
         string[] fields = ["logs", "reason"];
         var queue = new FakeQueue("1")
         {
             Before = request =>
-                fields.FirstOrDefault(field => request.Body.Contains($"\"{field}\"", StringComparison.Ordinal)) is { } unknown
-                    ? FakeServers.Json(status, rejection.Replace("FIELD", unknown, StringComparison.Ordinal))
+                fields.Any(field => request.Body.Contains($"\"{field}\"", StringComparison.Ordinal))
+                    ? FakeServers.Problem(413, "payload_too_large")
                     : null,
         };
         await RunAsync(queue, TimeSpan.FromHours(1), (run, _) =>

@@ -80,7 +80,7 @@ public sealed class PrefetchingWorkerTests
     }
 
     [Fact]
-    public async Task ANodeOfAnOlderReleaseIsAskedToPrefetchOnlyOnce()
+    public async Task ANodeThatRejectsPrefetchingIsAskedOnlyOnce()
     {
         const string Rejection = """{"status":400,"code":"invalid_request","errors":[{"pointer":"/prefetch","detail":"no"}]}""";
         _queue.Before = request =>

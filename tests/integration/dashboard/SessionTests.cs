@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
 using static RaftQueue.Dashboard.Tests.SecuredCluster;
@@ -158,18 +157,6 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
             await Expect(revocations.Locator(".state")).ToHaveTextAsync(["not_found", "ok", "ok", "ok"]);
             await Expect(revocations.First).ToContainTextAsync("AdminToken");
             await Chromium.AssertAccessibleAsync(page);
-        });
-
-    [Fact]
-    public Task AClusterOfVersion1IsAskedToUpgrade() => chromium.VisitAsync(cluster.Http(1), "tokens", async page =>
-        {
-            // A new cluster always starts at the newest version, so the response is modified.
-            JsonNode status = JsonNode.Parse((await cluster.GetAsync("v1/cluster")).GetRawText())!;
-            status["clusterVersion"] = 1;
-            await page.RouteAsync("**/v1/cluster", route => route.FulfillAsync(new() { Json = status }));
-            await SignInAsync(page, AdminToken);
-            await Expect(page.GetByRole(AriaRole.Main)).ToContainTextAsync("run raftqueue cluster upgrade");
-            await Expect(Button(page, "New token")).ToHaveCountAsync(0);
         });
 
     private static ILocator Button(IPage page, string name) =>

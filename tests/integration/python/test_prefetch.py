@@ -11,7 +11,7 @@ from support import Case, api, carried, new_name, until
 import raftqueue
 
 BUSY = "The worker prefetched the job, but its handlers were busy."
-OLD_NODE = 400, {"code": "invalid_request", "errors": [{"pointer": "/prefetch", "detail": "Unknown field."}]}
+TOO_MANY = 400, {"code": "invalid_request", "errors": [{"pointer": "/prefetch", "detail": "Too many jobs."}]}
 
 
 def prefetches(proxy):
@@ -120,9 +120,9 @@ class PrefetchTests(Case):
         self.assertEqual([1] * 6, [await self.result(job_id) for job_id in ids])
         self.assertEqual((list(range(6)), [None, 8, 8]), (sorted(self.runs), prefetches(proxy)[:3]))
 
-    async def test_an_old_node_is_not_asked_to_prefetch_again(self):
+    async def test_a_node_with_a_low_limit_is_not_asked_to_prefetch_again(self):
         with self.assertNoLogs("raftqueue", "WARNING"):
-            proxy, _ = await self.work_on(range(6), lambda request: OLD_NODE if "prefetch" in request.body else None)
+            proxy, _ = await self.work_on(range(6), lambda request: TOO_MANY if "prefetch" in request.body else None)
             await self.drained(6)
         self.assertEqual([8], list(filter(None, prefetches(proxy))))
         self.assertTrue(carried(proxy.sent_to("/leases")[3]))

@@ -162,12 +162,6 @@ class StepTests(Case):
         api("POST", f"jobs/{job_id}/retry")
         self.assertEqual(0, await self.result(job_id))
 
-    async def test_a_cluster_that_is_not_upgraded_fails_only_the_attempt(self):
-        proxy = await self.proxy(first("/extend", (409, {"code": "upgrade_required"})))
-        self.start(lambda job: job.step("a", lambda: job.attempt), servers=proxy.url, lease=600)
-        self.assertEqual(2, await self.result(job_id := await self.enqueue(retry=AT_ONCE)))
-        self.assertIn("upgrade_required", api("GET", f"jobs/{job_id}")["attempts"][0]["error"])
-
 
 class ShutdownTests(Case):
     async def state_after_stop(self, handler):

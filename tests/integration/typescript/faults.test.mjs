@@ -161,14 +161,6 @@ describe("a worker", { concurrency: true }, () => {
     );
   });
 
-  test("finishes a job on a node that does not know log lines", async (t) => {
-    const rejection = problem(400, "invalid_request", { errors: [{ pointer: "/acks/0/logs", detail: "Unknown field." }] });
-    const proxy = await startProxy(t, ({ body }) => (body.includes('"logs"') ? rejection : undefined));
-    const queue = uniqueName();
-    startWorker(t, { queues: [queue], handlers: { run: (job) => (job.log("line"), job.attempt) } }, proxy.client);
-    assert.equal(await client.waitForResult((await client.enqueue(queue, {})).id), 1);
-  });
-
   test("releases a grant that was on its way when the worker stopped", async (t) => {
     const granted = gate();
     const proxy = await startProxy(t, async (request, forward) => {

@@ -175,8 +175,8 @@ test("the worker stops leasing when maxPrefetch outcomes are unconfirmed", async
   await run.succeeded();
 });
 
-test("the worker does not prefetch for a minute after a node of an older release has rejected the option", async (t) => {
-  const rejection = problem(400, "invalid_request", { errors: [{ pointer: "/prefetch", detail: "Unknown field." }] });
+test("the worker does not prefetch for a minute after a node has rejected the option", async (t) => {
+  const rejection = problem(400, "invalid_request", { errors: [{ pointer: "/prefetch", detail: "Too many jobs." }] });
   const run = await start(t, quick(5), { intercept: ({ body }) => (body.includes('"prefetch"') ? rejection : undefined) });
   await run.succeeded();
   assert.deepEqual([run.asked().filter(Boolean), run.started, run.messages], [[8], run.ids, []]);

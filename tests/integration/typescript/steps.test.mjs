@@ -135,10 +135,10 @@ describe("a step", { concurrency: true }, () => {
   });
 
   test("fails the attempt with the reason if the cluster is not upgraded", async (t) => {
-    const proxy = await startProxy(t, (request) => (hasState(request) ? problem(409, "upgrade_required") : undefined));
+    const proxy = await startProxy(t, (request) => (hasState(request) ? problem(400, "invalid_request") : undefined));
     const job = { maxAttempts: 2, retry: { baseMs: 1 } };
     const { result } = await runJob(t, ({ step }) => step("a", () => 1), { proxy, job });
-    await assert.rejects(result(), ({ job }) => /resume state: upgrade_required/.test(job.error) && job.attempt === 2);
+    await assert.rejects(result(), ({ job }) => /resume state: invalid_request/.test(job.error) && job.attempt === 2);
   });
 });
 
@@ -169,11 +169,11 @@ describe("a cursor", { concurrency: true }, () => {
   });
 
   test("that the cluster rejects does not cost the job its error", async (t) => {
-    const proxy = await startProxy(t, (request) => (hasState(request) ? problem(409, "upgrade_required") : undefined));
+    const proxy = await startProxy(t, (request) => (hasState(request) ? problem(400, "invalid_request") : undefined));
     const run = ({ cursor }) => Promise.all([cursor("row", 0).advance(1), Promise.reject(new PermanentError("original"))]);
     const { result, worker } = await runJob(t, run, { proxy });
     await assert.rejects(result(), /PermanentError: original/);
-    assert.match(worker.messages.at(-1), /resume state .* was discarded: upgrade_required/);
+    assert.match(worker.messages.at(-1), /resume state .* was discarded: invalid_request/);
   });
 });
 

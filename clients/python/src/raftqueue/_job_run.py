@@ -305,7 +305,7 @@ def release_delay_ms(job: RunningJob) -> int:
 
 def _is_result_rejected(fields: Json, rejection: Json) -> bool:
     """Another attempt would repeat finished work in vain. An operator can remove the obstacle to a follow-up job, however."""
-    if "result" not in fields or rejection.get("code") == "upgrade_required":
+    if "result" not in fields:
         return False
     if "then" not in fields or rejection.get("detail", "").startswith("result: "):
         return True

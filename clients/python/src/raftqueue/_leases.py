@@ -223,8 +223,7 @@ class Lease:
             return await self._send_extension({name: value for name, value in item.items() if name != "progress"})
         if "resumeState" in item and (resumption := self._job._resumption):
             self._is_state_rejected = True
-            error_type = RuntimeError if result.get("code") == "upgrade_required" else PermanentError
-            resumption.failure = resumption.failure or error_type(f"The resume state was rejected: {result.get('detail')}")
+            resumption.failure = resumption.failure or PermanentError(f"The resume state was rejected: {result.get('detail')}")
             return await self._send("extend", {name: value for name, value in item.items() if not name.startswith("resume")})
         return result
 
@@ -233,13 +232,11 @@ class Lease:
         try:
             return await self._api.send(verb, item)
         except RaftQueueError as error:
-            if error.code == "upgrade_required":
-                return {"status": "invalid", "code": error.code, "detail": str(error)}
             if not is_rejection(error) or error.status not in (400, 413):
                 raise
-            if error.status == 413 or any(pointer.endswith(("/logs", "/reason", "/started")) for pointer in error.pointers):
-                # These fields must not keep a job from finishing, if they are too large or an older node does not know them.
-                plain = {name: value for name, value in item.items() if name not in ("logs", "reason", "started")}
+            if error.status == 413:
+                # These fields must not keep a job from finishing if they are too large.
+                plain = {name: value for name, value in item.items() if name not in ("logs", "reason")}
                 if len(plain) < len(item):
                     return await self._send(verb, plain)
             if isinstance(error, OutcomeUnknownError):  # The rejected batch was not split, so another item may be the cause.

@@ -42,5 +42,5 @@ class Prefetch:
         self._window = max(1, count * _HORIZON_SECONDS / max(seconds, 1e-9))
 
     def pause(self) -> None:
-        """Stops prefetching for a while, because a node of an older release does not support it."""
+        """Stops prefetching for a while, because a request has exceeded a node's `Limits:LeaseJobs`."""
         self._paused_until = time.monotonic() + _PAUSE_SECONDS

@@ -35,10 +35,6 @@ export class LeaseOperations {
       return await (this.#batchers[verb] ??= this.#createBatcher(verb)).add(JSON.stringify(item), signal);
     } catch (error) {
       if (!isRejection(error)) return { status: "unknown", detail: (error as Error).message };
-      // During a rolling upgrade, a node of the previous release rejects these fields, which must not keep a job from finishing.
-      const { logs, reason, started, ...rest } = item;
-      const isNewField = error.errors.some(({ pointer }) => /^\/\w+\/0\/(logs|reason|started)$/.test(pointer));
-      if (isNewField && (logs ?? reason ?? started) !== undefined) return this.send(verb, rest, signal);
       return { status: "invalid", code: error.code, detail: error.message };
     }
   }

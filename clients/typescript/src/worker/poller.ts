@@ -17,7 +17,7 @@ const UNKEYED_WAIT_MS = 1_000;
 /** A request that leaves out a queue is short, because that queue's postponed outcomes may succeed meanwhile. */
 const PARTIAL_WAIT_MS = 1_000;
 
-/** How long the worker does not prefetch after a node of an older release has rejected the option. */
+/** How long the worker does not prefetch after a request has exceeded a node's `Limits:LeaseJobs`. */
 const PREFETCH_PAUSE_MS = 60_000;
 
 interface PollerOptions {

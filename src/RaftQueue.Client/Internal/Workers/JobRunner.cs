@@ -253,7 +253,7 @@ internal sealed class JobRunner(
             return true;
         }
 
-        bool mayBeCause = job.Outcome!.FollowUps is null ? !result.IsForbidden : result.Code == "upgrade_required";
+        bool mayBeCause = job.Outcome!.FollowUps is null && !result.IsForbidden;
         if (!mayBeCause || job.Outcome.IsSuccess || job.Run.State is not { IsPending: true } state)
             return false;
         state.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));

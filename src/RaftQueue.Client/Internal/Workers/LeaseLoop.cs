@@ -16,7 +16,7 @@ internal sealed class LeaseLoop(
     /// <summary>The server's limit for the jobs, and for the outcomes, of one request.</summary>
     private const int MaxJobsPerRequest = 1000;
 
-    /// <summary>How long to lease without prefetching after a node of an older release has rejected that option.</summary>
+    /// <summary>How long to lease without prefetching after a request has exceeded a node's <c>Limits:LeaseJobs</c>.</summary>
     private const long PrefetchPauseMs = 60_000;
 
     /// <summary>

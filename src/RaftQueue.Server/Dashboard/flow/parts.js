@@ -169,8 +169,8 @@ const Outcome = ({ total, retried, problems }) => html`
 
 /** The flow's status on the page of one of its jobs. A job that is not connected to another has none. */
 export function FlowSummary({ job, flow: { data, error, refresh: refreshFlow }, refresh }) {
-  // An error matters only if the job is known to have a flow. At cluster version 1, no job has one.
-  const isExpected = (job.parent || job.dependencies || job.dependents) && error?.code !== 'upgrade_required';
+  // An error matters only if the job is known to have a flow.
+  const isExpected = Boolean(job.parent || job.dependencies || job.dependents);
   if (!data) return isExpected && html`<${Failure} error=${error} />`;
   return (
     data.jobs.length > 1 &&

@@ -68,7 +68,7 @@ async function apply({ run, batchBy }, jobs) {
       outcomes.push(...(failure ? batch.map(() => 'not attempted') : await run(batch)));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      if (error.status !== 404 && (error.status !== 409 || error.code === 'upgrade_required')) failure = error;
+      if (error.status !== 404 && error.status !== 409) failure = error;
       outcomes.push(...batch.map(() => (!failure ? skipped : error.isOutcomeUnknown ? 'with an unknown outcome' : 'unchanged')));
     }
   }

@@ -3,13 +3,13 @@ import { html } from '../lib/preact.js';
 import { to } from '../address.js';
 import { useLive } from '../api.js';
 import { dateTime } from '../format.js';
-import { Empty, Failure, Heading, useUnavailable } from '../parts.js';
+import { Empty, Failure, Heading, unavailableNotice } from '../parts.js';
 
 const pageSize = 50;
 
 export function Audit({ address }) {
   const cursor = address.filter.get('cursor');
-  const unavailable = useUnavailable('Audit records');
+  const unavailable = unavailableNotice('Audit records');
   const { data, error } = useLive(
     unavailable ? null : `audit?limit=${pageSize}${cursor ? `&cursor=${encodeURIComponent(cursor)}` : ''}`,
     5000,

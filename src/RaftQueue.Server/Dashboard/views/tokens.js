@@ -1,14 +1,14 @@
 // The tokens view: lists, creates, rotates and revokes tokens.
 import { html, useState } from '../lib/preact.js';
 import { changeOnce, getAll, useLive } from '../api.js';
-import { Action, Dialog, Empty, Failure, Heading, Time, useUnavailable } from '../parts.js';
+import { Action, Dialog, Empty, Failure, Heading, Time, unavailableNotice } from '../parts.js';
 import { session } from '../session.js';
 import { SecretDialog, TokenForm } from '../token-form.js';
 
 const isExpired = ({ expiresAt }) => Date.parse(expiresAt) <= Date.now();
 
 export function Tokens() {
-  const unavailable = useUnavailable('Tokens');
+  const unavailable = unavailableNotice('Tokens');
   // Each request for the list is an audit entry, so it is rarely repeated.
   const { data: tokens, error, refresh } = useLive(unavailable ? null : 'tokens', 60_000, getAll);
   const [edited, setEdited] = useState(undefined); // the token being rotated, or null for a new one

@@ -110,7 +110,6 @@ internal static class ScheduleSetCommand
         {
             Cron = isNewTime ? cron : current?.Cron,
             TimeZone = parsed.GetValue(TimeZone) ?? (every is null ? current?.TimeZone : null),
-            // The default is omitted, because the previous release does not know the field.
             DayMatch = parsed.GetValue(Days) ?? (every is null && current?.DayMatch == DayMatch.Both ? DayMatch.Both : null),
             Every = isNewTime ? every : current?.Every,
             Missed = parsed.GetValue(Missed) ?? current?.Missed,

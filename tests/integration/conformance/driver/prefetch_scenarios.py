@@ -46,10 +46,10 @@ def prefetch_disabled(t):
     expect("the prefetch limits", set(proxy.prefetch_limits()), {0})
 
 
-def prefetch_unsupported(t):
-    """The proxy responds like a node of a release that does not have the option."""
-    errors = [{"pointer": "/prefetch", "detail": "Unknown field"}]
-    rejection = 400, {"status": 400, "code": "invalid_request", "detail": "Unknown field", "errors": errors}
+def prefetch_rejected(t):
+    """The proxy responds like a node whose Limits:LeaseJobs allows no prefetched jobs."""
+    errors = [{"pointer": "/prefetch", "detail": "Too many jobs"}]
+    rejection = 400, {"status": 400, "code": "invalid_request", "detail": "Too many jobs", "errors": errors}
     proxy = t.proxy().open()
     proxy.before = lambda exchange: rejection if "prefetch" in exchange.request else None
     worker = t.worker(servers=[proxy.url])
@@ -150,7 +150,7 @@ SCENARIOS = [
     prefetch_slow_handlers,
     prefetch_fast_handlers,
     prefetch_disabled,
-    prefetch_unsupported,
+    prefetch_rejected,
     handler_turns_slow,
     ack_does_not_wait,
 ]

@@ -9,16 +9,18 @@ public static class ClusterVersions
     /// <summary>The version of a state to which no entry has been applied, and of an entry that introduces no version.</summary>
     public const byte None = 0;
 
-    /// <summary>The version of release 1.0. Version 1 was never released.</summary>
-    public const byte First = 2;
+    /// <summary>
+    /// The version of release 1.0. Every 1.x release restores the backups of all earlier ones, so this must not rise before 2.0.
+    /// </summary>
+    public const byte Oldest = 2;
 
     /// <summary>The version at which a new cluster starts, and to which <c>raftqueue cluster upgrade</c> raises one.</summary>
     public const byte Newest = 2;
 
-    /// <summary>The version before <see cref="Newest"/>, at which the cluster runs during a rolling upgrade.</summary>
-    public const byte Oldest = Newest > First ? Newest - 1 : First;
-
-    /// <summary>The version with which a node acts as the next release in tests of rolling upgrades.</summary>
+    /// <summary>
+    /// The version with which a node acts as the next release in tests of rolling upgrades. It differs from <see cref="Newest"/>
+    /// by one command.
+    /// </summary>
     public const byte TestOnly = Newest + 1;
 
     /// <summary>Requires that a node whose newest version is <paramref name="max"/> can use data of a version.</summary>
@@ -33,7 +35,7 @@ public static class ClusterVersions
         if (version < Oldest)
             throw new UnsupportedVersionException(
                 $"the data has cluster version {version}, but RaftQueue {Release.Version} supports {Describe(Oldest, max)}. "
-                    + "Use a release that supports this version, and run 'raftqueue cluster upgrade' with it first."
+                    + "Use the release that wrote it."
             );
     }
 

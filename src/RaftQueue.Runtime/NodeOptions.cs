@@ -43,7 +43,7 @@ public sealed record NodeOptions
 
     public int Shards { get; init; } = 1;
 
-    /// <summary>The newest cluster version that the node supports. Tests lower it to act as the previous release.</summary>
+    /// <summary>The newest cluster version that the node supports. Tests change it to act as another release.</summary>
     public byte MaxClusterVersion { get; init; } = ClusterVersions.Newest;
 
     public int HeartbeatMs { get; init; } = 50;

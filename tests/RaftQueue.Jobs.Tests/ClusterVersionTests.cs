@@ -52,6 +52,7 @@ public sealed class ClusterVersionTests
     [InlineData(0)]
     [InlineData(4)]
     [InlineData(19)]
+    [InlineData((ushort)CommandType.TestOnly)]
     [InlineData(900)]
     public void AnUnknownCommandStopsTheStore(ushort type)
     {
@@ -66,7 +67,7 @@ public sealed class ClusterVersionTests
     [Fact]
     public void ExactlyTheDefinedCommandsExistInTheNewestVersion() =>
         Assert.Equal(
-            Enum.GetValues<CommandType>().Where(type => type != CommandType.None),
+            Enum.GetValues<CommandType>().Where(type => type is not (CommandType.None or CommandType.TestOnly)),
             Enumerable.Range(0, 1 << 16).Select(type => (CommandType)type).Where(type => type.ExistsIn(ClusterVersions.Newest))
         );
 }

@@ -8,8 +8,8 @@ namespace RaftQueue.Runtime.Tests;
 /// <summary>Tests clusters in which some nodes act as the previous release, and the upgrade of the cluster version.</summary>
 public sealed class UpgradeTests : IDisposable
 {
-    private const byte Old = ClusterVersions.Oldest;
-    private const byte New = Old + 1;
+    private const byte Old = ClusterVersions.Newest;
+    private const byte New = ClusterVersions.TestOnly;
 
     private readonly HashSet<int> _previousRelease = [1, 2, 3];
     private SimulatedCluster _cluster = null!;
@@ -232,13 +232,18 @@ public sealed class UpgradeTests : IDisposable
     [Fact]
     public void ACommandThatTheVersionLacksNeverReachesTheLog()
     {
-        Start(shards: 1);
+        StartUpdated(shards: 1);
         foreach (SimulatedNode via in _cluster.Nodes)
         {
-            CommandOutcome outcome = _cluster.Await(via.Node!.SubmitAsync(default, (CommandType)900, [0x90]), "a response");
-            Assert.Equal(OutcomeKind.NotApplied, outcome.Kind);
+            Assert.Equal(OutcomeKind.NotApplied, Submit(via).Kind);
             Assert.Equal(ResultCode.Ok, _cluster.Enqueue(via, "q", "1").Code);
         }
+
+        Assert.Equal(ClusterChangeResult.Done, Upgrade(_cluster[1]).Result);
+        Assert.All(_cluster.Nodes, via => Assert.True(Submit(via) is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok }));
+
+        CommandOutcome Submit(SimulatedNode via) =>
+            _cluster.Await(via.Node!.SubmitAsync(default, CommandType.TestOnly, []), "a response");
     }
 
     private void Start(int shards)

@@ -39,7 +39,7 @@ public sealed record GoldenFiles(byte Version)
                 Then run `make golden VERSION={OpenVersion}`. See "Changing what is stored" in CONTRIBUTING.md.
                 """
             : $"""
-                Cluster version {Version} is still open. If the change is intended, put it behind `ClusterVersion >= {Version}`,
+                Cluster version {Version} is still open. If the change is intended, keep the behavior of any earlier version,
                 make the golden workload use it, and run `make golden VERSION={Version}`.
                 See "Changing what is stored" in CONTRIBUTING.md.
                 """;
@@ -47,8 +47,8 @@ public sealed record GoldenFiles(byte Version)
     private static string AddingAdvice =>
         ClusterVersions.Newest >= OpenVersion
             ? ""
-            : "\nThat version does not exist yet. To add it, increment ClusterVersions.Newest, delete the folder in"
-                + "\ntests/golden of any version that is no longer supported, and list new commands in CommandTypes.ExistsIn.";
+            : "\nThat version does not exist yet. To add it, increment ClusterVersions.Newest,"
+                + "\nand list new commands in CommandTypes.ExistsIn.";
 
     public static string CheckpointName(int shard) => $"checkpoint-{shard}.br";
 

@@ -273,6 +273,7 @@ public sealed class ShardGroundTruth
             is CommandType.Settings
                 or CommandType.Tick
                 or CommandType.Checkpoint
+                or CommandType.TestOnly
                 or CommandType.ScheduleTimes
                 or CommandType.SyncQuotas
                 or CommandType.Delivered;

@@ -6,10 +6,10 @@ namespace RaftQueue.Simulation;
 /// <summary>The two releases that a node can run, each identified by the newest cluster version that it supports.</summary>
 internal static class Releases
 {
-    public static byte Previous => ClusterVersions.Oldest;
+    public static byte Previous => Math.Max(ClusterVersions.Oldest, (byte)(ClusterVersions.Newest - 1));
 
     /// <summary>This is <see cref="ClusterVersions.TestOnly"/> as long as only one real version exists.</summary>
-    public static byte New => ClusterVersions.Oldest + 1;
+    public static byte New => (byte)(Previous + 1);
 
     /// <summary>The kinds of faults that occur only in runs that mix releases.</summary>
     public static IReadOnlyList<FaultKind> FaultKinds { get; } =

@@ -24,6 +24,9 @@ internal sealed class UpgradeFaults(FaultContext context)
         if (!node.IsRunning || node.IsPaused)
             return "the node is down or paused";
         Request(node);
+        // The new version's command races with the upgrade. If it entered a log too early, every node would stop (P18).
+        if (Releases.Of(node.Node!) == ClusterVersions.TestOnly)
+            _ = node.Node!.SubmitAsync(node.Node.Shards[^1], Jobs.CommandType.TestOnly, []).AsTask();
         OnRequest?.Invoke(fault);
         return null;
     }

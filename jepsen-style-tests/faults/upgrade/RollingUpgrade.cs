@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using RaftQueue.Client;
 using RaftQueue.Harness;
 using RaftQueue.Primitives;
@@ -49,12 +50,15 @@ internal sealed class RollingUpgrade : IDisposable
         _cluster.Start();
         await _orders.StartAsync();
         await StepAsync("all nodes run the previous release", leader: 2);
+        int initialVersion = (await Client(2).GetClusterAsync()).ClusterVersion!.Value;
+        await _token.CreateAsync();
+        await ExpectTestCommandAsync("the previous release lacks the new command", via: 1, "404 not_found");
 
         Restart(1, _current);
         await StepAsync("node 1 runs this release and follows the previous one", leader: 2);
         await StepAsync("node 1 leads the previous release", leader: 1);
         await ExpectRejectedUpgradeAsync(via: 1, blockedBy: [2, 3]);
-        await _token.ExpectRejectedCreationAsync(via: 1);
+        await ExpectTestCommandAsync("node 1 rejects the new command", via: 1, "409 upgrade_required");
 
         await LoseDataAsync(3, _previous, from: 1, "node 3 loses its data and fetches it from this release");
         await LoseDataAsync(2, _current, from: 3, "node 2 loses its data and fetches it from the previous release");
@@ -65,13 +69,13 @@ internal sealed class RollingUpgrade : IDisposable
         Restart(1, _current);
         Restart(3, _current);
         await StepAsync("all nodes run this release", leader: 2);
-        await ExpectVersionAsync("the cluster version has not risen by itself", ClusterVersions.Oldest);
-        await _token.ExpectRejectedCreationAsync(via: 3);
+        await ExpectVersionAsync("the cluster version has not risen by itself", initialVersion);
+        await ExpectTestCommandAsync("node 3 rejects the new command", via: 3, "409 upgrade_required");
 
-        _checks.That("the upgrade succeeds", await Client(1).UpgradeClusterAsync() == ClusterVersions.Newest);
+        _checks.That("the upgrade succeeds", await Client(1).UpgradeClusterAsync() == ClusterVersions.TestOnly);
         await StepAsync("the cluster version is raised", leader: 1);
-        await ExpectVersionAsync("every node has the new cluster version", ClusterVersions.Newest);
-        await _token.CreateAsync();
+        await ExpectVersionAsync("every node has the new cluster version", ClusterVersions.TestOnly);
+        await ExpectTestCommandAsync("after the upgrade, the new command is applied", via: 2, "200");
         await _token.ExpectAccessAsync("after the upgrade");
         _checks.That(
             "no node failed",
@@ -221,6 +225,24 @@ internal sealed class RollingUpgrade : IDisposable
         );
     }
 
+    private async Task ExpectTestCommandAsync(string name, int via, string expected)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.DefaultRequestHeaders.Authorization = new("Bearer", ReleaseNode.AdminToken);
+        string actual = "";
+        await Wait.UntilAsync(async () =>
+        {
+            using HttpResponseMessage response = await http.PostAsync(
+                new Uri(_nodes[via - 1].Address, "/v1/cluster/test-only"),
+                content: null
+            );
+            actual =
+                $"{(int)response.StatusCode} {JsonNode.Parse(await response.Content.ReadAsStringAsync())!["code"]}".TrimEnd();
+            return (int)response.StatusCode is not (503 or 504);
+        });
+        _checks.That(name, actual == expected, actual);
+    }
+
     private void ExpectRejectedRollback(int id)
     {
         ReleaseNode node = _nodes[id - 1];
@@ -232,7 +254,7 @@ internal sealed class RollingUpgrade : IDisposable
         string last = Log(node).Split('\n').LastOrDefault(line => line.StartsWith("raftqueue: ", StringComparison.Ordinal)) ?? "";
         _checks.That(
             "after the upgrade, the previous release refuses the data directory and names the version",
-            code == 2 && last.Contains($"the data has cluster version {ClusterVersions.Newest}", StringComparison.Ordinal),
+            code == 2 && last.Contains($"the data has cluster version {ClusterVersions.TestOnly}", StringComparison.Ordinal),
             $"exit code {code}: {last}"
         );
         ExpectRejectedCheck("directory", node.DataDirectory);
@@ -262,7 +284,7 @@ internal sealed class RollingUpgrade : IDisposable
         check.WaitForExit();
         _checks.That(
             $"'raftqueue check' of the previous release reports the version of the {what}",
-            check.ExitCode == 1 && output.Contains($"cluster version {ClusterVersions.Newest}", StringComparison.Ordinal),
+            check.ExitCode == 1 && output.Contains($"cluster version {ClusterVersions.TestOnly}", StringComparison.Ordinal),
             output
         );
     }

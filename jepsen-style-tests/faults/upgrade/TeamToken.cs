@@ -4,7 +4,7 @@ using QueueName = RaftQueue.Jobs.QueueName;
 
 namespace RaftQueue.Upgrade;
 
-/// <summary>The life of a team's token, which needs the new cluster version. Every node is checked separately.</summary>
+/// <summary>The life of a team's token, which spans the upgrade. Every node is checked separately.</summary>
 internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks checks) : IDisposable
 {
     private static readonly NewToken s_token = new("team", [TokenRole.Enqueue, TokenRole.Work], ["team-*"]);
@@ -21,13 +21,6 @@ internal sealed class TeamToken(IReadOnlyList<Uri> servers, int shards, Checks c
             .Take(shards);
 
     public void Dispose() => _admin.Dispose();
-
-    public async Task ExpectRejectedCreationAsync(int via)
-    {
-        using RaftQueueClient client = Connect([servers[via - 1]], ReleaseNode.AdminToken);
-        string code = await CodeOfAsync(client.CreateTokenAsync(s_token));
-        checks.That($"before the upgrade, node {via} rejects a new token", code == "upgrade_required", code);
-    }
 
     public async Task CreateAsync()
     {

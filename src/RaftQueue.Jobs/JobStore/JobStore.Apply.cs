@@ -122,6 +122,7 @@ public sealed partial class JobStore
             is CommandType.Settings
                 or CommandType.Tick
                 or CommandType.Checkpoint
+                or CommandType.TestOnly
                 or CommandType.ScheduleTimes
                 or CommandType.SyncQuotas
                 or CommandType.Delivered;
@@ -194,6 +195,7 @@ public sealed partial class JobStore
             CommandType.Settings => ApplySettings(body),
             CommandType.Tick => ApplyTick(body),
             CommandType.Checkpoint => RequestCheckpoint(),
+            CommandType.TestOnly => ResultCode.Ok,
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.SyncQuotas => _state.Quotas.Sync(body),
             CommandType.Delivered => _shardMessages.ApplyDelivered(body),

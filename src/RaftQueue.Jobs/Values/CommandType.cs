@@ -119,4 +119,7 @@ public enum CommandType : ushort
 
     /// <summary>Finishes an external job.</summary>
     Complete = 92,
+
+    /// <summary>Has no effect. It exists only in <see cref="Primitives.ClusterVersions.TestOnly"/>.</summary>
+    TestOnly = 255,
 }

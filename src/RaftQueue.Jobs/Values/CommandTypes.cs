@@ -12,7 +12,8 @@ public static class CommandTypes
         (ushort)type switch
         {
             (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 or (>= 80 and <= 85) or (>= 87 and <= 92) =>
-                clusterVersion >= ClusterVersions.First,
+                clusterVersion >= ClusterVersions.Oldest,
+            (ushort)CommandType.TestOnly => clusterVersion == ClusterVersions.TestOnly,
             _ => false,
         };
 

@@ -10,7 +10,8 @@ namespace RaftQueue.Jobs.Tests.Formats;
 /// <summary>A later version can append a field to any record without changing what the record means to this version.</summary>
 public sealed class UnknownFieldTests
 {
-    public static TheoryData<CommandType> Types => [.. Enum.GetValues<CommandType>().Where(type => type != CommandType.None)];
+    public static TheoryData<CommandType> Types =>
+        [.. Enum.GetValues<CommandType>().Where(type => type.ExistsIn(Primitives.ClusterVersions.Newest))];
 
     [Theory]
     [MemberData(nameof(Types))]

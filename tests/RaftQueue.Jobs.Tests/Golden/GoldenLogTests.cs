@@ -17,10 +17,7 @@ public sealed class GoldenLogTests : IClassFixture<GoldenGenerator>
         HashSet<CommandType> succeeded = [];
         foreach ((int number, List<byte[]> log) in ReadLogs(files).Index())
         {
-            // An upgrade can be replayed only while the version at which it starts is supported.
             EntryHeader first = LogReplay.HeaderOf(log[0]);
-            if (first.ClusterVersion < ClusterVersions.Oldest)
-                continue;
             using var replay = new LogReplay(LogReplay.NewDisk(), first.Shard);
             Verify(files, number, replay, log);
             Assert.Equal(version, replay.Store.ClusterVersion);

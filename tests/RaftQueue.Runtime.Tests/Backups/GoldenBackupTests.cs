@@ -6,7 +6,7 @@ using RaftQueue.TestKit;
 
 namespace RaftQueue.Runtime.Tests;
 
-/// <summary>A backup from an earlier release must restore to the same state while its cluster version is supported.</summary>
+/// <summary>Every 1.x release must restore the backups of all earlier 1.x releases to the same state.</summary>
 public sealed class GoldenBackupTests
 {
     private const string BackupName = "backup.br";
@@ -29,6 +29,10 @@ public sealed class GoldenBackupTests
         if (!actual.SequenceEqual(expected))
             throw files.Mismatch($"the restored cluster differs from {ExpectedName}:\n{string.Join('\n', actual)}");
     }
+
+    /// <summary>The number is a literal, so that dropping a version cannot also drop the test of its backup.</summary>
+    [Fact]
+    public void EveryVersionSinceTheFirstReleaseIsSupported() => Assert.Equal(2, ClusterVersions.Oldest);
 
     /// <summary>Describes the restored state of each shard, and the jobs that the new cluster then hands out.</summary>
     private static List<string> RestoreAndDescribe(byte[] backup)

@@ -43,9 +43,6 @@ public class SecuredCluster : IAsyncLifetime, IAsyncDisposable
             ["DrainMs"] = "500",
         };
 
-    /// <summary>The newest cluster version that nodes support when they start.</summary>
-    internal byte MaxClusterVersion { get; set; } = ClusterVersions.Newest;
-
     /// <summary>What the nodes have logged since they began to listen.</summary>
     internal RecordedLog Log { get; } = new();
 
@@ -88,7 +85,7 @@ public class SecuredCluster : IAsyncLifetime, IAsyncDisposable
         settings["Logging:LogLevel:RaftQueue"] = "Trace";
         settings["Logging:Console:LogLevel:Default"] = "Error";
         IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
-        ServerOptions options = TestNode.ReadOptions(configuration) with { MaxClusterVersion = MaxClusterVersion };
+        ServerOptions options = TestNode.ReadOptions(configuration);
         RaftQueueHost host = _hosts[id - 1] = await RaftQueueHost.StartAsync(options, configuration);
         host.Logging.AddProvider(Log);
         _clients[id - 1] = new HttpClient(new OpenApiValidationHandler(new SocketsHttpHandler { UseCookies = false }))

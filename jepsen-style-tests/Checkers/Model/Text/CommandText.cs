@@ -58,7 +58,7 @@ internal static class CommandText
             case CommandType.PauseDelivery:
                 Require.Readable(PauseDeliveryCommand.TryRead(frame.Body, out PauseDeliveryCommand delivery));
                 return model.PauseDelivery(delivery.Holder, delivery.DurationMs);
-            case CommandType.Tick or CommandType.Checkpoint:
+            case CommandType.Tick or CommandType.Checkpoint or CommandType.TestOnly:
                 return ResultText.Head(ResultCode.Ok, false, model.Index);
             case CommandType.Settings:
                 Require.Readable(SettingsCommand.TryRead(frame.Body, out ReplicatedSettings settings));

@@ -24,6 +24,8 @@ internal static class ClusterChangeEndpoints
         routes.MapPost("/v1/cluster/members", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, AddAsync));
         routes.MapDelete("/v1/cluster/members/{id}", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, RemoveAsync));
         routes.MapPost("/v1/cluster/upgrade", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, UpgradeAsync));
+        if (server.Options.MaxClusterVersion == ClusterVersions.TestOnly)
+            routes.MapPost("/v1/cluster/test-only", server.Handle(AccessPolicy.Admin, WorkLane.NewWork, TestOnlyAsync));
     }
 
     private static async Task<Problem?> LeadAsync(RequestContext context)
@@ -91,6 +93,13 @@ internal static class ClusterChangeEndpoints
         return Refusal(context, new ClusterChange(ClusterChangeKind.Upgrade, NodeId.None), result)
             ?? await context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["clusterVersion"] = (int)version });
     }
+
+    /// <summary>The only feature of <see cref="ClusterVersions.TestOnly"/>.</summary>
+    private static async Task<Problem?> TestOnlyAsync(RequestContext context) =>
+        await context.ReceiveNoFieldsAsync()
+        ?? await ClusterVersionCheck.RequireAsync(context, ClusterVersions.TestOnly, "The test command")
+        ?? Outcomes.Undecided(await context.Server.Node.SubmitAsync(default, Jobs.CommandType.TestOnly, []))
+        ?? await context.WriteAsync(StatusCodes.Status200OK, new JsonObject());
 
     /// <summary>Describes the members that prevent an upgrade, as far as this node knows them.</summary>
     private static string Unsupported(RequestContext context, byte version)

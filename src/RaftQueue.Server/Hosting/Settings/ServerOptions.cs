@@ -146,7 +146,7 @@ public sealed record ServerOptions
     [Range(100, 12 * 3_600_000)]
     public long DefaultLeaseMs { get; init; } = 30_000;
 
-    /// <summary>The newest cluster version that the node supports. It is not a setting; tests lower it.</summary>
+    /// <summary>The newest cluster version that the node supports. It is not a setting; only tests change it.</summary>
     internal byte MaxClusterVersion { get; init; } = ClusterVersions.Newest;
 
     /// <summary>The size of a log segment. It is not a setting; tests lower it, because a node fills four with zeros.</summary>

@@ -3,6 +3,7 @@ using System.Net;
 using Microsoft.Extensions.Configuration;
 using RaftQueue.Faktory;
 using RaftQueue.Jobs;
+using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Http;
@@ -59,6 +60,7 @@ internal static class SettingsReader
                 HttpLimits = settings.Section("HttpLimits").FillAll(new HttpLimits()),
                 Limits = settings.Section("Limits").FillAll(new RequestLimits()),
                 MemoryLimitMiB = memoryLimitMiB,
+                MaxClusterVersion = ActsAsNextRelease(configuration) ? ClusterVersions.TestOnly : ClusterVersions.Newest,
                 ShutdownDelayMs = DefaultShutdownDelayMs(configuration, http),
             }
         );
@@ -86,6 +88,12 @@ internal static class SettingsReader
             );
         }
     }
+
+    /// <summary>
+    /// Only the environment can supply this key. Its value states the consequence: no release reads data of the test version.
+    /// </summary>
+    private static bool ActsAsNextRelease(IConfiguration configuration) =>
+        configuration["RAFTQUEUE_TEST_NEXT_VERSION"] == "make-my-data-unreadable";
 
     /// <summary>
     /// Kubernetes sends SIGTERM while it is still removing the pod from its services. Elsewhere, a delay helps only behind a load

@@ -21,7 +21,10 @@ public static class NodeIdentityFile
     /// The directory format. Change it whenever a new version can no longer read some file of a directory created by an earlier
     /// version.
     /// </summary>
-    private const string Format = "raftqueue-directory-10";
+    private const string Format = "raftqueue-directory-11";
+
+    /// <summary>The logs of this format would be replayed by other rules than those that first applied them.</summary>
+    private const string PrereleaseFormat = "raftqueue-directory-10";
 
     public static bool Exists(IDisk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, Name)) || disk.FileExists(Path.Combine(directory, CopyName));
@@ -52,6 +55,7 @@ public static class NodeIdentityFile
     /// <param name="problems">If not null, receives a message for each copy that is missing or corrupt.</param>
     /// <exception cref="StorageCorruptedException">No copy is intact.</exception>
     /// <exception cref="NodeIdentityMismatchException">The directory's files have a different format.</exception>
+    /// <exception cref="UnsupportedFormatException">An incompatible prerelease wrote the directory.</exception>
     public static NodeIdentity? Read(IDisk disk, string directory, ICollection<string>? problems = null)
     {
         if (!Exists(disk, directory))
@@ -192,7 +196,9 @@ public static class NodeIdentityFile
                 values[line[..equals]] = line[(equals + 1)..];
         }
 
-        if (values.TryGetValue("format", out string? format) && format != Format)
+        if (values.TryGetValue("format", out string? format) && format == PrereleaseFormat)
+            throw new UnsupportedFormatException("the data", isPrerelease: true);
+        if (format is not null and not Format)
         {
             throw new NodeIdentityMismatchException(
                 $"the data directory was created by a version of this program that uses the format '{format}'; "

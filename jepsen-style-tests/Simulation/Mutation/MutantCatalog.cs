@@ -10,12 +10,6 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal static class MutantCatalog
 {
-    private static readonly MutantCase[] OfUpgrades =
-    [
-        new(Mutant.UpgradeIgnoresDisconnectedMembers, "P18", 5, Upgrading(OldNodeIsDownDuringUpgrade)),
-        new(Mutant.ShardsDoNotFollowUpgrade, "P18", 5, Shards(Upgrading(UpgradeIsInterrupted))),
-    ];
-
     public static IReadOnlyList<MutantCase> Caught { get; } =
     [
         new(Mutant.VoteBeforeDurable, "P10", 25, Rounds(3, 4, 3_000, VoteIsForgotten)),
@@ -119,7 +113,8 @@ internal static class MutantCatalog
         new(Mutant.RetriedExternalJobIsLeased, "P21", 20, WithLongJobs(Operating(Often(3, 2_000, Die)))),
         new(Mutant.WaitUsesAnAttempt, "P22", 20, WithLongJobs(Often(3, 2_000, Die))),
         .. MutantPages.Caught,
-        .. OfUpgrades,
+        new(Mutant.UpgradeIgnoresDisconnectedMembers, "P18", 5, Upgrading(OldNodeIsDownDuringUpgrade)),
+        new(Mutant.ShardsDoNotFollowUpgrade, "P18", 5, Shards(Upgrading(UpgradeIsInterrupted))),
     ];
 
     public static IReadOnlyList<(Mutant Mutant, string Reason)> Others { get; } =

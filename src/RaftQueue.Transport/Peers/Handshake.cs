@@ -60,11 +60,22 @@ public sealed record Handshake : IControlMessage<Handshake>
     {
         NodeId node = theirs.Node;
         return Difference("ClusterId", mine.ClusterId, theirs.ClusterId, node)
+            ?? RejectPrerelease(theirs)
             ?? Versions(mine, theirs)
             ?? Address(mine, theirs)
             ?? Difference("Shards", mine.Shards, theirs.Shards, node)
             ?? Difference("Durability", mine.Durability, theirs.Durability, node);
     }
+
+    /// <summary>
+    /// Returns why a peer that supports cluster version 1 is rejected, or null for any other peer. Such a peer may also report
+    /// version 2, but applies it by different rules.
+    /// </summary>
+    internal static string? RejectPrerelease(Handshake theirs) =>
+        theirs.MinClusterVersion > 1
+            ? null
+            : $"node {theirs.Node} runs an incompatible prerelease ({theirs.DescribeRelease()}), whose cluster cannot be "
+                + "upgraded. Keep all its nodes on that prerelease, and start a new cluster with the newer release";
 
     static int IControlMessage<Handshake>.FieldCount => 15;
 

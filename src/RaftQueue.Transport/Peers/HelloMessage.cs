@@ -11,7 +11,8 @@ namespace RaftQueue.Transport;
 internal sealed record HelloMessage(ConnectionPurpose Purpose, bool ReplacesExisting, Handshake Handshake)
     : IControlMessage<HelloMessage>
 {
-    /// <summary>Gets whether the dialer expects an <see cref="MtuProbe"/> before the reply. Earlier releases do not.</summary>
+    /// <summary>Gets whether the dialer expects an <see cref="MtuProbe"/> before the reply.</summary>
+    /// <remarks>The field is optional, so that a prerelease, which omits it, can be rejected with a reason.</remarks>
     public bool WantsMtuProbe { get; init; }
 
     public static int FieldCount => 3;

@@ -210,7 +210,11 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         if (difference is null)
             return true;
         handler.Refused(theirs.Node, difference);
-        await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
+        // A prerelease would find our handshake compatible.
+        if (Handshake.RejectPrerelease(theirs) is { } reason)
+            await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, reason), limit);
+        else
+            await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
         return false;
     }
 

@@ -147,21 +147,22 @@ public sealed class NodeIdentityTests
     [Fact]
     public void FilesOfAnotherFormatAreNotMistakenForCorruptOnes()
     {
-        var disk = new FakeDisk();
-        Open(disk, 1);
-        foreach (string name in new[] { "identity", "identity-copy" })
-        {
-            using IDiskFile file = disk.Open($"/node/{name}", create: false);
-            string text = Encoding.UTF8.GetString(disk.ReadAll($"/node/{name}"));
-            text = text[..text.IndexOf("crc32c=", StringComparison.Ordinal)]
-                .Replace("directory-10", "directory-99", StringComparison.Ordinal);
-            file.WriteAt(0, Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n"));
-        }
-
+        FakeDisk disk = DiskWithFormat("directory-99");
         Assert.Contains("'raftqueue-directory-99'", MismatchMessage(disk, Configured), StringComparison.Ordinal);
         CheckReport report = StorageCheck.Check(disk, "/node", _ => { });
         Assert.Contains("'raftqueue-directory-99'", Assert.Single(report.Problems), StringComparison.Ordinal);
         Assert.Empty(report.Logs);
+    }
+
+    [Fact]
+    public void TheDirectoryOfAPrereleaseIsRejectedUnchanged()
+    {
+        FakeDisk disk = DiskWithFormat("directory-10");
+        byte[] before = disk.ReadAll("/node/identity");
+        string message = Assert.Throws<UnsupportedFormatException>(() => Open(disk, 2)).Message;
+        Assert.Contains("incompatible prerelease", message, StringComparison.Ordinal);
+        Assert.Equal([message], StorageCheck.Check(disk, "/node", _ => { }).Problems);
+        Assert.Equal(before, disk.ReadAll("/node/identity"));
     }
 
     [Fact]
@@ -206,4 +207,20 @@ public sealed class NodeIdentityTests
         Assert
             .Throws<NodeIdentityMismatchException>(() => NodeIdentityFile.Open(disk, "/node", configured, new SplitMix64(1)))
             .Message;
+
+    private static FakeDisk DiskWithFormat(string format)
+    {
+        var disk = new FakeDisk();
+        Open(disk, 1);
+        foreach (string name in new[] { "identity", "identity-copy" })
+        {
+            using IDiskFile file = disk.Open($"/node/{name}", create: false);
+            string text = Encoding.UTF8.GetString(disk.ReadAll($"/node/{name}"));
+            text = text[..text.IndexOf("crc32c=", StringComparison.Ordinal)]
+                .Replace("directory-11", format, StringComparison.Ordinal);
+            file.WriteAt(0, Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n"));
+        }
+
+        return disk;
+    }
 }

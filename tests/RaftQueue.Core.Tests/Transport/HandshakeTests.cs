@@ -37,6 +37,22 @@ public sealed class HandshakeTests
         Assert.False(first.Send(second, [1]));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task APrereleaseIsRejectedAndReceivesTheReason(byte maxVersion)
+    {
+        await using var current = new TestNode(1);
+        await using var old = new TestNode(2, mine => mine with { MinClusterVersion = 1, MaxClusterVersion = maxVersion });
+        current.Start();
+        old.Start(current);
+        foreach (TestNode node in new[] { current, old })
+        {
+            await node.Handler.UntilAsync("refused");
+            Assert.Contains("node 2 runs an incompatible prerelease", node.Handler.Events[0].Text, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task AnAddressOfTheWrongNodeIsReportedOnBothSides()
     {
@@ -70,20 +86,20 @@ public sealed class HandshakeTests
         );
 
     [Theory]
-    [InlineData(1, 1, null)]
-    [InlineData(2, 3, null)]
+    [InlineData(2, 2, null)]
+    [InlineData(3, 4, null)]
     [InlineData(
-        3,
         4,
-        "this node runs RaftQueue 1.1.0 with cluster versions 1 and 2, "
-            + "but node 2 runs RaftQueue 9.0.0 with cluster versions 3 and 4"
+        5,
+        "this node runs RaftQueue 1.1.0 with cluster versions 2 and 3, "
+            + "but node 2 runs RaftQueue 9.0.0 with cluster versions 4 and 5"
     )]
     public void ReleasesConnectIfTheyShareAClusterVersion(byte min, byte max, string? refusal)
     {
         Handshake one = TestNode.HandshakeOf(1, 2) with
         {
-            MinClusterVersion = 1,
-            MaxClusterVersion = 2,
+            MinClusterVersion = 2,
+            MaxClusterVersion = 3,
             ReleaseVersion = "1.1.0",
         };
         Handshake two = TestNode.HandshakeOf(2, 1) with

@@ -292,7 +292,7 @@ public sealed class BackupTests
     }
 
     [Fact]
-    public void ABackupThatNeedsANewerReleaseIsNotReportedAsCorrupt()
+    public void ABackupThatNeedsAnotherReleaseIsNotReportedAsCorrupt()
     {
         using SimulatedCluster old = Started(79);
         byte[] backup = BackUp(old, old[1]);
@@ -309,6 +309,12 @@ public sealed class BackupTests
             Exception refusal = Assert.Throws<UnsupportedFormatException>(() => new BackupFile(new MemoryStream(content), "x"));
             Assert.StartsWith("'x' was written by a newer release", refusal.Message, StringComparison.Ordinal);
         }
+
+        byte[] prerelease = Rewritten(backup, (kind, payload) =>
+            (kind, kind == BackupBlock.Kinds.Head ? [payload[0], 3, .. payload[2..]] : payload)
+        );
+        Exception rejection = Assert.Throws<UnsupportedFormatException>(() => new BackupFile(new MemoryStream(prerelease), "x"));
+        Assert.StartsWith("'x' was written by an incompatible prerelease", rejection.Message, StringComparison.Ordinal);
 
         backup[^(BackupBlock.HeaderBytes - 4)] = 99; // the kind of the last part, without a matching checksum
         Assert.Contains("'x' is corrupt", RejectionMessage(backup), StringComparison.Ordinal);

@@ -137,7 +137,7 @@ public sealed class ShardGroundTruth
     private void Replay(IReadOnlyList<ReadOnlyMemory<byte>> log)
     {
         using PageStore pages = PageStore.Create(new PageStoreOptions());
-        using JobStore store = JobStore.Create(pages, Shard);
+        using JobStore store = JobStore.Create(pages, Shard, ClusterVersions.TestOnly);
         using var output = new ApplyOutput { Created = [], OperationSteps = [] };
         _model.GroupNumber = group => store.GroupNumber(Encoding.UTF8.GetBytes(group));
         _model.WaitListNumber = limits => store.GroupNumber(PlainJob.Encode(limits));

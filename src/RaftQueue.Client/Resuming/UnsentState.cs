@@ -10,7 +10,7 @@ internal sealed class UnsentState
     private volatile RaftQueueException? _rejection;
 
     /// <summary>
-    /// The error with which the cluster rejected a state, for example before its upgrade. No state is sent afterwards, because it
+    /// The error with which the cluster rejected a state, for example as too large. No state is sent afterwards, because it
     /// would also make the cluster reject the extensions and the outcome that carry it.
     /// </summary>
     public RaftQueueException? Rejection => _rejection;

@@ -151,7 +151,7 @@ public sealed class ResumingWorkerTests : IDisposable
     {
         _progressInterval = sender == "keeper" ? TimeSpan.FromMilliseconds(5) : _progressInterval;
         _queue.Before = request =>
-            request.Body.Contains("resumeState", StringComparison.Ordinal) ? FakeServers.Problem(400, "invalid_request") : null;
+            request.Body.Contains("resumeState", StringComparison.Ordinal) ? FakeServers.Problem(409, "wrong_state") : null;
         await RunAsync(async run =>
         {
             JobCursor<int> cursor = run.Cursor("line", 0);

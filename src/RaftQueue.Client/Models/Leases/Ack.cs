@@ -9,6 +9,6 @@ public sealed record Ack(string Token, JsonText? Result = null)
     /// </summary>
     public IReadOnlyList<NewJob>? Then { get; init; }
 
-    /// <summary>Lines to add to the job's log. A cluster that has not been upgraded to job logs does not store them.</summary>
+    /// <summary>Lines to add to the job's log.</summary>
     public IReadOnlyList<NewLogLine>? Logs { get; init; }
 }

@@ -134,11 +134,11 @@ describe("a step", { concurrency: true }, () => {
     }
   });
 
-  test("fails the attempt with the reason if the cluster is not upgraded", async (t) => {
-    const proxy = await startProxy(t, (request) => (hasState(request) ? problem(400, "invalid_request") : undefined));
+  test("fails the attempt with the reason if the rejection is not about the content", async (t) => {
+    const proxy = await startProxy(t, (request) => (hasState(request) ? problem(409, "wrong_state") : undefined));
     const job = { maxAttempts: 2, retry: { baseMs: 1 } };
     const { result } = await runJob(t, ({ step }) => step("a", () => 1), { proxy, job });
-    await assert.rejects(result(), ({ job }) => /resume state: invalid_request/.test(job.error) && job.attempt === 2);
+    await assert.rejects(result(), ({ job }) => /resume state: wrong_state/.test(job.error) && job.attempt === 2);
   });
 });
 

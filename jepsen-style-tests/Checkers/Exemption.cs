@@ -16,6 +16,9 @@ public enum Exemption
     UndeliveredLease,
     FinishingKeyNotStored,
     FinishingOverloaded,
+    RetriedDependency,
+    UniqueKeyOfDependent,
+    DeletedEvent,
 
     // Progress or recovery that is not required.
     NoCapacityForNewWork,

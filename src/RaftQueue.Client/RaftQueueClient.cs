@@ -216,6 +216,15 @@ public sealed partial class RaftQueueClient : IDisposable
             cancellationToken
         );
 
+    /// <summary>Retries a job without waiting for cancelled dependencies, if it runs after their failure.</summary>
+    internal Task<Job?> ForceRetryAsync(string id) =>
+        FindAsync(
+            Post(JobPath(id) + "/retry", new RetryRequest(Force: true), ClientJson.Default.RetryRequest, NewKey()),
+            "job_not_found",
+            ClientJson.Default.Job,
+            CancellationToken.None
+        );
+
     /// <summary>
     /// Deletes all jobs in a queue that are not leased. Returns an operation id for <see cref="GetOperationAsync"/>, or null if
     /// the queue does not exist.

@@ -84,8 +84,8 @@ public sealed class JobsService(Node node)
         CancelOrRetryAsync(caller, CommandType.Cancel, id, ifVersion, key: null, force);
 
     /// <summary>Runs a finished job again. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
-    public Task<JobOutcome> RetryAsync(Caller caller, JobId id, long? ifVersion, IdempotencyKey? key) =>
-        CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key, force: false);
+    public Task<JobOutcome> RetryAsync(Caller caller, JobId id, long? ifVersion, IdempotencyKey? key, bool force = false) =>
+        CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key, force);
 
     public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change) =>
         new(await node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body).ConfigureAwait(false));

@@ -52,6 +52,9 @@ public ref struct JobFilter
     /// <summary>The jobs to which the filter is restricted, as encoded by <see cref="EncodeIds"/>, or empty for all.</summary>
     public ReadOnlySpan<byte> Ids;
 
+    /// <inheritdoc cref="JobSpec.Parent"/>
+    public JobId? Parent;
+
     /// <summary>
     /// The <see cref="QueuePatterns"/> to which a search is restricted, or empty for none. It is not part of the encoding.
     /// </summary>
@@ -71,7 +74,14 @@ public ref struct JobFilter
     /// Whether matching a job against this filter requires data that is stored outside the job's fixed-size record.
     /// </summary>
     internal readonly bool NeedsContent =>
-        !Type.IsEmpty || !Tags.IsEmpty || !UniqueKey.IsEmpty || !Worker.IsEmpty || !Group.IsEmpty || HasText || !Ids.IsEmpty;
+        !Type.IsEmpty
+        || !Tags.IsEmpty
+        || !UniqueKey.IsEmpty
+        || !Worker.IsEmpty
+        || !Group.IsEmpty
+        || HasText
+        || !Ids.IsEmpty
+        || Parent is not null;
 
     public readonly bool HasText => !PayloadContains.IsEmpty || !ErrorContains.IsEmpty;
 
@@ -115,6 +125,7 @@ public ref struct JobFilter
             writer.WriteString(ErrorContains);
         if (record.BeginOptional(!Ids.IsEmpty))
             writer.WriteBinary(Ids);
+        JobIdEncoding.WriteOptional(ref record, writer, Parent);
     }
 
     /// <summary>Returns false if the encoding is invalid or a value is out of range.</summary>
@@ -140,6 +151,7 @@ public ref struct JobFilter
             && (reader.TryReadAbsent(ref rest) || reader.TryReadBinary(out filter.Ids))
             && filter.Ids.Length % IdBytes == 0
             && filter.Ids.Length <= MaxIds * IdBytes
+            && (reader.TryReadAbsent(ref rest) || JobIdEncoding.TryRead(ref reader, out filter.Parent))
             && reader.TryEndRecord(rest);
     }
 
@@ -173,6 +185,7 @@ public ref struct JobFilter
         (Type.IsEmpty || Type.SequenceEqual(JobContent.FindText(rare.Content, ContentField.Type)))
         && (UniqueKey.IsEmpty || UniqueKey.SequenceEqual(rare.UniqueKey))
         && (Group.IsEmpty || Group.SequenceEqual(rare.Group))
+        && (Parent is not { } parent || (rare.Parent?.Sequence == parent.Sequence && rare.Parent?.Shard == parent.Shard))
         && (Tags.IsEmpty || HasAll(JobContent.Find(rare.Content, ContentField.Tags)));
 
     private readonly bool HasAll(ReadOnlySpan<byte> tags)

@@ -50,10 +50,12 @@ public ref struct JobSpec
     public ReadOnlySpan<byte> Error;
 
     /// <summary>
-    /// The job that enqueued this one as a follow-up. The state machine sets it, and commands contain it only between
-    /// shards.
+    /// The job that enqueued this one as a follow-up, which the state machine sets, or whose handler created this external job.
     /// </summary>
     public JobId? Parent;
+
+    /// <summary>For an external job, the <see cref="Views.JobView.Revision"/> of the parent when it created the job.</summary>
+    public long ParentRevision;
 
     /// <summary>
     /// A group that only takes turns with other groups: the job neither waits for its other jobs nor holds them up. It is
@@ -111,6 +113,8 @@ public ref struct JobSpec
             writer.WriteBool(true);
         if (record.BeginOptional(!ResumeState.IsEmpty))
             writer.WriteBinary(ResumeState);
+        if (record.BeginOptional(ParentRevision != 0))
+            writer.WriteInt64(ParentRevision);
     }
 
     /// <summary>
@@ -131,6 +135,7 @@ public ref struct JobSpec
             && (reader.TryReadAbsent(ref rest) || reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out read.UnorderedGroup))
             && reader.TryReadOptionalFlag(ref rest, out read.IsExternal)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadBinaryOrNil(JobLimits.MaxResumeStateBytes, out read.ResumeState))
+            && (reader.TryReadAbsent(ref rest) || (reader.TryReadInt64(out read.ParentRevision) && read.ParentRevision >= 0))
             && (!read.IsExternal || read.DependsOn.IsEmpty)
             && (read.IsDead ? read.DependsOn.IsEmpty : read.Error.IsEmpty)
             && reader.TryEndRecord(rest);

@@ -40,7 +40,7 @@ public sealed partial class RunRecord
         field ??= History
             .Ok(OperationKind.Enqueue)
             .SelectMany(EdgesOfEnqueue)
-            .Concat(EndingsByJob.SelectMany(calls => calls).SelectMany(EdgesOfEnding))
+            .Concat(EndingsByJob.SelectMany(calls => calls).Where(call => !IsCancelledWait(call)).SelectMany(EdgesOfEnding))
             .ToLookup(edge => edge.Job);
 
     /// <summary>
@@ -61,17 +61,53 @@ public sealed partial class RunRecord
             .Where(call => call.Kind == OperationKind.Ack)
             .Concat(CallsByJob[job].Where(call => call is { Kind: OperationKind.Complete, IsOk: true, Error: null }));
 
-    /// <summary>Returns whether an ack may have turned the job into a succeeded one after its lease had expired.</summary>
+    /// <summary>Returns the job as the replay of the log left it, or null if the log is not known.</summary>
+    internal Model.ModelJob? Replayed(JobId job) => Truth?.Shards[job.Shard.Value].Replayed(job);
+
+    /// <summary>Returns whether an ack may have turned the job into a succeeded one after it had died.</summary>
     internal bool MayHaveBeenAckedLate(JobId job) =>
-        Truth is not { } truth || truth.GrantsByJob[job].Any(grant => grant is { HadExpired: true, EndedBy: "ack" });
+        Replayed(job)?.UndoneEnds.Exists(end => end.IsLateAck)
+        ?? CallsByJob[job].Any(call => call.Kind == OperationKind.Ack && !IsWithinLease(job, call));
+
+    private bool IsWithinLease(JobId job, Operation call) =>
+        !call.IsOpen
+        && GrantsByJob[job]
+            .Any(pair =>
+                pair.Grant.Fence == call.Fence && call.ReturnedNs - pair.Call.InvokedNs < pair.Grant.LeaseMs * SlowestClock * 1e6
+            );
+
+    /// <summary>Returns whether the call is a waiting release that only ended a job whose cancellation was requested.</summary>
+    internal bool IsCancelledWait(Operation call) =>
+        call is { DependsOn.Count: > 0, Job: { } job }
+        && (
+            Replayed(job)?.CancelledWaits.Contains(call.Fence)
+            ?? CallsByJob[job.Key()]
+                .Any(other => other is { Kind: OperationKind.Cancel, IsOk: true } && other.Index <= call.Index)
+        );
+
+    /// <summary>Returns the log indexes at which a replacement or a change gave the job a different payload.</summary>
+    internal IEnumerable<long> NewPayloadsOf(JobId job) =>
+        Replayed(job)?.StartedOverAt
+        ?? EnqueuesByJob[job]
+            .Where(pair => pair.Requested.Replaced == true)
+            .Select(pair => pair.Call)
+            .Concat(CallsByJob[job].Where(call => call is { Kind: OperationKind.Change, IsOk: true, NewPayload: not null }))
+            .Where(call => !call.Replayed)
+            .Select(call => call.Index.Value);
 
     /// <summary>
-    /// Returns whether the wait of a release may have been dropped before the job ran again, because its resume state was cleared
-    /// and it was retried by the given log index.
+    /// Returns whether the wait of a release may have been dropped by the given log index, because the job got a different
+    /// payload, or because its resume state was cleared and it was retried.
     /// </summary>
     internal bool MayHaveDroppedWait(Operation release, LogIndex through) =>
-        MayHaveClearedState(release, through)
-        && MayHaveBeenRevived(release.Job!.Value.Key(), JobState.Dead, release.Index, through);
+        MayHaveStartedOver(release, through)
+        || (
+            MayHaveClearedState(release, through)
+            && MayHaveBeenRevived(release.Job!.Value.Key(), JobState.Dead, release.Index, through)
+        );
+
+    internal bool MayHaveStartedOver(Operation release, LogIndex through) =>
+        NewPayloadsOf(release.Job!.Value.Key()).Any(index => index >= release.Index.Value && index <= through.Value);
 
     internal bool MayHaveClearedState(Operation release, LogIndex through) =>
         CallsByJob[release.Job!.Value.Key()]
@@ -118,8 +154,8 @@ public sealed partial class RunRecord
     private static JobId IdOf(Dependency one) => new(one.Sequence, new ShardId((ushort)one.Shard), 0);
 
     /// <summary>
-    /// Returns whether the job may have been revived because one of its dependencies was retried. Any retry counts, whenever it
-    /// happened, because a dependency may be in another shard whose log indexes are not comparable with the job's.
+    /// Returns whether the job may have been revived because a dependency was retried or acked late. Any such call counts,
+    /// whenever it happened, because a dependency may be in another shard whose log indexes are not comparable with the job's.
     /// </summary>
     private bool MayFollowRetriedDependency(JobId job)
     {
@@ -129,6 +165,7 @@ public sealed partial class RunRecord
         return _followsDependency[job] = Edges[job]
             .Any(edge =>
                 edge.Dependency is not { } dependency
+                || MayHaveBeenAckedLate(dependency)
                 || MayHaveBeenRevived(dependency, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue))
             );
     }

@@ -107,6 +107,8 @@ public sealed class ShardGroundTruth
     /// <summary>Returns the job's retry policy even if the job has been removed, or null if the job never existed.</summary>
     public RetryPolicy? RetryOf(JobId job) => _model.FindIncludingRemoved(job.Sequence)?.Retry;
 
+    internal ModelJob? Replayed(JobId job) => _model.FindIncludingRemoved(job.Sequence);
+
     /// <inheritdoc cref="ModelJob.ReplacedAt"/>
     public IReadOnlyList<long> ReplacementsOf(JobId job) => _model.FindIncludingRemoved(job.Sequence)?.ReplacedAt ?? [];
 

@@ -61,10 +61,35 @@ public static class DependencyChecker
             .Select(pair => pair.Call)
             .Concat(record.CallsByJob[dependency].Where(call => call is { Kind: OperationKind.Complete, IsOk: true }).Take(1))
             .FirstOrDefault(call => call.IsAfter(lease));
-        bool mayHaveEnded = later is null || MayHaveBeenRetried(record, dependency, later.Index);
+        bool mayHaveEnded = later is null || HadEnded(record, edge, lease, grant, later);
         Require.That(
             mayHaveEnded,
             $"P15: {grant} was granted in {lease}, but its dependency {dependency} had not ended: {later}"
+        );
+    }
+
+    /// <summary>
+    /// Returns whether a dependency that ran again in <paramref name="later"/> had ended before a lease of its dependent. If it
+    /// had already been retried, the lease is valid only if the job had started before, or had not been notified yet.
+    /// </summary>
+    private static bool HadEnded(RunRecord record, DependencyEdge edge, Operation lease, Grant grant, Operation later)
+    {
+        JobId dependency = edge.Dependency!.Value;
+        if (record.Replayed(dependency)?.UndoneEnds is not { } ends)
+            return record.Exemptions.Allow(Exemption.RetriedDependency, MayHaveBeenRetried(record, dependency, later.Index));
+        if (dependency.Shard != edge.Job.Shard)
+            return record.Exemptions.Allow(
+                Exemption.RetriedDependency,
+                ends.Exists(end => end.ThroughIndex <= later.Index.Value)
+            );
+        ends = ends.FindAll(end => end.FromIndex <= lease.Index.Value);
+        if (ends.Exists(end => end.ThroughIndex >= lease.Index.Value || end.State == JobState.Succeeded))
+            return true;
+        bool HadStartedAfter(long index) =>
+            record.Truth!.GrantsByJob[edge.Job].Any(earlier => earlier.Fence < grant.Fence && earlier.Index.Value >= index);
+        return record.Exemptions.Allow(
+            Exemption.RetriedDependency,
+            ends.Exists(end => !(end.NotifiedIndex < lease.Index.Value) || HadStartedAfter(end.FromIndex))
         );
     }
 
@@ -100,7 +125,12 @@ public static class DependencyChecker
             return;
         List<DependencyEdge> edges = CurrentEdges(record, id);
         // A finished job without its waits needs a retry of its own, after which its original dependencies apply again.
-        if (job.IsFinished && edges.Exists(edge => edge.IsWait && record.MayHaveClearedState(edge.Call, End)))
+        if (
+            job.IsFinished
+            && edges.Exists(edge =>
+                edge.IsWait && (record.MayHaveClearedState(edge.Call, End) || record.MayHaveStartedOver(edge.Call, End))
+            )
+        )
             return;
         if (edges.Exists(edge => edge.IsWait && record.MayHaveDroppedWait(edge.Call, End)))
             edges.AddRange(record.Edges[id].Where(edge => !edge.IsWait));
@@ -117,12 +147,12 @@ public static class DependencyChecker
         if (job.State == JobState.Blocked)
         {
             // A job may be blocked only if one of its dependencies is unfinished. The exception is a job that was itself retried,
-            // which may also wait for a dead or cancelled dependency.
+            // which may also wait for a cancelled dependency and, unless it runs after failures, for a dead one.
             bool hasReason = dependencies.Exists(one =>
                 one.State is { IsFinished: false }
                 || (
                     one.State is { State: not JobState.Succeeded, MovedTo: null }
-                    && !one.Edge.RunsAfterFailure
+                    && (!one.Edge.RunsAfterFailure || one.State.State == JobState.Cancelled)
                     && MayHaveBeenRetried(record, id, End)
                 )
             );
@@ -130,15 +160,10 @@ public static class DependencyChecker
             return;
         }
 
-        // A job that ended because a dependency failed is normally revived when that dependency is retried. The exceptions are a
-        // job whose unique key is in use and a dependency that succeeded through an ack after its lease had expired.
-        bool isLeftBehind =
-            !job.HasUniqueKey
-            && dependencies.TrueForAll(one =>
-                one.State is { State: JobState.Succeeded } && !record.MayHaveBeenAckedLate(one.Edge.Dependency!.Value)
-            );
+        // A job that ended with a dependency is revived when that is retried or acked late, unless its unique key is in use.
+        bool isLeftBehind = dependencies.TrueForAll(one => one.State is { State: JobState.Succeeded });
         Require.That(
-            !isLeftBehind,
+            !isLeftBehind || record.Exemptions.Allow(Exemption.UniqueKeyOfDependent, job.HasUniqueKey),
             $"P15: job {id} is {job.State} because of a dependency, but all its dependencies have succeeded: {names}"
         );
     }
@@ -151,7 +176,9 @@ public static class DependencyChecker
     {
         Operation? last = record
             .EndingsByJob[job]
-            .LastOrDefault(call => call.DependsOn.Count > 0 || call.Kind == OperationKind.Reschedule);
+            .LastOrDefault(call =>
+                (call.DependsOn.Count > 0 && !record.IsCancelledWait(call)) || call.Kind == OperationKind.Reschedule
+            );
         bool IsCurrent(DependencyEdge edge) =>
             last is { Kind: OperationKind.Release }
                 ? !edge.IsOriginal && edge.Call.Place.CompareTo(last.Place) >= 0

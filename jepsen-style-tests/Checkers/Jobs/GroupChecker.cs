@@ -124,7 +124,8 @@ public static class GroupChecker
     /// Returns whether the lease continues the job after a release that waited, without the job having lost its slot by ending.
     /// </summary>
     private static bool EndsWait(RunRecord record, JobId job, Operation release, Operation lease) =>
-        !record.MayHaveBeenRevived(job, JobState.Dead, release.Index, lease.Index);
+        !record.MayHaveBeenRevived(job, JobState.Dead, release.Index, lease.Index)
+        && !record.MayHaveStartedOver(release, lease.Index);
 
     private static void CheckOrder(RunRecord record, IGrouping<(string Queue, string Group), JobId> group)
     {

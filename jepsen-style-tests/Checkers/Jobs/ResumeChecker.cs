@@ -64,7 +64,8 @@ public static class ResumeChecker
         }
 
         // The order of a replacement and another call in the same entry is unknown.
-        bool IsReplaced(long from, long through) => ReplacementsOf(record, job).Any(index => index >= from && index <= through);
+        bool IsReplaced(long from, long through) =>
+            ReplacementsOf(record, job).Intersect(record.NewPayloadsOf(job)).Any(index => index >= from && index <= through);
         return stored.State is null || !IsReplaced(since, place.Index) ? stored
             : IsReplaced(since + 1, place.Index - 1) ? default
             : stored with { MayBeCleared = true };
@@ -84,8 +85,10 @@ public static class ResumeChecker
         {
             { IsOk: false } or { Replayed: true } => null,
             { Kind: OperationKind.Extend } => call.TokenAccepted ? call.Resume : null,
-            { Kind: OperationKind.Change } => call.NewPayload is null ? call.Resume : new RequestedResume(null),
-            _ when !call.IsOnLease || !record.EndingsByJob[job].Contains(call) => null,
+            { Kind: OperationKind.Change } => call.NewPayload is null || !record.NewPayloadsOf(job).Contains(call.Index.Value)
+                ? call.Resume
+                : new RequestedResume(null),
+            _ when !call.IsOnLease || !record.EndingsByJob[job].Contains(call) || record.IsCancelledWait(call) => null,
             { Kind: OperationKind.Ack or OperationKind.Reschedule } => new RequestedResume(null),
             _ => call.Resume,
         };

@@ -29,7 +29,7 @@ public static class WaitChecker
     {
         HashSet<(JobId, string)> requested = [];
         HashSet<string> withKeys = [.. record.History.Operations.Where(call => call.DerivesKeys).Select(call => call.Queue)];
-        foreach (Operation call in record.EndingsByJob.SelectMany(calls => calls))
+        foreach (Operation call in record.EndingsByJob.SelectMany(calls => calls).Where(call => !record.IsCancelledWait(call)))
         {
             bool fansOut = call.Kind == OperationKind.Release || call.FollowUps.Any(one => one.Job.DependsOn.Count > 0);
             foreach (Model.ModelFollowUp followUp in call.FollowUps)
@@ -80,6 +80,13 @@ public static class WaitChecker
                 next.Grant.Attempt == released.Attempt || (mayStartOver && next.Grant.Attempt == 1),
                 $"P22: {release} of attempt {released.Attempt} is followed by attempt {next.Grant.Attempt} in {next.Call}"
             );
+            bool hasNewPayload = record
+                .NewPayloadsOf(job)
+                .Any(index => index > release.Index.Value && index < next.Call.Index.Value);
+            Require.That(
+                !hasNewPayload || next.Grant.Dependencies.Count <= record.Edges[job].Count(edge => !edge.IsWait),
+                $"P22: {next.Call} lists the jobs that {release} awaited for an earlier payload"
+            );
         }
 
         List<DependencyEdge> edges = [.. record.Edges[job].Where(edge => edge.IsWait && edge.Call == release)];
@@ -110,10 +117,19 @@ public static class WaitChecker
         List<Operation> successes = [.. record.SuccessesOf(id).Where(call => !call.IsAfter(lease))];
         if (seen.State == JobState.Succeeded)
         {
-            // A removed job can still hold its unique key for a window. Its success is then known, but not its result.
-            bool mayLackResult = isDuplicate && seen.Result is null;
+            // A job that an operator has deleted still holds its unique window. Its success is then known, but not its result.
+            bool WasDeleted() =>
+                record
+                    .QueueOperationsAffecting(OperationKind.Purge, id)
+                    .Concat(record.BulkChangesAffecting(BulkAction.Delete, id))
+                    .Any(call => !call.IsAfter(edge.Call));
             Require.That(
-                record.HasUnknownCalls(id) || successes.Exists(call => mayLackResult || call.Result == seen.Result),
+                record.HasUnknownCalls(id)
+                    || successes.Exists(call => call.Result == seen.Result)
+                    || record.Exemptions.Allow(
+                        Exemption.DeletedEvent,
+                        isDuplicate && seen.Result is null && successes.Count > 0 && WasDeleted()
+                    ),
                 $"P22: {lease} lists {seen}, but no call reported that result; awaited by {edge.Call}"
             );
             return;
@@ -123,14 +139,22 @@ public static class WaitChecker
             edge.RunsAfterFailure && seen.State is JobState.Dead or JobState.Cancelled,
             $"P22: {lease} lists {seen}, which does not end the wait of {edge.Call}"
         );
-        // A job that died first may have woken the waiting job before it succeeded. In another shard, a succeeded job may be
+        // A job that failed first may have woken the waiting job before it succeeded. In another shard, a succeeded job may be
         // removed before that shard learns of the wait.
-        bool mayHaveFailed =
-            id.Shard != edge.Job.Shard
-            || record.MayHaveBeenRevived(id, JobState.Dead, LogIndex.Zero, lease.Index)
-            || successes.Exists(call => call.Kind == OperationKind.Ack && record.MayHaveBeenAckedLate(id));
+        bool hadFailed =
+            record.Replayed(id)?.UndoneEnds.Count > 0
+            || (
+                record.Truth is null
+                && (
+                    record.MayHaveBeenRevived(id, JobState.Dead, LogIndex.Zero, new LogIndex(long.MaxValue))
+                    || record.MayHaveBeenAckedLate(id)
+                )
+            );
+        bool mayBeGone = id.Shard != edge.Job.Shard && record.Replayed(id) is not { IsRemoved: false, Queue.IsDeleted: false };
         Require.That(
-            successes.Count == 0 || mayHaveFailed,
+            successes.Count == 0
+                || record.Exemptions.Allow(Exemption.RetriedDependency, hadFailed)
+                || record.Exemptions.Allow(Exemption.DeletedEvent, mayBeGone),
             $"P22: {lease} lists {seen}, although it succeeded in {successes.FirstOrDefault()}"
         );
     }

@@ -43,6 +43,7 @@ public sealed record JobDetails
     public string? Group { get; init; }
     public ulong Owner { get; init; }
     public JobId? Parent { get; init; }
+    public long Revision { get; init; }
     public string? ResumeState { get; init; }
     public bool IsExternal { get; init; }
 

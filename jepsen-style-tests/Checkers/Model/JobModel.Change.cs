@@ -42,8 +42,10 @@ public sealed partial class JobModel
         );
         CoverLongJob(job, "change");
         job.Version++;
-        if (fields.HasFlag(ChangedFields.Payload) || fields.HasFlag(ChangedFields.ResumeState))
-            ClearResumeState(job, fields.HasFlag(ChangedFields.Payload) ? "a new payload" : "a change");
+        if (fields.HasFlag(ChangedFields.Payload))
+            StartOverIfChanged(job, given, job.Spec.Type, "a new payload");
+        if (fields.HasFlag(ChangedFields.ResumeState))
+            ClearResumeState(job, "a change");
         if (fields.HasFlag(ChangedFields.ResumeState) && job.State.IsFinished())
             DropWaits(job, "a change");
         if (fields.HasFlag(ChangedFields.Payload))

@@ -58,6 +58,8 @@ public sealed partial class JobModel
     {
         string? unique = KeyOf(queue, spec);
         ModelJob? holder = unique is null ? null : Holder(queue, unique);
+        if (holder is not null && TrySupersede(holder, spec))
+            holder = null;
         bool? replaced =
             holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec, owner) : null;
         return (holder ?? Create(queue, spec, unique, owner), holder is null, replaced);
@@ -355,16 +357,15 @@ public sealed partial class JobModel
             return false;
         if (AddedBy(spec, holder) is not { } added)
             return false;
+        CoverLongJob(holder, "replacement");
+        StartOverIfChanged(holder, spec, (string?)holder.Queue.Settings.Complete(spec.Content)["type"], "a replacement");
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
         bool isNewlyBlocked = added.Count > 0 && holder.AwaitsDependencies;
         bool keepsPosition = runAt <= Now && !isNewlyBlocked && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
         int priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);
         bool staysReady =
-            _firing is not null
-            && runAt <= Now
-            && holder is { State: JobState.Ready, AwaitsDependencies: false }
-            && holder.Priority == priority;
+            runAt <= Now && holder is { State: JobState.Ready, AwaitsDependencies: false } && holder.Priority == priority;
         if (!staysReady && (!keepsPosition || holder.HasGroupSlot))
             RemoveFromLists(holder);
         if (holder.Attempt == 0 && !keepsPosition && holder.Waits.Count == 0)
@@ -372,8 +373,6 @@ public sealed partial class JobModel
         if (holder.EndedBy == Expiry)
             Coverage.Add("replaced after its lease expired");
         InvalidateExpiredToken(holder);
-        CoverLongJob(holder, "replacement");
-        ClearResumeState(holder, "a replacement");
         holder.Payload = spec.Payload;
         holder.PayloadKind = spec.PayloadKind;
         holder.ContentType = ContentTypeOf(holder.Queue, spec);
@@ -388,7 +387,7 @@ public sealed partial class JobModel
         holder.Retrying = false;
         holder.ScheduledFor = _firing is null ? null : _firedFor;
         if (staysReady)
-            Coverage.Add("ready jobs that a schedule replaced in place");
+            Coverage.Add("ready jobs that were replaced in place");
         else if (keepsPosition)
             MakeDueInPlace(holder);
         else

@@ -183,14 +183,16 @@ public sealed partial class JobModel
     {
         if (replacement.DependsOn.Count == 0)
             return [];
-        if (holder.IsExternal || holder.Waits.Count > 0)
+        if (holder.IsExternal)
             return null;
-        if (holder.Dependencies.Count > 0 && holder.RunsAfterFailure != replacement.RunsAfterFailure)
+        List<ModelDependency> original =
+            holder.Waits.Count == 0 ? holder.Dependencies : holder.Dependencies[..holder.Waits[0].First];
+        if (original.Count > 0 && holder.RunsAfterFailure != replacement.RunsAfterFailure)
             return null;
-        List<JobId> added = Resolve(replacement.DependsOn).FindAll(id => !holder.Dependencies.Exists(one => one.Id == id));
+        List<JobId> added = Resolve(replacement.DependsOn).FindAll(id => !original.Exists(one => one.Id == id));
         bool mayFormCycle = holder.HasDependents || added.Contains(new JobId(holder.Sequence, Shard, 0));
         bool fits = holder.Dependencies.Count + added.Count <= JobLimits.MaxDependencies;
-        return added.Count == 0 || (holder.Attempt == 0 && !mayFormCycle && fits) ? added : null;
+        return added.Count == 0 || (holder is { Attempt: 0, Waits.Count: 0 } && !mayFormCycle && fits) ? added : null;
     }
 
     /// <summary>

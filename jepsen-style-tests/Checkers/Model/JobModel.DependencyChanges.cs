@@ -16,10 +16,7 @@ public sealed partial class JobModel
     {
         if (job.AsDependency is not { } dependency)
             return;
-        DependencyStatus status =
-            state != JobState.Succeeded ? DependencyStatus.Failed
-            : dependency.Status == DependencyStatus.Failed ? DependencyStatus.SucceededLate
-            : DependencyStatus.Succeeded;
+        DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed : DependencyStatus.Succeeded;
         Change(dependency, status, state == JobState.Cancelled, job.Result);
     }
 
@@ -29,6 +26,9 @@ public sealed partial class JobModel
     /// </summary>
     private void DependencyRetried(ModelJob job)
     {
+        job.UndoneEnds.Add(
+            new(job.State, job.FinishedIn, Index, IsLateAck: false) { NotifiedIndex = job.AsDependency is null ? Index : null }
+        );
         if (job.AsDependency is not { } dependency)
             return;
         if (dependency.HasSucceeded)
@@ -95,6 +95,7 @@ public sealed partial class JobModel
         {
             _timers.Remove(due);
             dependency.LastNotified = null;
+            dependency.Job?.UndoneEnds.ForEach(end => end.NotifiedIndex ??= Index);
             return;
         }
 
@@ -116,10 +117,10 @@ public sealed partial class JobModel
 
     private void Notify(ModelJob job, ModelDependency dependency)
     {
-        bool hadFailed = job.Unmet.GetValueOrDefault(dependency) == DependencyStatus.Failed;
-        JobState? end = Track(job, dependency);
         if (!SettleClaims(job))
             return;
+        bool hadFailed = job.Unmet.GetValueOrDefault(dependency) == DependencyStatus.Failed;
+        JobState? end = Track(job, dependency);
         bool hasNotStarted = !job.State.IsFinished() && job.Attempt == 0;
         if (!job.AwaitsDependencies && hasNotStarted && dependency.Status == DependencyStatus.Pending)
         {
@@ -157,17 +158,35 @@ public sealed partial class JobModel
         }
         else if (job.Unmet.Count == 0)
         {
-            RemoveFromLists(job);
-            job.AwaitsDependencies = false;
-            job.Reason = JobReason.None;
-            job.Version++;
-            job.WaitedUntil = Now;
-            bool keptGroupSlot = job.HasGroupSlot;
-            WaitUntil(job, Math.Max(job.RunAt, Now), retry: false);
-            job.IsReleasedHead = keptGroupSlot;
-            CoverLongJob(job, "unblocking");
-            OnJobChanged(job);
-            Coverage.Add("jobs unblocked by their dependencies");
+            Unblock(job);
+        }
+    }
+
+    private void Unblock(ModelJob job)
+    {
+        RemoveFromLists(job);
+        job.AwaitsDependencies = false;
+        job.Reason = JobReason.None;
+        job.Version++;
+        job.WaitedUntil = Now;
+        bool keptGroupSlot = job.HasGroupSlot;
+        WaitUntil(job, Math.Max(job.RunAt, Now), retry: false);
+        job.IsReleasedHead = keptGroupSlot;
+        CoverLongJob(job, "unblocking");
+        OnJobChanged(job);
+        Coverage.Add("jobs unblocked by their dependencies");
+    }
+
+    /// <summary>Updates the unmet dependencies of a retried job that tolerates failures, ahead of any notifications.</summary>
+    private void Refresh(ModelJob job, bool force)
+    {
+        foreach (ModelDependency dependency in job.ToleratesFailure ? job.Unsettled : [])
+        {
+            if (force)
+                job.Unmet.Remove(dependency);
+            Track(job, dependency);
+            if (job.Unmet.GetValueOrDefault(dependency) == DependencyStatus.Failed)
+                Coverage.Add("retries that wait for a cancelled dependency");
         }
     }
 
@@ -177,10 +196,19 @@ public sealed partial class JobModel
     /// </summary>
     private static JobState? Track(ModelJob job, ModelDependency dependency)
     {
-        bool hadFailed = job.Unmet.Remove(dependency, out DependencyStatus seen) && seen == DependencyStatus.Failed;
-        if (dependency.HasSucceeded || (job.ToleratesFailure && dependency.Status != DependencyStatus.Pending))
+        bool wasUnmet = job.Unmet.Remove(dependency, out DependencyStatus seen);
+        bool hadFailed = wasUnmet && seen == DependencyStatus.Failed;
+        bool wasInterrupted = (job.Interrupted.Remove(dependency) || job.State == JobState.Cancelled) && wasUnmet;
+        bool isTolerated = job.ToleratesFailure && !(wasInterrupted && dependency.WasCancelled);
+        if (dependency.HasSucceeded || (isTolerated && dependency.Status != DependencyStatus.Pending))
             return null;
         job.Unmet.Add(dependency, dependency.Status);
+        if (job.ToleratesFailure && wasInterrupted)
+        {
+            job.Interrupted.Add(dependency);
+            return dependency.Status == DependencyStatus.Lost ? JobState.Dead : null;
+        }
+
         if (dependency.Status == DependencyStatus.Pending)
             return null;
         return dependency.WasCancelled && (dependency.Status == DependencyStatus.Failed || !hadFailed)

@@ -129,11 +129,16 @@ public sealed partial class JobModel
         IReadOnlyList<ModelFollowUp> followUps = item.FollowUps;
         if (followUps.Count == 0 && item.DependsOn.Count == 0)
             return ("", []);
+        long revision = parent.Revision;
         BeginList(followUps.SelectMany(one => one.Job.DependsOn).Concat(item.DependsOn));
         Subscribe(followUps.Where(one => IsOwn(one.Queue)).SelectMany(one => one.Job.DependsOn).Concat(item.DependsOn));
         foreach ((string name, PlainJob job) in followUps)
         {
-            PlainJob child = job with { Parent = new JobId(parent.Sequence, Shard, 0) };
+            PlainJob child = job with
+            {
+                Parent = new JobId(parent.Sequence, Shard, 0),
+                ParentRevision = job.IsExternal ? revision : 0,
+            };
             _earlier.Add(IsOwn(name) ? EnqueueOne(Queue(name) ?? AddQueue(name), child, _caller?.Owner ?? 0).Job : null);
             if (IsOwn(name) && job.DependsOn.Any(one => one.Slot == 0))
                 Coverage.Add("references between follow-ups");

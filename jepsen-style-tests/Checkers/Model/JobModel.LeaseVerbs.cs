@@ -125,7 +125,7 @@ public sealed partial class JobModel
         if (items.Any(IsForbidden))
             return Forbidden();
         var rows = new List<string>();
-        foreach (ModelItem item in items)
+        foreach (ModelItem item in items.Select(WithoutCancelledWait))
         {
             if (
                 item.FollowUps.Count + item.DependsOn.Count > 0
@@ -279,6 +279,8 @@ public sealed partial class JobModel
     /// </summary>
     private void RestoreLease(ModelJob job)
     {
+        if (job.State == JobState.Dead)
+            job.UndoneEnds.Add(new(job.State, job.FinishedIn, Index, IsLateAck: true));
         Limits.Take(job.AllLimits, starts: false);
         RemoveFromLists(job);
         job.State = JobState.Leased;

@@ -114,7 +114,7 @@ public sealed partial class JobModel
         return operation;
     }
 
-    public string Retry(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null)
+    public string Retry(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null, bool force = false)
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known))
@@ -127,11 +127,18 @@ public sealed partial class JobModel
         if (ifVersion is { } version && version != job.Version)
             return Head(ResultCode.VersionMismatch);
         if (job.State == JobState.Blocked)
+        {
+            if (force && job.AwaitsDependencies)
+                Refresh(job, force);
+            if (force && job is { AwaitsDependencies: true, Unmet.Count: 0 })
+                Unblock(job);
             return Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()]));
+        }
+
         if (!job.State.IsFinished())
             return Head(ResultCode.WrongState);
         string label = $"manual retry of {job.State}";
-        ResultCode code = MakeReadyAgain(job);
+        ResultCode code = MakeReadyAgain(job, force);
         Coverage.Add(code == ResultCode.Ok ? label : $"{label}, rejected");
         return code == ResultCode.Ok ? Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()])) : Head(code);
     }
@@ -236,11 +243,11 @@ public sealed partial class JobModel
     /// Makes a finished job ready again with its attempt count reset. Fails if the job has moved or another job holds the unique
     /// key that it needs.
     /// </summary>
-    private ResultCode MakeReadyAgain(ModelJob job)
+    private ResultCode MakeReadyAgain(ModelJob job, bool force = false)
     {
         if (job.MovedTo is not null || job.HasMoved || job.IsInTransit)
             return ResultCode.WrongState;
-        if (job.Unmet.ContainsValue(DependencyStatus.Lost))
+        if (job.Unmet.ContainsValue(DependencyStatus.Lost) && !(force && job.ToleratesFailure))
             return ResultCode.WrongState;
         bool heldUntilFirstLease = job.Spec.Key is not null && job.Spec.Until == UniqueUntil.Leased;
         bool takesKey = job.Key is not null && job.WindowEnd is null && (!heldUntilFirstLease || job.Fence == 0);
@@ -262,8 +269,7 @@ public sealed partial class JobModel
         job.Result = job.Progress = null;
         DependencyRetried(job);
         CoverLongJob(job, "retry");
-        foreach (ModelDependency dependency in job.ToleratesFailure ? job.Unsettled : [])
-            Track(job, dependency);
+        Refresh(job, force);
         job.AwaitsDependencies = job.Unmet.Count > 0;
         if (job.AwaitsDependencies)
             job.Reason = JobReason.Dependency;

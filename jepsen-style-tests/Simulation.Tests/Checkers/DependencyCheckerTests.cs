@@ -80,6 +80,17 @@ public sealed class DependencyCheckerTests
         Expect(holds, "still waits", history);
     }
 
+    [Theory]
+    [InlineData(JobState.Cancelled, true)]
+    [InlineData(JobState.Dead, false)]
+    public void P15ARetriedJobThatRunsAfterFailuresWaitsOnlyForACancelledDependency(JobState dependency, bool holds)
+    {
+        HistoryBuilder history = DependentJobs(runsAfterFailure: true);
+        history.OnLease(OperationKind.Retry, 2, (30, 31), 4, 0);
+        history.Final(1, (1, dependency, "p1"), (2, JobState.Blocked, "p2"));
+        Expect(holds, "still waits", history);
+    }
+
     private static HistoryBuilder DependentJobs(bool runsAfterFailure)
     {
         HistoryBuilder history = new();

@@ -152,10 +152,10 @@ public sealed class LongJobCheckerTests
 
     [Theory]
     [InlineData(OperationKind.Ack, "sum", null)]
-    [InlineData(OperationKind.Ack, null, null)]
+    [InlineData(OperationKind.Ack, null, "no call reported that result")]
     [InlineData(OperationKind.Ack, "other", "no call reported that result")]
     [InlineData(OperationKind.Extend, null, "no call reported that result")]
-    public void P22ADuplicateMayLackItsResultButNotItsSuccess(OperationKind onHolder, string? result, string? finding)
+    public void P22ADuplicateThatWasNotDeletedHasItsResult(OperationKind onHolder, string? result, string? finding)
     {
         Lease(job: 2, fence: 7);
         Call(onHolder, job: 2, fence: 7, result: "sum");

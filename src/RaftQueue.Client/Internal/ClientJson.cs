@@ -33,6 +33,7 @@ namespace RaftQueue.Client;
 [JsonSerializable(typeof(UnreadLeaseReply))]
 [JsonSerializable(typeof(JobChange))]
 [JsonSerializable(typeof(CompleteRequest))]
+[JsonSerializable(typeof(RetryRequest))]
 [JsonSerializable(typeof(JobLog))]
 [JsonSerializable(typeof(JobEvent))]
 [JsonSerializable(typeof(BulkRequest))]
@@ -143,6 +144,8 @@ internal sealed record Page(
 );
 
 internal sealed record BulkRequest(JobFilter Filter, BulkAction Action, bool All, string? To = null);
+
+internal sealed record RetryRequest(bool Force);
 
 internal sealed record CompleteRequest(JsonText? Result, string? Error);
 

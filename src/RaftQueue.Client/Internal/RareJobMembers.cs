@@ -28,6 +28,7 @@ internal sealed record RareJobMembers
     public DateTimeOffset? ScheduledFor { get; init; }
     public JobReference? Origin { get; init; }
     public string? Parent { get; init; }
+    public long Revision { get; init; }
 
     public JobReference? MovedTo { get; init; }
     public IReadOnlyList<string> Tags { get; init; } = [];

@@ -221,13 +221,22 @@ public sealed record Job
     }
 
     /// <summary>
-    /// The id of the job that enqueued this one as a follow-up (see <see cref="Ack.Then"/>), or null. Omitted when jobs are
-    /// listed without their content.
+    /// The id of the job that enqueued this one as a follow-up (see <see cref="Ack.Then"/>) or as its event, or null.
+    /// Omitted when jobs are listed without their content.
     /// </summary>
     public string? Parent
     {
         get => Rare.Parent;
         init => Rare = (value ?? Parent) is null ? Rare : Rare with { Parent = value };
+    }
+
+    /// <summary>How often the job has been given a different payload since it was first leased.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal long Revision
+    {
+        get => Rare.Revision;
+        init => Rare = value == Revision ? Rare : Rare with { Revision = value };
     }
 
     /// <summary>The original job, if this job was created from a dead job in another queue.</summary>

@@ -22,6 +22,9 @@ public sealed record JobFilter
 
     public string? UniqueKey { get; init; }
 
+    /// <summary>Matches jobs whose <see cref="Job.Parent"/> has this id.</summary>
+    public string? Parent { get; init; }
+
     /// <summary>Matches jobs that this worker has leased now or leased last.</summary>
     public string? Worker { get; init; }
 

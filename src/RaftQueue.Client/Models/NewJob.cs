@@ -81,6 +81,14 @@ public sealed record NewJob : JobSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool External { get; init; }
 
+    /// <summary>The running job that creates this external job.</summary>
+    [JsonInclude]
+    internal string? Parent { get; init; }
+
+    /// <summary>Lets the job take its unique key from an event that its parent created for an earlier payload.</summary>
+    [JsonInclude]
+    internal long? ParentRevision { get; init; }
+
     /// <summary>
     /// A name that later jobs of the same batch, or of the same list of follow-up jobs, can use in <see cref="DependsOn"/>, as
     /// <c>#name</c>. It is not stored.

@@ -46,6 +46,8 @@ internal sealed partial class ResumableRun
         {
             Queue = null,
             External = true,
+            Parent = _run.Job.Id,
+            ParentRevision = _run.Job.Revision,
             ExpireAfter = timeout ?? options.ExpireAfter,
             Keep = options.Keep ?? DefaultExternalKeep,
             Unique = options.Unique ?? new UniqueOptions(DefaultKey(name)),

@@ -106,8 +106,9 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
             != waiting
         )
             await StoredJob.SetParameterAsync(_client, job.Id, JobParameters.WaitingState, waiting).ConfigureAwait(false);
+        // Hangfire runs a requeued continuation even if its parent was deleted too.
         return job.IsFinished
-            ? await _client.RetryAsync(job.Id).ConfigureAwait(false)
+            ? await _client.ForceRetryAsync(job.Id).ConfigureAwait(false)
             : await _client
                 .ChangeAsync(job.Id, new JobChange { Delay = StateChange.DelayOf(change.State!) })
                 .ConfigureAwait(false);

@@ -17,7 +17,10 @@ public ref struct CancelOrRetryCommand
     /// <summary>The required job version, or null for any version.</summary>
     public long? IfVersion;
 
-    /// <summary>Whether a cancel ends the job's lease instead of asking its worker to stop.</summary>
+    /// <summary>
+    /// For a cancel, whether it ends the job's lease instead of asking its worker to stop. For a retry, whether a job with
+    /// <c>onDependencyFailure: run</c> accepts dependencies that were cancelled along with it.
+    /// </summary>
     public bool Force;
 
     public static void Write(

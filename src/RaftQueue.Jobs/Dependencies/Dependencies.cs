@@ -84,10 +84,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     {
         if (!TryFindCurrent(sequence, out long slot))
             return;
-        DependencyStatus status =
-            state != JobState.Succeeded ? DependencyStatus.Failed
-            : this[slot].Status == DependencyStatus.Failed ? DependencyStatus.SucceededLate
-            : DependencyStatus.Succeeded;
+        DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed : DependencyStatus.Succeeded;
         Change(slot, status, state == JobState.Cancelled, result, now);
     }
 
@@ -161,7 +158,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     public void RemoveDependent(long slot, in DependencyLink link)
     {
         _links.Remove(link.Entry);
-        Unmet.Set(link.Dependent, slot, this[slot].Number, UnmetDependency.None);
+        Unmet.Remove(link.Dependent, slot, this[slot].Number);
         Release(slot);
     }
 

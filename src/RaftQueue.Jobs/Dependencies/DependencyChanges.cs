@@ -35,11 +35,12 @@ internal sealed class DependencyChanges(
         JobRecord job = _jobs.Load(slot);
         if (dependents.IsSettled(job, link, recordSlot))
             return;
-        JobState? end = dependents.Track(link, recordSlot, out UnmetDependency previous);
-        _state.Bytes.KeepResult(job, record.Result);
         QueueState queue = _queues.At(job.Queue);
+        // A bulk cancel takes effect when it is accepted, so the job was still waiting for the dependency at that time.
         if (!current.TrySettleClaims(queue, slot, ref job))
             return;
+        JobState? end = dependents.Track(job, link, recordSlot, out UnmetDependency previous);
+        _state.Bytes.KeepResult(job, record.Result);
         if (job.AwaitsDependencies)
         {
             if (end is { } state)
@@ -58,8 +59,8 @@ internal sealed class DependencyChanges(
         }
 
         // If this job ended because its dependency failed, and the dependency has been retried, retry this job too. The
-        // dependency may already have succeeded without this job seeing it as Pending. The job stays unchanged if its retry is
-        // rejected, because its unique key is taken or another dependency is lost.
+        // dependency may already have succeeded without this job seeing it as Pending, as it does through a late ack. The job
+        // stays unchanged if its retry is rejected, because its unique key is taken or another dependency is lost.
         bool wasRetried =
             previous == UnmetDependency.Failed && record.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
         if (wasRetried && job.EndedByDependency)

@@ -8,7 +8,7 @@ internal static class DependencyError
     public static byte[] Of(ShardState state, in JobRecord job)
     {
         UnmetDependency unmet = state.Dependencies.Unmet.Worst(job.Sequence, out long slot);
-        if (unmet is UnmetDependency.None or UnmetDependency.Pending)
+        if (unmet is not (UnmetDependency.Lost or UnmetDependency.Failed))
             return "a dependency had failed"u8.ToArray();
         DependencyRecord record = state.Dependencies[slot];
         // The age of a record depends on the shard of its job, so the order of dependsOn decides among several failures.

@@ -92,7 +92,7 @@ internal struct DependencyRecord
         set => _isNotifying = value ? (byte)1 : (byte)0;
     }
 
-    public readonly bool HasSucceeded => Status is DependencyStatus.Succeeded or DependencyStatus.SucceededLate;
+    public readonly bool HasSucceeded => Status == DependencyStatus.Succeeded;
 
     public readonly bool IsFinal => HasSucceeded || Status == DependencyStatus.Lost;
 }

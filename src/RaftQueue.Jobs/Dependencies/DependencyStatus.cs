@@ -16,10 +16,4 @@ public enum DependencyStatus : byte
 
     /// <summary>The job succeeded. This status is final for its current dependents, even if the job is retried later.</summary>
     Succeeded = 3,
-
-    /// <summary>
-    /// The job had died, but then succeeded through an ack that arrived after its lease expired. Dependents that died with it
-    /// stay dead until they are retried.
-    /// </summary>
-    SucceededLate = 4,
 }

@@ -104,7 +104,14 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         bool isOmitted
     )
     {
-        bool isMet = isSettled || record.HasSucceeded || (runsAfterFailure && record.Status != DependencyStatus.Pending);
+        bool isMet =
+            isSettled
+            || record.HasSucceeded
+            || (
+                runsAfterFailure
+                && record.Status != DependencyStatus.Pending
+                && !_dependencies.Unmet.Any(job.Sequence, UnmetDependency.Failed, record.Number, record.Number)
+            );
         writer.WriteRecordHeader(DependencyRow.RequiredFields);
         writer.WriteUInt64(record.Job.Sequence);
         writer.WriteInt64(record.Job.Slot);

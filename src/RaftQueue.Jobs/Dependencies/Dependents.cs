@@ -69,8 +69,9 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
     /// </summary>
     public bool CanAdd(in JobRecord job, List<JobId> ids, bool runsAfterFailure)
     {
-        var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
-        if (job.AwaitsEvent || stored.HasWaits || (stored.Count > 0 && stored.RunsAfterFailure != runsAfterFailure))
+        var all = new StoredDependencies(_jobs.Rare(job).DependsOn);
+        var stored = new StoredDependencies(all.WithoutWaits());
+        if (job.AwaitsEvent || (stored.Count > 0 && stored.RunsAfterFailure != runsAfterFailure))
             return false;
         var known = new HashSet<JobId>();
         for (int i = 0; i < stored.Count; i++)
@@ -81,7 +82,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         ulong sequence = job.Sequence;
         bool mayFormCycle =
             _dependencies.HasDependents(sequence) || ids.Exists(id => id.Shard == _state.Shard && id.Sequence == sequence);
-        return job.Attempt == 0 && !mayFormCycle && stored.Count + ids.Count <= JobLimits.MaxDependencies;
+        return job.Attempt == 0 && !all.HasWaits && !mayFormCycle && stored.Count + ids.Count <= JobLimits.MaxDependencies;
     }
 
     /// <summary>Links a job to more dependencies, and returns their records for its <see cref="StoredDependencies"/>.</summary>
@@ -115,24 +116,36 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         _state.Bytes.Add(job, QueueBytes.PerDependency);
         _state.Bytes.KeepResult(job, record.Result);
         _state.Successors.Add(record.Job, dependent);
-        return Track(link, slot, out _);
+        return Track(job, link, slot, out _);
     }
 
     /// <summary>
     /// Updates whether one dependency of a job is met. If the dependency has failed, returns the state in which the job must end
-    /// if it is still blocked. Returns null if the dependency has not failed or the job has <c>onDependencyFailure: run</c>.
+    /// if it is still blocked. Returns null if the job may run or must keep waiting.
     /// </summary>
-    public JobState? Track(in DependencyLink link, long slot, out UnmetDependency previous)
+    public JobState? Track(in JobRecord job, in DependencyLink link, long slot, out UnmetDependency previous)
     {
         DependencyRecord record = _dependencies[slot];
-        UnmetDependency unmet =
-            record.Status == DependencyStatus.Pending ? UnmetDependency.Pending
-            : record.HasSucceeded || link.RunsAfterFailure ? UnmetDependency.None
-            : record.Status == DependencyStatus.Failed ? UnmetDependency.Failed
-            : UnmetDependency.Lost;
-        previous = _dependencies.Unmet.Set(link.Dependent, slot, record.Number, unmet);
-        if (unmet is UnmetDependency.None or UnmetDependency.Pending)
+        previous = _dependencies.Unmet.Remove(link.Dependent, slot, record.Number);
+        // A job that is cancelled together with its dependencies must not run without them when it is retried first. The mark
+        // outlasts the retry, because a bulk cancel, or its report from another shard, can reach a dependency after that.
+        bool mustRun =
+            link.RunsAfterFailure
+            && previous != UnmetDependency.None
+            && (previous != UnmetDependency.Pending || job.State == JobState.Cancelled);
+        UnmetDependency unmet = record.Status switch
+        {
+            DependencyStatus.Pending => mustRun ? UnmetDependency.MustRun : UnmetDependency.Pending,
+            DependencyStatus.Succeeded => UnmetDependency.None,
+            _ when link.RunsAfterFailure && !(mustRun && record.WasCancelled) => UnmetDependency.None,
+            DependencyStatus.Failed => UnmetDependency.Failed,
+            _ => UnmetDependency.Lost,
+        };
+        if (unmet == UnmetDependency.None)
             return null;
+        _dependencies.Unmet.Add(link.Dependent, slot, record.Number, unmet);
+        if (link.RunsAfterFailure || unmet == UnmetDependency.Pending)
+            return unmet == UnmetDependency.Lost ? JobState.Dead : null;
 
         // If the dependency was cancelled, the dependent job is cancelled too, even if the dependency was removed before the job
         // was notified. However, if the job was already notified of the cancellation and then retried, removing the dependency
@@ -145,11 +158,16 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
     /// Updates the unmet dependencies of a job with <c>onDependencyFailure: run</c> without waiting for pending notifications.
     /// Only such a job can count a dependency as met that has been retried since.
     /// </summary>
-    public void Refresh(long slot, in JobRecord job)
+    /// <param name="force">Whether to forget that the job was cancelled while it waited for them.</param>
+    public void Refresh(long slot, in JobRecord job, bool force)
     {
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
         for (int i = stored.FindFirstUnsettled(); i < stored.Count && stored.RunsAfterFailureOf(i); i++)
-            Track(DependencyLink.OfJob(stored[i], job.Sequence, slot, runsAfterFailure: true), stored[i], out _);
+        {
+            if (force)
+                _dependencies.Unmet.Remove(job.Sequence, stored[i], _dependencies[stored[i]].Number);
+            Track(job, DependencyLink.OfJob(stored[i], job.Sequence, slot, runsAfterFailure: true), stored[i], out _);
+        }
     }
 
     /// <summary>

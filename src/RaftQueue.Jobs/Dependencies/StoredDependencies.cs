@@ -22,6 +22,9 @@ internal readonly ref struct StoredDependencies(ReadOnlySpan<byte> bytes)
 
     public bool HasWaits => Count > 0 && Has(Count - 1, InWait);
 
+    /// <summary>The policy for the dependencies that can still block the job.</summary>
+    public bool ToleratesFailure => Count > 0 && RunsAfterFailureOf(Count - 1);
+
     public long this[int index] => Entry(index) & (WaitRunsAfterFailure - 1);
 
     public bool RunsAfterFailureOf(int index) => Has(index, InWait) ? Has(index, WaitRunsAfterFailure) : RunsAfterFailure;

@@ -14,6 +14,9 @@ internal sealed class UnmetDependencies(OrderedTree tree)
 {
     private const int ReasonShift = 52;
 
+    private static ReadOnlySpan<UnmetDependency> MostCommonFirst =>
+        [UnmetDependency.Pending, UnmetDependency.Failed, UnmetDependency.Lost, UnmetDependency.MustRun];
+
     /// <summary>
     /// Returns the most severe reason why the job's dependencies keep it from running, and sets <c>record</c> to the oldest
     /// dependency record with that reason.
@@ -33,15 +36,20 @@ internal sealed class UnmetDependencies(OrderedTree tree)
         tree.TryNext(Entry(dependent, record: 0, firstNumber, reason), out TreeEntry next)
         && next.IsBefore(Entry(dependent, TreeEntry.MaxValue, lastNumber, reason));
 
-    /// <summary>Records why one dependency of a job is unmet, or that it is met, and returns the previous value.</summary>
-    public UnmetDependency Set(ulong dependent, long record, ulong recordNumber, UnmetDependency reason)
+    /// <summary>Records why a dependency that has no entry is unmet.</summary>
+    public void Add(ulong dependent, long record, ulong recordNumber, UnmetDependency reason) =>
+        tree.Insert(Entry(dependent, record, recordNumber, reason));
+
+    /// <summary>Records that one dependency of a job is met, and returns why it was unmet.</summary>
+    public UnmetDependency Remove(ulong dependent, long record, ulong recordNumber)
     {
-        UnmetDependency previous = UnmetDependency.Pending;
-        while (previous != UnmetDependency.None && !tree.Remove(Entry(dependent, record, recordNumber, previous)))
-            previous--;
-        if (reason != UnmetDependency.None)
-            tree.Insert(Entry(dependent, record, recordNumber, reason));
-        return previous;
+        foreach (UnmetDependency reason in MostCommonFirst)
+        {
+            if (tree.Remove(Entry(dependent, record, recordNumber, reason)))
+                return reason;
+        }
+
+        return UnmetDependency.None;
     }
 
     private static TreeEntry Entry(ulong dependent, long record, ulong recordNumber, UnmetDependency reason) =>

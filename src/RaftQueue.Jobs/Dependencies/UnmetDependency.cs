@@ -7,4 +7,10 @@ internal enum UnmetDependency : byte
     Lost = 1,
     Failed = 2,
     Pending = 3,
+
+    /// <summary>
+    /// Like <see cref="Pending"/>, for a job with <c>onDependencyFailure: run</c> that was cancelled while it waited for the
+    /// dependency. Cancelling the dependency then makes it <see cref="Failed"/> instead of met.
+    /// </summary>
+    MustRun = 4,
 }

@@ -30,6 +30,8 @@ internal sealed partial class Enqueues
         bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
         if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure))
             return false;
+        if (_revisions.MustStartOver(job, spec, comparesType: true))
+            _revisions.StartOver(queue, slot, ref job);
         JobState? end = null;
         byte[]? dependsOn = null;
         if (added is { Count: > 0 })
@@ -42,10 +44,8 @@ internal sealed partial class Enqueues
         bool isBlocked = dependsOn is not null && HasUnmetDependencies(job);
         bool keepsPosition = runAt <= _entry.Now && !isBlocked;
         long turn = keepsPosition && job is { State: JobState.Blocked, IsAwaiting: false } ? job.Previous : 0L;
-        // If every run of a schedule sent its waiting job to the back, the job would never start while the queue's latency
-        // exceeds the schedule's period.
-        bool staysReady =
-            schedule is not null && keepsPosition && job.State == JobState.Ready && job.Priority == (spec.Priority ?? 0);
+        // If each replacement sent the job to the back, it would never start while they arrive faster than the queue advances.
+        bool staysReady = keepsPosition && job.State == JobState.Ready && job.Priority == (spec.Priority ?? 0);
         if (staysReady)
             _operations.BeforeChange(slot, job);
         else
@@ -86,7 +86,6 @@ internal sealed partial class Enqueues
         job.SetPrioritySource(spec.ProducerSettings);
         int district = _state.DistrictOf(job.RunAt);
         _jobs.SetPayload(ref job, spec.PayloadKind, spec.Payload, district);
-        _resumeStates.Replace(ref job, default, district);
         states.CountForSchedule(job, -1);
         RareFields rare = _jobs.Rare(job);
         rare.ContentType = spec.ContentType;

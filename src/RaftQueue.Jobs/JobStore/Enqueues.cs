@@ -19,6 +19,7 @@ internal sealed partial class Enqueues(
     private readonly PooledBuffer _content = new();
     private readonly DerivedKey _derivedKey = new();
     private readonly ResumeStates _resumeStates = new(state);
+    private readonly Revisions _revisions = new(state, states, lifecycle, dependents);
 
     // The ids of the current command's jobs so far, which later jobs in the command can depend on by index. For a duplicate
     // unique key, this is the id of the existing job.
@@ -124,6 +125,12 @@ internal sealed partial class Enqueues(
         queue.Settings.Defaults.ApplyTo(ref spec, _content);
         ReadOnlySpan<byte> key = KeyOf(queue, spec);
         long holder = key.IsEmpty ? 0 : current.FindHolder(queue, key);
+        if (holder != 0 && _revisions.IsOutdated(holder, spec))
+        {
+            _revisions.Supersede(queue, holder);
+            holder = 0;
+        }
+
         isNew = holder == 0;
         replaced = null;
         if (!isNew && spec.OnConflict == ConflictChoice.Replace)

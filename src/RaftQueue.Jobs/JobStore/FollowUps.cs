@@ -16,6 +16,9 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     // The jobs that are held for the current item's messages. Each shard subscribes to a job once, which ends one hold.
     private readonly HashSet<(ShardId Subscriber, JobId Job)> _held = [];
 
+    // The revision of the current item's job during its lease. A follow-up may replace that job.
+    private long _parentRevision;
+
     /// <summary>
     /// Checks whether any follow-up would be rejected as an enqueue. A full queue or shard is no reason to reject one, because
     /// work that has started must be able to finish. Follow-ups for other shards are checked only against quotas.
@@ -107,8 +110,9 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     /// </summary>
     /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
     /// <param name="awaited">The dependencies that a release adds to its job, which are retained as well.</param>
-    public void HoldDependencies(ReadOnlySpan<byte> followUps, ReadOnlySpan<byte> awaited)
+    public void Prepare(in JobRecord job, ReadOnlySpan<byte> followUps, ReadOnlySpan<byte> awaited)
     {
+        _parentRevision = _jobs.Rare(job).Revision;
         _held.Clear();
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
         {
@@ -172,7 +176,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         {
             bool isLocal = _state.IsOwn(each.Current.Queue);
             areAllLocal &= isLocal;
-            each.Current.Job.Parent = parent;
+            SetParent(ref each.Current.Job, parent);
             if (isLocal)
                 EnqueueOne(ref each.Current, _state.Caller.Owner).Format(id);
             else
@@ -210,6 +214,12 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             EnqueueOne(ref each.Current, owner);
         enqueues.EndList();
         return ResultCode.Ok;
+    }
+
+    private void SetParent(scoped ref JobSpec job, JobId? parent)
+    {
+        job.Parent = parent;
+        job.ParentRevision = job.IsExternal ? _parentRevision : 0;
     }
 
     private JobId EnqueueOne(scoped ref FollowUp followUp, ulong owner)
@@ -254,7 +264,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
                     job.DependsOn = dependsOn.WrittenSpan;
                 }
 
-                job.Parent = parent;
+                SetParent(ref job, parent);
                 if (job.DelayMs is not null)
                     (job.RunAtMs, job.DelayMs) = (_entry.DueTime(job.DelayMs, null), null);
                 FollowUp.WriteStart(writer, each.Current.Queue);

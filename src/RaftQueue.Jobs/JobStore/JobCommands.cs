@@ -14,6 +14,8 @@ internal sealed class JobCommands(
     ViewWriter views
 ) : JobStorePart(state)
 {
+    private readonly Revisions _revisions = new(state, states, lifecycle, dependents);
+
     public ResultCode ApplyCancelOrRetry(CommandType type, ReadOnlySpan<byte> body)
     {
         if (!CancelOrRetryCommand.TryRead(body, out CancelOrRetryCommand command))
@@ -39,9 +41,15 @@ internal sealed class JobCommands(
         {
             if (!job.State.IsFinished())
                 return ResultCode.WrongState;
-            ResultCode code = TryRetry(queue, command.Slot, command.Sequence);
+            ResultCode code = TryRetry(queue, command.Slot, command.Sequence, command.Force);
             if (code != ResultCode.Ok)
                 return code;
+        }
+        else if (command.Force && job.AwaitsDependencies)
+        {
+            dependents.Refresh(command.Slot, job, force: true);
+            if (_state.Dependencies.Unmet.Worst(job.Sequence, out _) == UnmetDependency.None)
+                states.Unblock(queue, command.Slot, ref job);
         }
 
         _entry.MixOutcome(command.Sequence);
@@ -57,11 +65,13 @@ internal sealed class JobCommands(
     /// lease if the job was never leased. The retry is also rejected if the job has moved or is moving to another queue, which
     /// would run its work twice, or if a dependency can never be met. The job is blocked while a dependency is unmet.
     /// </summary>
-    public ResultCode TryRetry(QueueState queue, long slot, ulong sequence)
+    /// <param name="force">See <see cref="CancelOrRetryCommand.Force"/>.</param>
+    public ResultCode TryRetry(QueueState queue, long slot, ulong sequence, bool force = false)
     {
         JobRecord job = _jobs.Load(slot);
         RareFields rare = _jobs.Rare(job);
-        if (!rare.MovedTo.IsNone || _state.Dependencies.Unmet.Worst(sequence, out _) == UnmetDependency.Lost)
+        bool acceptsLoss = force && new StoredDependencies(rare.DependsOn).ToleratesFailure;
+        if (!rare.MovedTo.IsNone || (!acceptsLoss && _state.Dependencies.Unmet.Worst(sequence, out _) == UnmetDependency.Lost))
             return ResultCode.WrongState;
         bool takesKey =
             !rare.UniqueKey.IsEmpty && !job.Has(JobFlags.KeyUntilWindow) && (!job.Has(JobFlags.KeyUntilLeased) || job.Fence == 0);
@@ -100,7 +110,7 @@ internal sealed class JobCommands(
         bool isExternal = rare.IsExternal;
         states.ArmExpiry(slot, ref job, continues ? null : rare.ExpireAfterMs);
         _state.Dependencies.JobRetried(sequence, _entry.Now);
-        dependents.Refresh(slot, job);
+        dependents.Refresh(slot, job, force);
         if (isExternal || _state.Dependencies.Unmet.Worst(sequence, out _) != UnmetDependency.None)
             states.Await(queue, slot, ref job, isExternal);
         else
@@ -129,8 +139,10 @@ internal sealed class JobCommands(
         JobSpec spec = command.Job;
         using var content = new PooledBuffer();
         queue.Settings.Defaults.ApplyTo(ref spec, content);
+        if (command.Fields.HasFlag(ChangedFields.Payload) && _revisions.MustStartOver(job, spec, comparesType: false))
+            _revisions.StartOver(queue, command.Slot, ref job);
         ChangeContent(command.Slot, ref job, command.Fields, spec);
-        if ((command.Fields & (ChangedFields.Payload | ChangedFields.ResumeState)) != ChangedFields.None)
+        if (command.Fields.HasFlag(ChangedFields.ResumeState))
             new ResumeStates(_state).Replace(ref job, default, _jobs.DistrictOf(command.Slot));
         // Otherwise a job could never start again once a child that failed has been removed.
         if (command.Fields.HasFlag(ChangedFields.ResumeState) && job.State.IsFinished())

@@ -154,6 +154,14 @@ internal sealed class LeaseVerbs(
 
     private void ReleaseLease(scoped in ReleaseItem item, LeaseEnd end, in MessagePackWriter writer)
     {
+        // A job that is being cancelled begins no wait. The release's resume state is dropped too, because it records the wait,
+        // which the handler would take for finished after a retry.
+        if (!item.DependsOn.IsEmpty && TryLoadActive(item.Lease, out JobRecord held, out _) && held.Has(JobFlags.CancelRequested))
+        {
+            ReleaseLease(item with { FollowUps = default, DependsOn = default, Resume = default }, end, writer);
+            return;
+        }
+
         ReadOnlySpan<byte> next = item.FollowUps;
         ReadOnlySpan<byte> awaited = item.DependsOn;
         if (!TryEnd(item.Lease, end, next, writer, out JobRecord job, out QueueState queue, awaited))
@@ -302,7 +310,7 @@ internal sealed class LeaseVerbs(
             : 0
         );
         if (live && hasLinks)
-            followUps.HoldDependencies(next, awaited);
+            followUps.Prepare(job, next, awaited);
         if (!_entry.NeedsResult)
             return live;
         RecordWriter row = writer.WriteRecordHeader(LeaseVerbRow.RequiredFields);

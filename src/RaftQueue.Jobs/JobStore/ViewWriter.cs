@@ -79,6 +79,8 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             writer.WriteBool(true);
         if (record.BeginOptional(job.AwaitsEvent && job.Has(JobFlags.Expires)))
             writer.WriteInt64(job.Time);
+        if (record.BeginOptional(rare.Revision != 0))
+            writer.WriteInt64(rare.Revision);
     }
 
     /// <summary>

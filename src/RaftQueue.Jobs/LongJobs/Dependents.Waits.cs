@@ -14,7 +14,7 @@ internal sealed partial class Dependents
     {
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn.ToArray());
         for (int i = stored.FindFirstUnsettled(); i < stored.Count; i++)
-            _dependencies.Unmet.Set(job.Sequence, stored[i], _dependencies[stored[i]].Number, UnmetDependency.None);
+            _dependencies.Unmet.Remove(job.Sequence, stored[i], _dependencies[stored[i]].Number);
         List<long> records = Link(slot, job, ids, runsAfterFailure, out JobState? end);
         Store(slot, ref job, stored.AppendWait(records, runsAfterFailure));
         return end;

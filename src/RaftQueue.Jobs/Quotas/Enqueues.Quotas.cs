@@ -18,7 +18,7 @@ internal sealed partial class Enqueues
     {
         ReadOnlySpan<byte> key = KeyOf(queue, spec);
         long holder = queue is null || key.IsEmpty ? 0 : _keys.Find(queue.Page.Value, key);
-        if (holder == 0 || holder == freed)
+        if (holder == 0 || holder == freed || _revisions.IsOutdated(holder, spec))
             return QueueBytes.Estimate(spec, queue) + key.Length;
         JobRecord job = _jobs.Load(holder);
         if (spec.OnConflict != ConflictChoice.Replace || job.State == JobState.Leased || job.State.IsFinished())
@@ -38,7 +38,7 @@ internal sealed partial class Enqueues
             Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
             ReadOnlySpan<byte> key = KeyOf(queue, spec);
             bool isRepeated = !key.IsEmpty && !(keys ??= []).Add(_keys.HashOf(queue?.Page.Value ?? 0, key));
-            if (!isRepeated || spec.OnConflict == ConflictChoice.Replace)
+            if (!isRepeated || spec.OnConflict == ConflictChoice.Replace || spec.ParentRevision > 0)
                 bytes += GrowthOf(queue, spec);
         }
 

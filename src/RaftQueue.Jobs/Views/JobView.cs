@@ -117,6 +117,9 @@ public ref struct JobView
     /// <summary>The time at which an external job stops waiting for its event.</summary>
     public long? ExpiresAtMs;
 
+    /// <summary>How often the job has been given a different payload since it was first leased.</summary>
+    public long Revision;
+
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
         JobView read = default;
@@ -135,6 +138,7 @@ public ref struct JobView
             && (reader.TryReadAbsent(ref rest) || reader.TryReadBinary(out read.ResumeState))
             && reader.TryReadOptionalFlag(ref rest, out read.IsExternal)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out read.ExpiresAtMs))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out read.Revision))
             && reader.TryEndRecord(rest);
         view = read;
         return isValid;

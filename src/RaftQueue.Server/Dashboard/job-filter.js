@@ -13,6 +13,7 @@ const fields = {
   tag: 'Tag',
   uniqueKey: 'Unique key',
   group: 'Group',
+  parent: 'Parent',
   worker: 'Worker',
   holdsLimit: 'Held limit',
   error: 'Failure reason',
@@ -96,7 +97,7 @@ function AddField({ add }) {
     event.preventDefault();
     const { value } = event.target.elements;
     const text = value.value.trim();
-    add(!isText(name) && isId.test(text) ? 'id' : name, isTime(name) ? new Date(text).toISOString() : text);
+    add(!isText(name) && name !== 'parent' && isId.test(text) ? 'id' : name, isTime(name) ? new Date(text).toISOString() : text);
     value.value = '';
   };
   return html`

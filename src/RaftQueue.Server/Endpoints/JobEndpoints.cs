@@ -130,7 +130,8 @@ internal static class JobEndpoints
 
     private static async Task<Problem?> RetryAsync(RequestContext context)
     {
-        if (await context.ReceiveNoFieldsAsync() is { } receiveError)
+        RetryRequest? request = null;
+        if (await context.ReceiveOptionalAsync(scratch => request = new RetryRequest(scratch)) is { } receiveError)
             return receiveError;
         if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
@@ -139,7 +140,7 @@ internal static class JobEndpoints
         if (!TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
         return await context.RespondAsync(
-            context.Services.Jobs.RetryAsync(context.Caller, id, version, key),
+            context.Services.Jobs.RetryAsync(context.Caller, id, version, key, request?.Force ?? false),
             WriteJobAsync,
             static code => code == ResultCode.WrongState ? new Problem(ProblemCode.WrongState, NotRetriable) : null
         );

@@ -106,11 +106,14 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     /// <summary>Receives a request that has no fields and no query parameters. The body may be absent or <c>{}</c>.</summary>
-    public async ValueTask<Problem?> ReceiveNoFieldsAsync()
+    public ValueTask<Problem?> ReceiveNoFieldsAsync() => ReceiveOptionalAsync(static scratch => new NoFieldsRequest(scratch));
+
+    /// <summary>Receives and parses the body, if there is one, and rejects any query parameters.</summary>
+    public async ValueTask<Problem?> ReceiveOptionalAsync(Func<RequestScratch, BodyRequest> createRequest)
     {
         if (!HasBody(http))
             return RefuseQuery();
-        return await ReceiveAsync() ?? (Scratch.Body.Length == 0 ? null : Parse(new NoFieldsRequest(Scratch)));
+        return await ReceiveAsync() ?? (Scratch.Body.Length == 0 ? null : Parse(createRequest(Scratch)));
     }
 
     /// <summary>Parses the received body. Returns null if it is valid.</summary>

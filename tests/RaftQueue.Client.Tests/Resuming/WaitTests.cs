@@ -110,6 +110,26 @@ public sealed class WaitTests : QueueFixture
         Assert.Equal($"{Parent.Id}:0:event", (await Client.GetJobAsync(ids[0]))!.UniqueKey);
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData("order-1")]
+    public async Task ANewPayloadGetsANewEvent(string? key)
+    {
+        Handle = async (amount, context, _) =>
+        {
+            var options = new NewJob { Payload = JsonText.From(amount), Unique = key is null ? null : new UniqueOptions(key) };
+            await context.WaitForEventAsync("approval", await context.CreateExternalAsync("approval", timeout: null, options));
+        };
+        var refund = new NewJob { Unique = new UniqueOptions("refund") { OnConflict = UniqueConflict.Replace } };
+        foreach (int amount in (int[])[10, 10, 9_999])
+        {
+            await Client.EnqueueAsync("work", amount, refund);
+            await Queue.RunDueJobsAsync();
+        }
+
+        Assert.Equal(["9999 Blocked", "10 Cancelled", "9999 Blocked"], Queue.Jobs.Select(job => $"{job.Payload} {job.State}"));
+    }
+
     [Fact]
     public async Task OnlyAnExternalJobMayAlreadyHoldTheKey()
     {

@@ -199,6 +199,19 @@ internal static class JobScenarios
             await run.AfterAsync(onSuccess, "Deleted");
             return await run.AfterAsync(onAny);
         });
+        yield return new("requeued continuation of a deleted parent", "cleanup", async run =>
+        {
+            string parent = run.Waiting();
+            string onAny = run.Client.ContinueJobWith<Jobs>(
+                parent,
+                jobs => jobs.Say(run.Key, "cleanup"),
+                JobContinuationOptions.OnAnyFinishedState
+            );
+            run.Client.Delete(onAny);
+            run.Client.Delete(parent);
+            run.Client.Requeue(onAny);
+            return await run.AfterAsync(onAny);
+        });
         yield return new("continuation of a parent that is deleted after it failed", "ran", async run =>
         {
             string parent = await run.FailedAsync();

@@ -102,6 +102,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             Group = "g",
             PayloadContains = "p",
             ErrorContains = "e",
+            Parent = new JobId(1, default, 1),
             Ids = [state.Dead],
         };
         var patch = new SettingsPatch { KeepFinished = (true, 5) };

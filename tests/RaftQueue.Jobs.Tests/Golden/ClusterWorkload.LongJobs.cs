@@ -14,6 +14,7 @@ internal sealed partial class ClusterWorkload
     private void UseLongJobs()
     {
         CopyLongJobs();
+        InterruptWaits();
         (string queue, string other) = (QueueOf(0, "importing"), QueueOf(1, "importing"));
         List<JobId> events = cluster.Enqueue(other, Jobs(2, _ => new() { IsExternal = true }));
         cluster.Enqueue(queue, new PlainJob { Group = "g" });
@@ -56,6 +57,40 @@ internal sealed partial class ClusterWorkload
         cluster.Run(queue, CommandType.Complete, ItemBodies.Complete(jobs[0], error: "declined"));
         cluster.Settle();
         Bulk(BulkAction.MoveBack, new() { Queue = letters });
+        cluster.Settle();
+    }
+
+    /// <summary>Gives a waiting job a new payload, and then cancels it with its events and retries it alone.</summary>
+    private void InterruptWaits()
+    {
+        (string queue, string other) = (QueueOf(0, "refunding"), QueueOf(1, "refunding"));
+        var approval = new PlainJob { IsExternal = true, Key = "approval" };
+        JobId refund = default;
+        foreach (string amount in (string[])["10", "9999"])
+        {
+            cluster.Enqueue(
+                queue,
+                new PlainJob
+                {
+                    Payload = amount,
+                    Key = "refund",
+                    OnConflict = ConflictChoice.Replace,
+                }
+            );
+            var wait = new ModelItem(cluster.Lease(queue, 1)[0])
+            {
+                FollowUps = [new(queue, approval), new(other, approval)],
+                DependsOn = [new() { EarlierJob = 0 }],
+                RunsAfterFailure = true,
+            };
+            refund = wait.Token.Job;
+            cluster.Run(queue, CommandType.Release, ItemBodies.Of(CommandType.Release, [wait]));
+            cluster.Settle();
+        }
+
+        cluster.Run(queue, CommandType.Cancel, Bodies.CancelOrRetry(refund));
+        Bulk(BulkAction.Cancel, new() { Queue = queue, Parent = refund });
+        cluster.Run(queue, CommandType.Retry, Bodies.CancelOrRetry(refund));
         cluster.Settle();
     }
 }

@@ -132,7 +132,18 @@ internal static class CommandExamples
         [
             (
                 CommandType.Bulk,
-                [Bodies.Bulk(BulkAction.Delete, FullFilter with { PayloadContains = "a", ErrorContains = "b", Ids = [Id] })]
+                [
+                    Bodies.Bulk(
+                        BulkAction.Delete,
+                        FullFilter with
+                        {
+                            PayloadContains = "a",
+                            ErrorContains = "b",
+                            Ids = [Id],
+                            Parent = Id,
+                        }
+                    ),
+                ]
             ),
         ];
 

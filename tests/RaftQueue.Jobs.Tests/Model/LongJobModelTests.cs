@@ -36,6 +36,9 @@ public sealed class LongJobModelTests
             "from a follow-up for another shard"
         ),
         .. Each("events with {0}", "a success", "an error"),
+        .. Each("waits dropped by {0}", "a replacement", "a new payload"),
+        "retries that wait for a cancelled dependency",
+        "superseded events",
         "repeated events",
         "changes of a settled dependency",
     ];

@@ -118,7 +118,33 @@ public sealed partial class ModelRun
             RunsAfterFailure = choices.OneIn(2),
         };
         Call(CommandType.Release, choices.OneIn(8) ? [item, item] : [item], Key(choices, 11));
+        if (choices.OneIn(5))
+            Interrupt(choices);
         SteerAfter(token, choices);
+    }
+
+    /// <summary>Cancels a blocked job, and then cancels one of its dependencies and retries the job, in either order.</summary>
+    private void Interrupt(Choices choices)
+    {
+        if (JobWhere(choices, job => job.AwaitsDependencies && job.Unmet.Keys.Any(one => one.Job is not null)) is not { } job)
+            return;
+        (JobId id, JobId dependency) = (_ids[job.Sequence], _ids[job.Unmet.Keys.First(one => one.Job is not null).Id.Sequence]);
+        Add(CommandType.Cancel, Bodies.CancelOrRetry(id), () => _model.Cancel(id.Sequence, null));
+        if (choices.OneIn(3))
+            Add(CommandType.Retry, Bodies.CancelOrRetry(id), () => _model.Retry(id.Sequence, null));
+        Add(CommandType.Cancel, Bodies.CancelOrRetry(dependency), () => _model.Cancel(dependency.Sequence, null));
+        if (choices.OneIn(2))
+            Flush();
+        bool force = choices.OneIn(3);
+        Add(CommandType.Retry, force ? Bodies.ForceRetry(id) : Bodies.CancelOrRetry(id), () =>
+            _model.Retry(id.Sequence, null, force: force)
+        );
+    }
+
+    private void EnqueueEventsOfOneParent(Choices choices)
+    {
+        PlainJob job = Job(choices) with { Key = "event", IsExternal = true, Parent = new JobId(1, OtherShard, 0) };
+        EnqueueBatch(OwnQueue, job with { ParentRevision = choices.Below(4) }, job with { ParentRevision = choices.Below(8) });
     }
 
     private Dependency AnyEvent(Choices choices) =>
@@ -150,6 +176,8 @@ public sealed partial class ModelRun
 
     private void Complete(Choices choices)
     {
+        if (choices.OneIn(4))
+            EnqueueEventsOfOneParent(choices);
         if (choices.OneIn(3))
             EnqueueBatch(choices.Of("a", "b"), JobWithOwnKey(choices) with { IsExternal = true });
         bool isWaiting = !choices.OneIn(4);
@@ -190,6 +218,14 @@ public sealed partial class ModelRun
         else if (job.HoldsKey && choices.OneIn(2))
         {
             PlainJob newer = Job(choices) with { Key = job.Key, OnConflict = ConflictChoice.Replace };
+            if (choices.OneIn(3) && job.Payload == job.Given.Payload)
+                newer = newer with
+                {
+                    Payload = job.Given.Payload,
+                    Bytes = job.Given.Bytes,
+                    ContentType = null,
+                    Content = job.Given.Content,
+                };
             EnqueueBatch(queue, WithDependencies(newer, choices, earlierJobs: 0));
         }
         else if (job.Dependencies.Count == 0 && choices.OneIn(2))

@@ -188,6 +188,8 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
         string queue = job.DependsOn.Count > 0 ? _dependencies : _queue;
         List<LeaseToken> tokens = _cluster.Lease(queue, leaseMs: 100, pullAheadMs: HourMs);
         _cluster.Advance(100);
+        if (job.DependsOn.Count > 0)
+            Assert.Equal(JobState.Dead, _cluster.Read(id).State);
         string result =
             job.DependsOn.Count > 0
                 ? _cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens))
@@ -207,12 +209,12 @@ internal sealed class PathScenario(string property, int otherShard) : IDisposabl
     {
         switch (property)
         {
+            case "dependency" when _cluster.Read(_dependency).State == JobState.Succeeded:
+                return _cluster.Lease(queue) is [var revived] && revived.Job.Sequence == job.Sequence;
             case "dependency":
                 return RunsOnlyAfter(job, queue, () =>
                 {
                     _cluster.Run(queue, CommandType.Retry, Bodies.CancelOrRetry(job));
-                    if (_cluster.Read(_dependency).State == JobState.Succeeded)
-                        return;
                     Assert.Empty(_cluster.Lease(queue));
                     _cluster.Run(_dependencies, CommandType.Retry, Bodies.CancelOrRetry(_dependency));
                     _cluster.Run(_dependencies, CommandType.Ack, Bodies.Ack(_cluster.Lease(_dependencies)));

@@ -49,9 +49,9 @@ internal sealed class WaitScenario(int otherShard, bool forEvent) : LongJobScena
     {
         List<LeaseToken> early = Lease();
         Assert.Equal(Job.Sequence, Assert.Single(early.Count > 0 ? early : Continue()).Job.Sequence);
-        Assert.Empty(Cluster.Lease(Children));
         if (Details.Dependencies.Length == 0)
             return "dropped";
+        Assert.Empty(Cluster.Lease(Children));
         Assert.Equal(
             ViewText.Dependency(_awaited.Sequence, _awaited.Shard, JobState.Succeeded, isOpen: false, Result),
             Details.Dependencies

@@ -148,18 +148,6 @@ public sealed class FanOutTests
             Assert.Equal(("succeeded:1", null), (LongJobNode.Outcomes(job!), job!["resumeState"]));
         });
 
-    [Fact]
-    public Task AJobThatIsCancelledWhileItFansOutWaitsAfterARetry() => LongJobNode.RunAsync(1, node =>
-        {
-            string id = node.Enqueue("$a");
-            JsonNode? job = node.Lease("$a");
-            node.Ok($"DELETE /v1/jobs/{id}");
-            node.Accepted("release", job, OneChild);
-            Assert.Equal("cancelled", node.State(id));
-            node.Ok($"POST /v1/jobs/{id}/retry");
-            Assert.Equal("blocked/dependency", node.State(id));
-        });
-
     [Theory]
     [InlineData(1, "'dependsOn':['ORDINARY']", "invalid_request /dependsOn: In a release")]
     [InlineData(3, "'dependsOn':['ORDINARY']", "invalid_request /dependsOn: In a release")]

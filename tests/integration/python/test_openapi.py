@@ -16,7 +16,7 @@ SCHEMAS = json.loads(DOCUMENT.read_text(encoding="utf-8"))["components"]["schema
 
 # These fields of a job have no attribute. They are available in `Job.raw`.
 RAW_JOB_FIELDS = """
-    source limit limits version startedAt schedule origin movedTo attempts attributes dependents payloadHidden lease
+    source limit limits version revision startedAt schedule origin movedTo attempts attributes dependents payloadHidden lease
 """
 
 

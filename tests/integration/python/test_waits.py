@@ -153,6 +153,15 @@ class EventTests(Case):
         self.assertEqual(6, len(set(created)))
         self.assertEqual(f"{ids[0]}:0:event", (await self.client.get_job(created[0])).unique_key)
 
+    async def test_a_new_payload_gets_a_new_event(self):
+        events = new_name()
+        self.start(lambda job: job.wait_for_event("event", job.create_external("event", job.payload, queue=events, unique="a")))
+        for amount in (10, 9999):
+            job_id = await self.enqueue(amount, unique=raftqueue.Unique("refund", on_conflict="replace"))
+            await self.job_where(job_id, lambda job: job["state"] == "blocked")
+        self.assertEqual([10, 9999], self.payloads(events))
+        self.assertEqual(["cancelled", "blocked"], [job.state async for job in self.client.list_jobs(parent=job_id)])
+
     async def test_only_an_external_job_may_already_hold_the_key(self):
         holder = await self.enqueue(external=True, unique="shared")
         self.start(lambda job: job.create_external("event", unique=job.payload))

@@ -145,6 +145,17 @@ describe("waitForEvent", { concurrency: true }, () => {
     assert.deepEqual([new Set(ids).size, (await client.getJob(ids[0])).uniqueKey], [6, `${first.id}:0:event`]);
   });
 
+  test("creates a new event for a new payload", async (t) => {
+    const { id } = await runApproval(t, { queue: uniqueName() });
+    const before = await jobWhere(id, ({ state }) => state === "blocked");
+    await api("PATCH", `jobs/${id}`, { payload: 9999 });
+    const after = await jobWhere(id, ({ state }) => state === "blocked");
+    assert.notEqual(after.dependencies[0].id, before.dependencies[0].id);
+    const states = [];
+    for await (const event of client.listJobs({ parent: id })) states.push(event.state);
+    assert.deepEqual(states, ["cancelled", "blocked"]);
+  });
+
   test("lets only an external job already hold the key", async (t) => {
     const queue = uniqueName();
     const holder = await client.enqueue(queue, { external: true, unique: { key: "key" } });

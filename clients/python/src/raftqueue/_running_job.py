@@ -245,6 +245,7 @@ def _external_job(parent: Job, name: str, payload: object, options: JobOptions) 
     if options.get("timeout") is not None:
         raise TypeError("An external job has no attempts for timeout to limit. Its timeout is expire_after.")
     job: Json = _snapshot({"keepMs": milliseconds(_KEEP_EXTERNAL), **job_json(payload, options), "external": True})
+    job |= {"parent": parent.id, "parentRevision": parent.raw.get("revision", 0)}
     if "unique" not in job:  # A queue's `uniqueBy` would otherwise derive the same key for the events of different jobs.
         key = f"{parent.id}:{parent.runs}:{name}"
         if len(key.encode()) > _MAX_KEY_BYTES:

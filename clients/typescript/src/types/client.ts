@@ -70,6 +70,8 @@ export interface JobFilter {
   tag?: string | readonly string[];
   group?: string;
   uniqueKey?: string;
+  /** The id of the job that created the jobs as its follow-ups, children or events. */
+  parent?: string;
   /** A string is in RFC 3339 format. */
   createdAfter?: Date | string;
   createdBefore?: Date | string;

@@ -126,8 +126,10 @@ export interface Job<Payload = unknown> {
   /** The schedule that created the job, and the time of that run. */
   schedule?: string;
   scheduledFor?: string;
-  /** The id of the job that enqueued this one as a follow-up. */
+  /** The id of the job that enqueued this one as a follow-up or as its event. */
   parent?: string;
+  /** How often the job has been given a different payload since it was first leased. */
+  revision?: number;
   dependencies?: Dependency[];
   dependents?: string[];
   /** The original of a job that was moved or dead-lettered, and the copy of such a job. */

@@ -76,6 +76,8 @@ public sealed record PlainJob
     /// <summary>The job that enqueued this one as a follow-up. The slot is 0, because the model does not know it.</summary>
     public JobId? Parent { get; init; }
 
+    public long ParentRevision { get; init; }
+
     /// <summary>Whether the job waits for an event instead of a worker.</summary>
     public bool IsExternal { get; init; }
 
@@ -115,6 +117,7 @@ public sealed record PlainJob
             IsDead = IsDead,
             Error = Utf8(Error),
             Parent = Parent,
+            ParentRevision = ParentRevision,
             IsExternal = IsExternal,
             ResumeState = Utf8(ResumeState),
         };

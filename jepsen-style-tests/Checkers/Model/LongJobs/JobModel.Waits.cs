@@ -82,11 +82,24 @@ public sealed partial class JobModel
         return then;
     }
 
+    /// <summary>Turns a waiting release into a plain one if the cancellation of its job has been requested.</summary>
+    private ModelItem WithoutCancelledWait(ModelItem item)
+    {
+        if (
+            item.DependsOn.Count == 0
+            || Touch(item.Token.Job.Sequence) is not { State: JobState.Leased, CancelRequested: true } job
+            || job.Fence != item.Token.Fence
+        )
+            return item;
+        job.CancelledWaits.Add(job.Fence);
+        Coverage.Add("waits of jobs whose cancellation was requested");
+        return item with { FollowUps = [], DependsOn = [], Resume = null };
+    }
+
     private void CoverWait(ModelJob job, List<JobId> ids, JobState? failure)
     {
         Coverage.Add(
-            job.CancelRequested ? "waits of jobs whose cancellation was requested"
-            : failure is not null ? "waits for a job that had failed"
+            failure is not null ? "waits for a job that had failed"
             : job.AwaitsDependencies ? "waits"
             : "waits for jobs that had finished"
         );

@@ -51,7 +51,7 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
     /// <summary>The jobs of this shard that depend on the job and still exist.</summary>
     public HashSet<ModelJob> Dependents { get; } = [];
 
-    public bool HasSucceeded => Status is DependencyStatus.Succeeded or DependencyStatus.SucceededLate;
+    public bool HasSucceeded => Status == DependencyStatus.Succeeded;
 
     public bool IsFinal => HasSucceeded || Status == DependencyStatus.Lost;
 
@@ -77,7 +77,14 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
                     : JobState.Dead
             : job is { Queue.IsDeleted: false } ? job.State
             : null;
-        bool isMet = isSettled || HasSucceeded || (dependent.ToleratesFailure && Status != DependencyStatus.Pending);
+        bool isMet =
+            isSettled
+            || HasSucceeded
+            || (
+                dependent.ToleratesFailure
+                && Status != DependencyStatus.Pending
+                && dependent.Unmet.GetValueOrDefault(this) != DependencyStatus.Failed
+            );
         return ViewText.Dependency(id.Sequence, id.Shard, state, dependent.AwaitsDependencies && !isMet, Result);
     }
 }

@@ -33,6 +33,8 @@ public sealed partial record ModelFilter
 
     public string? Group { get; init; }
 
+    public JobId? Parent { get; init; }
+
     public string? PayloadContains { get; init; }
 
     public string? ErrorContains { get; init; }
@@ -40,7 +42,7 @@ public sealed partial record ModelFilter
     /// <summary>The job must be one of these. Their slots are ignored.</summary>
     public JobId[] Ids { get; init; } = [];
 
-    /// <summary>Whether the filter tests the type, key, tags, worker, group, text or id.</summary>
+    /// <summary>Whether the filter tests the type, key, tags, worker, group, parent, text or id.</summary>
     [JsonIgnore]
     public bool TestsDetails =>
         Type is not null
@@ -48,6 +50,7 @@ public sealed partial record ModelFilter
         || Tags.Length > 0
         || Worker is not null
         || Group is not null
+        || Parent is not null
         || PayloadContains is not null
         || ErrorContains is not null
         || Ids.Length > 0;
@@ -69,6 +72,7 @@ public sealed partial record ModelFilter
         (Type is null || Type == job.Spec.Type)
         && (Key is null || Key == job.Key)
         && (Group is null || Group == job.AnyGroup)
+        && (Parent is null || Parent.Value.Key() == job.Spec.Parent)
         && (Worker is null || Worker == job.Attempts.LastOrDefault()?.Worker)
         && Tags.All(tag => job.Spec.Tags?.Contains(tag) == true)
         && (Ids.Length == 0 || Ids.Any(id => id.Sequence == job.Sequence && id.Shard == job.Shard))
@@ -90,6 +94,7 @@ public sealed partial record ModelFilter
             CreatedBefore = filter.CreatedBeforeMs,
             Retrying = filter.Retrying,
             Group = ViewText.Text(filter.Group),
+            Parent = filter.Parent,
             PayloadContains = ViewText.Text(filter.PayloadContains),
             ErrorContains = ViewText.Text(filter.ErrorContains),
             Ids =
@@ -115,6 +120,7 @@ public sealed partial record ModelFilter
             CreatedBeforeMs = CreatedBefore,
             Retrying = Retrying,
             Group = Utf8(Group),
+            Parent = Parent,
             PayloadContains = Utf8(PayloadContains),
             ErrorContains = Utf8(ErrorContains),
             Ids = JobFilter.EncodeIds(Ids),
@@ -123,6 +129,7 @@ public sealed partial record ModelFilter
     public override string ToString() =>
         $"{Queue ?? "all queues"} [{string.Join(',', States)}] type {Type} key {Key} worker {Worker} tags "
         + $"[{string.Join(',', Tags)}] created {CreatedAfter} to {CreatedBefore} retrying {Retrying} group {Group} "
+        + $"parent {Parent} "
         + $"payload {PayloadContains} error {ErrorContains} ids [{string.Join(',', Ids.Select(id => id.Sequence))}]";
 
     private static bool Contains(string? content, string text) =>

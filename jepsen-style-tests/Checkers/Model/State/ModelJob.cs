@@ -91,6 +91,21 @@ public sealed class ModelJob
     /// <summary>The log indexes at which a newer job with the same unique key replaced this job.</summary>
     public List<long> ReplacedAt { get; } = [];
 
+    /// <summary>The log indexes at which a replacement or a change gave the job a different payload.</summary>
+    public List<long> StartedOverAt { get; } = [];
+
+    /// <summary>How often that has happened since the job's first lease.</summary>
+    public long Revision { get; set; }
+
+    /// <summary>Whether an event for a later payload of its parent has taken the job's unique key.</summary>
+    public bool IsSuperseded { get; set; }
+
+    /// <summary>The fences of the releases that began no wait, because the job's cancellation had been requested.</summary>
+    public List<ulong> CancelledWaits { get; } = [];
+
+    /// <summary>The ends of the job that a retry or a late ack has undone.</summary>
+    public List<UndoneEnd> UndoneEnds { get; } = [];
+
     /// <summary>The job's position in its group's wait list, or 0 if it is not waiting.</summary>
     public long GroupWaitPosition { get; set; }
 
@@ -150,6 +165,9 @@ public sealed class ModelJob
     /// The dependencies that keep the job from running, each with the status of which the job was last notified.
     /// </summary>
     public Dictionary<ModelDependency, DependencyStatus> Unmet { get; } = [];
+
+    /// <summary>The unmet dependencies that a job which tolerates failures was waiting for while it was cancelled.</summary>
+    public HashSet<ModelDependency> Interrupted { get; } = [];
 
     /// <summary>Whether the job is blocked by its dependencies.</summary>
     public bool AwaitsDependencies { get; set; }
@@ -395,6 +413,7 @@ public sealed class ModelJob
             MovedTo = MovedTo,
             Group = AnyGroup,
             Owner = Owner,
+            Revision = Revision,
             Parent = Spec.Parent,
             ResumeState = withPayload ? ResumeState : null,
             IsExternal = IsExternal,

@@ -73,7 +73,7 @@ internal static class CommandText
                 return model.Cancel(cancel.Sequence, cancel.IfVersion, KeyOf(cancel.Envelope), cancel.Force);
             case CommandType.Retry:
                 Require.Readable(CancelOrRetryCommand.TryRead(frame.Body, out CancelOrRetryCommand retry));
-                return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope));
+                return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope), retry.Force);
             case CommandType.Complete:
                 return Complete(model, frame.Body);
             case CommandType.Purge or CommandType.Redrive:
@@ -389,6 +389,7 @@ internal static class CommandText
             IsDead = spec.IsDead,
             Error = ViewText.Text(spec.Error),
             Parent = ViewText.WithoutSlot(spec.Parent),
+            ParentRevision = spec.ParentRevision,
             IsExternal = spec.IsExternal,
             ResumeState = ViewText.Text(spec.ResumeState),
         };

@@ -63,6 +63,7 @@ public static class ViewText
             Group = Text(view.Group),
             Owner = view.Owner,
             Parent = WithoutSlot(view.Parent),
+            Revision = view.Revision,
             ResumeState = Text(view.ResumeState),
             IsExternal = view.IsExternal,
             ExpiresAt = view.ExpiresAtMs,

@@ -36,7 +36,7 @@ public static class UniqueWatch
         if (job.Key is null || job.Origin is not null)
             return false;
         if (job.WindowEnd is { } endMs)
-            return nowMs < endMs;
+            return nowMs < endMs && !job.IsSuperseded;
         bool isUntilLeased = job.Spec is { Key: not null, Until: UniqueUntil.Leased };
         return !job.State.IsFinished() && (!isUntilLeased || job.Fence == 0);
     }

@@ -259,7 +259,8 @@ internal sealed class JobTable : IDisposable
         _rareOut.Clear();
         var writer = new MessagePackWriter(_rareOut);
         RecordWriter record = fields.WriteExceptOwner(writer);
-        bool hasOnlyOwner = !_rareOut.WrittenSpan.ContainsAnyExcept(Nil) && fields is { Parent: null, IsExternal: false };
+        bool hasOnlyOwner =
+            !_rareOut.WrittenSpan.ContainsAnyExcept(Nil) && fields is { Parent: null, IsExternal: false, Revision: 0 };
         if (hasOnlyOwner && fields.Owner <= JobRecord.MaxInlineOwner)
         {
             job.InlineOwner = fields.Owner;
@@ -271,6 +272,10 @@ internal sealed class JobTable : IDisposable
         JobIdEncoding.WriteOptional(ref record, writer, fields.Parent);
         if (record.BeginOptional(fields.IsExternal))
             writer.WriteBool(true);
+        if (record.BeginOptional(fields.Revision != 0))
+            writer.WriteInt64(fields.Revision);
+        if (record.BeginOptional(fields.ParentRevision != 0))
+            writer.WriteInt64(fields.ParentRevision);
         job.Rare = Blobs.Write(_rareOut.WrittenSpan, district);
         _bytes.Add(job, job.Rare.Length);
     }

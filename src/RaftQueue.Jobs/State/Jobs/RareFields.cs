@@ -64,6 +64,12 @@ internal ref struct RareFields
     /// <inheritdoc cref="JobSpec.IsExternal"/>
     public bool IsExternal;
 
+    /// <inheritdoc cref="JobView.Revision"/>
+    public long Revision;
+
+    /// <inheritdoc cref="JobSpec.ParentRevision"/>
+    public long ParentRevision;
+
     /// <summary>Returns the fields that a producer specifies. The unique key may be derived from the payload.</summary>
     public static RareFields Of(scoped in JobSpec spec, ReadOnlySpan<byte> uniqueKey) =>
         new()
@@ -78,6 +84,7 @@ internal ref struct RareFields
             TimeoutMs = spec.TimeoutMs,
             Group = spec.Group,
             Limits = spec.Limits,
+            ParentRevision = spec.ParentRevision,
         };
 
     /// <summary>
@@ -151,7 +158,9 @@ internal ref struct RareFields
             && (TryReadAbsent(ref reader) || reader.TryReadRaw(out fields.Limits))
             && (TryReadAbsent(ref reader) || reader.TryReadUInt64(out fields.Owner))
             && (TryReadAbsent(ref reader) || JobIdEncoding.TryRead(ref reader, out fields.Parent))
-            && (TryReadAbsent(ref reader) || reader.TryReadBool(out fields.IsExternal));
+            && (TryReadAbsent(ref reader) || reader.TryReadBool(out fields.IsExternal))
+            && (TryReadAbsent(ref reader) || reader.TryReadInt64(out fields.Revision))
+            && (TryReadAbsent(ref reader) || reader.TryReadInt64(out fields.ParentRevision));
         Invariant.That(isValid, "a job's rare fields can be decoded");
         return fields;
     }

@@ -188,6 +188,8 @@ public static class JobReplies
         Number(reply, JsonNames.MaxAttempts, job.MaxAttempts, fields);
         Number(reply, JsonNames.Runs, job.Runs, fields);
         Number(reply, JsonNames.Version, job.Version, fields);
+        if (job.Revision != 0)
+            Number(reply, JsonNames.Revision, job.Revision, fields);
         Time(reply, JsonNames.CreatedAt, job.CreatedAtMs, fields);
         Time(reply, JsonNames.RunAt, job.RunAtMs, fields);
         if (job.ExpiresAtMs is { } expires)

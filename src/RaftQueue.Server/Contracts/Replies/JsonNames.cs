@@ -31,6 +31,7 @@ internal static class JsonNames
     public static readonly JsonName Limits = new("limits");
     public static readonly JsonName MaxAttempts = new("maxAttempts");
     public static readonly JsonName Parent = new("parent");
+    public static readonly JsonName Revision = new("revision");
     public static readonly JsonName MovedTo = new("movedTo");
     public static readonly JsonName Open = new("open");
     public static readonly JsonName Origin = new("origin");

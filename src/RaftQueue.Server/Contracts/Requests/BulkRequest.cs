@@ -21,6 +21,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         "worker",
         "payloadContains",
         "errorContains",
+        "parent",
         "id"
     );
     private static readonly Fields Actions = new("cancel", "retry", "delete", "move");

@@ -29,6 +29,7 @@ public sealed class JobFields
         JsonNames.MaxAttempts,
         JsonNames.Runs,
         JsonNames.Version,
+        JsonNames.Revision,
         JsonNames.CreatedAt,
         JsonNames.RunAt,
         JsonNames.ExpiresAt,

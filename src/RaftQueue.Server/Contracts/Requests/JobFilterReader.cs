@@ -22,6 +22,7 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
         "retrying",
         "payloadContains",
         "errorContains",
+        "parent",
     ];
 
     private static readonly Fields States = new([
@@ -37,6 +38,7 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
     private byte[] _worker = [];
     private byte[] _payloadText = [];
     private byte[] _errorText = [];
+    private JobId? _parent;
     private long? _createdAfterMs;
     private long? _createdBeforeMs;
 
@@ -83,6 +85,9 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
                 bool isId = JobId.TryParse(text, out JobId id);
                 _ids.Add(id);
                 return isId ? null : "Is not a job id.";
+            case "parent":
+                _parent = JobId.TryParse(text, out JobId parent) ? parent : null;
+                return _parent is null ? "Is not a job id." : null;
             case "createdAfter":
                 return FieldReading.CheckTime(text, out _createdAfterMs);
             case "createdBefore":
@@ -115,6 +120,7 @@ public sealed class JobFilterReader(RequestLimits limits, RequestScratch scratch
             PayloadContains = _payloadText,
             ErrorContains = _errorText,
             Ids = JobFilter.EncodeIds(_ids),
+            Parent = _parent,
         };
 
     /// <summary>Encodes the filter for <see cref="JobFilter.TryRead"/>.</summary>

@@ -58,7 +58,8 @@ public sealed class JobParser(
         "error",
     ];
 
-    public static Fields Names { get; } = new(Members) { Remark = "application data goes under \"payload\"; " };
+    public static Fields Names { get; } =
+        new([.. Members, "parent", "parentRevision"]) { Remark = "application data goes under \"payload\"; " };
 
     /// <summary>The parser for the jobs' dependencies, or null if the request does not allow dependencies.</summary>
     public DependencyParser? Dependencies => dependencies;
@@ -126,14 +127,20 @@ public sealed class JobParser(
             case "limits":
                 ReadLimits(ref reader, ref job, name);
                 break;
-            case "dependsOn" or "onDependencyFailure" or "ref" or "state" or "error" when dependencies is null:
+            case "dependsOn"
+            or "onDependencyFailure"
+            or "ref"
+            or "state"
+            or "error"
+            or "parent"
+            or "parentRevision" when dependencies is null:
                 RefuseEnqueueOnlyField(ref reader, name);
                 break;
             case "dependsOn" or "onDependencyFailure" or "ref":
                 dependencies!.ReadField(ref reader, name);
                 break;
-            case "external":
-                job.IsExternal = FieldReading.Bool(ref reader, _errors, name) ?? false;
+            case "external" or "parent" or "parentRevision":
+                ReadEventField(ref reader, ref job, name);
                 break;
             case "state":
                 job.IsDead = FieldReading.Choice(ref reader, _errors, name, NewStates) is not null;
@@ -147,6 +154,25 @@ public sealed class JobParser(
                 break;
             default:
                 _content.Read(ref reader, ContentField.Named(name)!);
+                break;
+        }
+    }
+
+    private void ReadEventField(scoped ref ValueReader reader, ref JobSpec job, string name)
+    {
+        switch (name)
+        {
+            case "external":
+                job.IsExternal = FieldReading.Bool(ref reader, _errors, name) ?? false;
+                break;
+            case "parentRevision":
+                job.ParentRevision = FieldReading.Integer(ref reader, _errors, name, 0, uint.MaxValue) ?? 0;
+                break;
+            case "parent" when FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> text):
+                if (JobId.TryParse(text, out JobId parent))
+                    job.Parent = parent;
+                else
+                    _errors.Add(name, "Is not a job id.");
                 break;
         }
     }
@@ -189,6 +215,10 @@ public sealed class JobParser(
             _errors.Add("dependsOn", "A dead job cannot have dependencies.");
         if (job.IsExternal && !job.DependsOn.IsEmpty)
             _errors.Add("dependsOn", "An external job cannot have dependencies.");
+        if (job.Parent is not null && !job.IsExternal)
+            _errors.Add("parent", "Is only allowed with \"external\": true.");
+        if (job.ParentRevision != 0 && job.Parent is null)
+            _errors.Add("parentRevision", "Is only allowed with parent.");
     }
 
     /// <summary>Reads the jitter as a fraction of the delay and returns it in millionths.</summary>

@@ -33,6 +33,11 @@ internal sealed class JobsCommand
         Description = "Only jobs that were enqueued with this unique key.",
         HelpName = "KEY",
     };
+    private readonly Option<string?> _parent = new("--parent")
+    {
+        Description = "Only the follow-up jobs, children and events that this job created.",
+        HelpName = "ID",
+    };
     private readonly Option<string?> _worker = new("--worker")
     {
         Description = "Only jobs whose current or last lease belongs to this worker.",
@@ -94,7 +99,7 @@ internal sealed class JobsCommand
         return command;
     }
 
-    private Symbol[] Symbols => [_queue, _state, _type, _tag, _group, _uniqueKey, _worker, _payload, _error, _retrying];
+    private Symbol[] Symbols => [_queue, _state, _type, _tag, _group, _uniqueKey, _parent, _worker, _payload, _error, _retrying];
 
     private static Command BuildChange(string name, string description, BulkAction action)
     {
@@ -138,6 +143,7 @@ internal sealed class JobsCommand
             Tags = parsed.GetValue(_tag),
             Group = parsed.GetValue(_group),
             UniqueKey = parsed.GetValue(_uniqueKey),
+            Parent = parsed.GetValue(_parent),
             Worker = parsed.GetValue(_worker),
             PayloadContains = parsed.GetValue(_payload),
             ErrorContains = parsed.GetValue(_error),

@@ -27,6 +27,7 @@ class Management(abc.ABC):
         tags: Sequence[str] | None = None,
         group: str | None = None,
         unique_key: str | None = None,
+        parent: str | None = None,
         created_after: datetime | None = None,
         created_before: datetime | None = None,
         worker: str | None = None,
@@ -41,6 +42,7 @@ class Management(abc.ABC):
         Args:
             state: A state, or a list of which any must match.
             tags: A job must have all of these.
+            parent: The id of the job that created the jobs as its follow-ups, children or events.
             worker: The name of the worker that has, or last had, the job's lease.
             payload_contains, error_contains: A text to search for, ignoring the case of ASCII letters.
             holds_limit: The name of a limit of which the job holds a permit.
@@ -56,6 +58,7 @@ class Management(abc.ABC):
             "tag": None if tags is None else strings(tags),
             "group": group,
             "uniqueKey": unique_key,
+            "parent": parent,
             "createdAfter": created_after and timestamp(created_after),
             "createdBefore": created_before and timestamp(created_before),
             "worker": worker,

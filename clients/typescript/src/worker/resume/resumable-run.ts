@@ -126,7 +126,8 @@ export class ResumableRun {
     const { queue = this.#job.queue, timeoutMs, uniqueKey, keepMs = KEEP_EXTERNAL_MS, ...content } = options;
     return this.step(name, async () => {
       const unique = { key: uniqueKey ?? (await defaultKey(this.#job, name)) };
-      const job = { expireAfterMs: timeoutMs, unique, keepMs, ...content, external: true };
+      const { id: parent, revision: parentRevision } = this.#job;
+      const job = { expireAfterMs: timeoutMs, unique, keepMs, ...content, external: true, parent, parentRevision };
       let isOrdinary = false;
       const sending: SendOptions = {
         signal: this.#worker.deadline,

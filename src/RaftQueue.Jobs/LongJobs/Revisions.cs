@@ -1,0 +1,62 @@
+using RaftQueue.Jobs.State;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// Separates a job that gets a different payload from everything that its handler did for the earlier one. The handler will
+/// create its external jobs again, under the same unique keys, so each of them records the revision of the job that created it.
+/// </summary>
+internal sealed class Revisions(ShardState state, StateChanges states, JobLifecycle lifecycle, Dependents dependents)
+    : JobStorePart(state)
+{
+    private readonly ResumeStates _resumeStates = new(state);
+
+    /// <summary>Returns whether the job has been worked on, and has a different payload than <paramref name="spec"/>.</summary>
+    /// <param name="comparesType">Whether a different type also counts, because it selects another handler.</param>
+    public bool MustStartOver(in JobRecord job, scoped in JobSpec spec, bool comparesType)
+    {
+        if (job.Run.IsNone)
+            return false;
+        ReadOnlySpan<byte> type = JobContent.FindText(_jobs.Rare(job).Content, ContentField.Type);
+        return (comparesType && !type.SequenceEqual(JobContent.FindText(spec.Content, ContentField.Type)))
+            || job.PayloadKind != spec.PayloadKind
+            || job.Payload.Length != spec.Payload.Length
+            || !spec.Payload.SequenceEqual(_jobs.ReadBlob(job.Payload));
+    }
+
+    /// <summary>Clears the resume state and the waits of a job that is not leased. The caller must save the job.</summary>
+    public void StartOver(QueueState queue, long slot, ref JobRecord job)
+    {
+        // The job's original dependencies were met before its first lease.
+        if (job.AwaitsDependencies && _jobs.HasWaits(job))
+        {
+            states.Unblock(queue, slot, ref job);
+            job = _jobs.Load(slot);
+        }
+
+        dependents.DropWaits(slot, ref job);
+        _resumeStates.Replace(ref job, default, _jobs.DistrictOf(slot));
+        if (job.Fence == 0)
+            return;
+        RareFields rare = _jobs.Rare(job);
+        rare.Revision++;
+        _jobs.SetRare(ref job, rare, _jobs.DistrictOf(slot));
+    }
+
+    /// <summary>Returns whether the holder of a new event's key is an event for an earlier payload of its parent.</summary>
+    public bool IsOutdated(long holder, scoped in JobSpec spec) =>
+        spec is { IsExternal: true, ParentRevision: > 0, Parent: { } parent }
+        && _jobs.Rare(_jobs.Load(holder)) is { IsExternal: true } held
+        && held.Parent == parent
+        && held.ParentRevision < spec.ParentRevision;
+
+    /// <summary>Frees the unique key of an outdated event, and cancels the event unless it has finished.</summary>
+    public void Supersede(QueueState queue, long holder)
+    {
+        JobRecord job = _jobs.Load(holder);
+        if (job.AwaitsEvent)
+            lifecycle.TryCancel(queue, holder, ref job);
+        if (job.Has(JobFlags.KeyUntilWindow))
+            lifecycle.EndWindow(holder);
+    }
+}

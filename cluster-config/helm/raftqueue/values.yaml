@@ -94,6 +94,7 @@ maintenance: false
 
 # Cannot change after the installation; the guide shows how to enlarge volumes. They are kept when the release is uninstalled.
 persistence:
+  # Also determines the default of settings.MaxStateMiB.
   size: 10Gi
   # Defaults to the default storage class.
   storageClassName: ""

@@ -34,6 +34,11 @@ rejects_values() { # rejects_values VALUE MESSAGE
   session "! helm template raftqueue \$chart --values raftqueue-values.yaml --set $1" && output_has "$2"
 }
 
+limits_state() { # limits_state VALUES MIB
+  session "helm template raftqueue \$chart --values raftqueue-values.yaml --set $1 | grep -A 1 __MaxStateMiB" &&
+    output_has "value: \"$2\""
+}
+
 replaces_deleted_leader() {
   session 'kubectl delete pod "raftqueue-$(raftqueue cluster --json | jq ".shards[0].leader")"' && await_cluster
 }
@@ -87,6 +92,10 @@ step "5. Install the chart"
 step "6. Run a job" '1 +voter.* yes' '2 +voter.* yes' '3 +voter.* yes' succeeded
 check "Helm rejects a misspelled value" rejects_values persistence.sise=1Gi sise
 check "Helm rejects a setting that the chart controls" rejects_values settings.NodeId=1 "set by the chart"
+check "the state of all shards fits the volume" limits_state persistence.size=2.5Gi,settings.Shards=4 128
+check "a large volume gets the largest state" limits_state persistence.size=1T 61440
+check "an explicit MaxStateMiB applies" limits_state settings.MaxStateMiB=500 500
+check "Helm rejects a volume without space for jobs" rejects_values persistence.size=1Gi "too small"
 
 start_load
 require "the client enqueues jobs" load_continues

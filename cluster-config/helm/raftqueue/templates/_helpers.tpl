@@ -84,6 +84,18 @@ securityContext:
     drop: [ALL]
 {{- end }}
 
+{{/* The largest state per shard that fits the volume, which needs three times the state and 1 GiB for the log. */}}
+{{- define "raftqueue.maxStateMiB" -}}
+{{- $size := .Values.persistence.size }}
+{{- $number := regexFind "^[0-9.]+" $size }}
+{{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $unit := get $units (trimPrefix $number $size) | required "persistence.size must end in M, G, T, Mi, Gi or Ti" }}
+{{- $volumeMiB := divf (mulf $number $unit) 1048576 | int }}
+{{- $stateMiB := div (sub $volumeMiB 1024) (mul 3 ((.Values.settings).Shards | default 1)) }}
+{{- if lt $stateMiB 16 }}{{ fail "persistence.size is too small: provide 1 GiB and at least 48 MiB per shard" }}{{ end }}
+{{- min $stateMiB 61440 }}
+{{- end }}
+
 {{/*
 The settings are part of the pod instead of a shared ConfigMap. A container that restarts therefore keeps its settings, and an
 invalid setting reaches only the pods that have been replaced.
@@ -119,6 +131,9 @@ invalid setting reaches only the pods that have been replaced.
 {{- range $key, $value := .Values.settings }}
   {{- if hasKey $settings $key }}{{ fail (printf "settings.%s is set by the chart" $key) }}{{ end }}
   {{- if not (kindIs "invalid" $value) }}{{ $_ := set $settings $key $value }}{{ end }}
+{{- end }}
+{{- if not (hasKey $settings "MaxStateMiB") }}
+  {{- $_ := set $settings "MaxStateMiB" (include "raftqueue.maxStateMiB" .) }}
 {{- end -}}
 - name: POD_INDEX
   valueFrom:

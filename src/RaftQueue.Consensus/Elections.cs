@@ -59,6 +59,8 @@ internal sealed class Elections
     private int _lostRounds;
     private int _timeoutsWithoutLeader; // Election timeouts that have passed without a leader.
     private long _votesRequestedMs;
+    private long _preVoteRejectedMs = Never;
+    private long _turnMs = Never; // The deadline that lets the only other remaining voter campaign first.
     private string _reason = "it has found no leader since it started"; // Why the next election begins.
 
     public Elections(NodeState state, Messages messages, RaftNode node, RaftStart start)
@@ -223,6 +225,18 @@ internal sealed class Elections
             DeadlineMs,
             Math.Max(_suppressedUntilMs, _state.NowMs + (QuickCampaignMs * rank / Math.Max(1, others)))
         );
+        _turnMs = others == 2 ? DeadlineMs : Never;
+        TakeTurnEarly();
+    }
+
+    /// <summary>
+    /// Stops waiting for the only other remaining voter if this node has just rejected its pre-vote, without which it cannot win.
+    /// That happens if this node has the longer log, or noticed the loss of the leader a moment later.
+    /// </summary>
+    private void TakeTurnEarly()
+    {
+        if (DeadlineMs == _turnMs && _state.NowMs - _preVoteRejectedMs < RetryMinMs)
+            SetDeadline(0);
     }
 
     public void HandlePreVote(Message message)
@@ -231,6 +245,10 @@ internal sealed class Elections
         bool grant = message.Term > _state.Term && MayVoteFor(message) && canSaveVote && !IsSticky;
         Term term = grant ? message.Term : _state.Term;
         _messages.VoteReply(MessageKind.PreVoteReply, message.From, term, !grant);
+        if (grant)
+            return;
+        _preVoteRejectedMs = _state.NowMs;
+        TakeTurnEarly();
     }
 
     public void HandlePreVoteReply(Message message)

@@ -26,7 +26,14 @@ public abstract record JobOutcome
     /// <summary>
     /// Returns an outcome that completes this run successfully and runs the same job again after <paramref name="delay"/>.
     /// </summary>
-    public static JobOutcome Reschedule(TimeSpan delay, JsonText? payload = null) => new Repeat(delay, payload);
+    /// <exception cref="ArgumentException">The payload is the JSON value <c>null</c>, which cannot replace a payload.</exception>
+    public static JobOutcome Reschedule(TimeSpan delay, JsonText? payload = null) =>
+        payload is { IsNull: true }
+            ? throw new ArgumentException(
+                "JSON null cannot replace a payload. Omit it, or use a value such as {}.",
+                nameof(payload)
+            )
+            : new Repeat(delay, payload);
 
     /// <summary>Gets whether the outcome acks or reschedules the job.</summary>
     public bool IsSuccess => this is Success or Repeat;

@@ -24,7 +24,7 @@ public sealed partial class RaftQueueClient
         string name,
         long? concurrency = null,
         QueueRate? rate = null,
-        LimitScope scope = LimitScope.Shard,
+        LimitScope scope = LimitScope.Cluster,
         CancellationToken cancellationToken = default
     )
     {

@@ -335,7 +335,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     public async Task ANamedLimitAppliesAcrossQueues()
     {
         Assert.Equal(
-            "provider: concurrency 1, 100/s, across all shards",
+            "provider: concurrency 1, 100/s",
             (
                 await cluster.CommandAsync(
                     "limits",
@@ -362,7 +362,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         using var client = new RaftQueueClient(cluster.Http(1));
         Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["charges"])));
         Assert.Equal(["provider", "anything"], job.Limits);
-        Assert.Matches("provider +concurrency 1, 100/s, across all shards +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
+        Assert.Matches("provider +concurrency 1, 100/s +1(\n|$)", (await cluster.CommandAsync("limits")).Ok());
         Assert.Empty(await client.LeaseAsync(new LeaseRequest(["payouts"])));
         Assert.Equal(
             new HoldingLimit { Limit = "provider", Jobs = 1 },
@@ -387,7 +387,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
             )
         );
         Assert.Equal(
-            "provider: concurrency 2",
+            "provider: concurrency 2, in each shard",
             (await cluster.CommandAsync("limits", "set", "provider", "--rate", "none", "--scope", "shard")).Ok()
         );
         Assert.Equal("provider", Assert.Single(await client.GetLimitsAsync()).Name);

@@ -53,6 +53,7 @@ public sealed partial class WorkTests
             ("""save '{"line":'""", "it is not one JSON value"),
             ("""save "\"$(printf %65535s)\"" """, "it exceeds 64 KiB"),
             (""": > "$RAFTQUEUE_STATE" """, "the file is empty"),
+            ("save null", "it is null"),
         ];
         foreach ((string script, string reason) in cases)
         {

@@ -13,6 +13,12 @@ export function encodeJob<T extends { payload?: unknown }>(job: T): object {
   return { ...job, payload: undefined, payloadBase64: btoa(binary) };
 }
 
+/** Like `encodeJob`, but rejects a null payload, for which the server would keep the current payload. */
+export function encodeNextRun(next: { payload?: unknown }): object {
+  if (next.payload === null) throw new TypeError("null cannot replace a payload. Omit it, or use a value such as {}.");
+  return encodeJob(next);
+}
+
 /** JSON turns `NaN`, `Infinity` and an invalid date into `null`, which the server would take for an absent option. */
 export function requireFinite(options: object, prefix = ""): void {
   for (const [name, value] of Object.entries(options)) {
@@ -39,6 +45,7 @@ export function encodeQuery(parameters: object): string {
     // Without the parameter, "any of no states" would select every job.
     if (name === "state" && values?.length === 0) throw new TypeError("state must not be empty.");
     for (const value of [values].flat()) {
+      if (value === null) throw new TypeError(`${name} must not be null.`);
       if (value !== undefined) query.append(name, value instanceof Date ? value.toISOString() : String(value));
     }
   }

@@ -112,7 +112,7 @@ internal sealed partial class ClientRequests
 
     private static RequestedResume? ResumeOf(ModelItem? item) =>
         item?.Resume is (string state, var sequence)
-            ? new RequestedResume(state == "null" ? null : RequestedResume.Text(Encoding.UTF8.GetBytes(state)), sequence)
+            ? new RequestedResume(RequestedResume.Text(Encoding.UTF8.GetBytes(state)), sequence)
             : null;
 
     private List<ModelFollowUp> FollowUps(int position)

@@ -40,8 +40,8 @@ internal sealed partial class ClientRequests
     {
         string name = $"s{_step.Number}.{position}";
         bool isBig = _random.NextBelow(100) < workload.BigPercent;
-        return OneIn(12) ? "null"
-            : isBig ? $"\"{name.PadRight((JobLimits.MaxResumeStateBytes >> (int)_random.NextBelow(4)) - 2, '~')}\""
+        return isBig
+            ? $"\"{name.PadRight((JobLimits.MaxResumeStateBytes >> (int)_random.NextBelow(4)) - 2, '~')}\""
             : $"\"{name}\"";
     }
 

@@ -139,7 +139,7 @@ public sealed partial class JobRun
 
     /// <summary>
     /// Replaces the job's resume state, for a handler that uses no steps. The state is sent within about a second, and with a
-    /// failure or a release. JSON <c>null</c> clears it.
+    /// failure or a release.
     /// </summary>
     internal void SetResumeState(JsonText state) => GetOrCreateState().Set(() => state);
 

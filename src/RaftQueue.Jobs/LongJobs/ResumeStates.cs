@@ -15,7 +15,7 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
         if (write.IsEmpty || write.Sequence < _jobs.Run.ResumeSequence)
             return;
         _jobs.Run.ResumeSequence = write.Sequence ?? _jobs.Run.ResumeSequence;
-        Set(write.State.SequenceEqual("null"u8) ? default : write.State);
+        Set(write.State);
         if (_jobs.Run.ExpiresAt == 0)
             return;
         // Work has been done, so the job no longer expires, even if the expiry of this lease is undone later.

@@ -8,8 +8,8 @@ public ref struct ResumeWrite
     private const int RequiredFields = 1;
 
     /// <summary>
-    /// The state as JSON text of at most <see cref="JobLimits.MaxResumeStateBytes"/> bytes. The text <c>null</c> clears the
-    /// job's state. Empty if the call leaves the state unchanged.
+    /// The state as JSON text of at most <see cref="JobLimits.MaxResumeStateBytes"/> bytes. Empty if the call leaves the
+    /// state unchanged.
     /// </summary>
     public ReadOnlySpan<byte> State;
 

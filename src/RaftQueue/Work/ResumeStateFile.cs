@@ -84,7 +84,7 @@ internal sealed class ResumeStateFile
         }
 
         if (bytes.Length == 0)
-            return _state is { IsNull: false } ? "the file is empty. Write null to clear the state." : null;
+            return _state is not null ? "the file is empty. To start over, write your initial state." : null;
         if (bytes.Length > MaxFileBytes || bytes.AsSpan().TrimEnd("\r\n"u8).Length > MaxStateBytes)
             return "it exceeds 64 KiB. Store large data elsewhere, and keep only a reference to it.";
         if (!Utf8.IsValid(bytes))
@@ -101,6 +101,8 @@ internal sealed class ResumeStateFile
             return $"it is not one JSON value. {exception.Message}";
         }
 
+        if (state.IsNull)
+            return "it is null. To start over, write your initial state.";
         if (state != _state)
             _run.SetResumeState(state);
         _state = state;

@@ -171,7 +171,7 @@ public sealed class OtherBodyTests
     [InlineData("""{"filter":{"queue":"q"}}""", "/action")]
     [InlineData("""{"action":"cancel"}""", "/filter")]
     [InlineData("""{"filter":{},"action":"cancel"}""", "/filter")]
-    [InlineData("""{"filter":{"state":null},"action":"cancel","all":false}""", "/filter")]
+    [InlineData("""{"filter":{"state":null},"action":"cancel","all":false}""", "/filter/state")]
     [InlineData("""{"filter":[],"action":"cancel","all":true}""", "/filter")]
     [InlineData("""{"filter":{"queue":"q"},"action":"drop"}""", "/action")]
     [InlineData("""{"filter":{"queue":"q"},"action":"move"}""", "/to")]

@@ -34,9 +34,10 @@ public sealed class PayloadTextTests
 
     private static readonly Gen<string> Name = Gen.Elements("\"a\"", "\"b\"", "\"\\u0061\"", "\"\"", "\"payload\"", "\"ü\"");
 
+    /// <summary>A null payload is stored as no payload, and <c>JobsTests</c> checks that it is returned as null.</summary>
     [Fact]
     public void JsonTextIsKept() =>
-        Prop.ForAll(Value(4).ToArbitrary(), text =>
+        Prop.ForAll(Value(4).Where(text => text.Trim() != "null").ToArbitrary(), text =>
             {
                 Problem? single = Parsing.Enqueue(
                     $"{{\"priority\":1, \"payload\" :  {text} ,\"type\":\"t\"}}",

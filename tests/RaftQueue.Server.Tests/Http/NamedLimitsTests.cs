@@ -22,7 +22,7 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
             (Text(held, "reason"), Text(held, "limit"), held["limits"]!.ToJsonString())
         );
         Assert.Equal(
-            """{"name":"stripe","concurrency":1,"scope":"shard","running":1}""",
+            """{"name":"stripe","concurrency":1,"scope":"cluster","running":1}""",
             (await node.Http.GetReplyAsync("/v1/limits/stripe")).Text
         );
 
@@ -36,13 +36,13 @@ public sealed class NamedLimitsTests(TestNode node) : IClassFixture<TestNode>
     {
         Reply created = await PutAsync("/v1/limits/customer:*", """{"concurrency":2,"rate":{"permits":100,"perMs":1000}}""");
         Assert.Equal(
-            """{"name":"customer:*","concurrency":2,"rate":{"permits":100,"perMs":1000,"burst":10},"scope":"shard"}""",
+            """{"name":"customer:*","concurrency":2,"rate":{"permits":100,"perMs":1000,"burst":10},"scope":"cluster"}""",
             created.Text
         );
-        Assert.Equal(200, (await PutAsync("/v1/limits/customer:*", """{"concurrency":3,"scope":"cluster"}""")).Status);
+        Assert.Equal(200, (await PutAsync("/v1/limits/customer:*", """{"concurrency":3,"scope":"shard"}""")).Status);
         await PutAsync("/v1/limits/customer:42", """{"concurrency":0}""");
         Reply first = await node.Http.GetReplyAsync("/v1/limits?limit=1");
-        Assert.Equal("""[{"name":"customer:*","concurrency":3,"scope":"cluster"}]""", first.Json["limits"]!.ToJsonString());
+        Assert.Equal("""[{"name":"customer:*","concurrency":3,"scope":"shard"}]""", first.Json["limits"]!.ToJsonString());
         Reply second = await node.Http.GetReplyAsync($"/v1/limits?limit=1&cursor={Text(first.Json, "next")}");
         Assert.Equal("customer:42", Text(second.Json["limits"]![0]!, "name"));
         Assert.Equal(204, (await node.Http.SendAsync(HttpMethod.Delete, "/v1/limits/customer:42", null, null)).Status);

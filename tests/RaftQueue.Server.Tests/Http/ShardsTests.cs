@@ -45,7 +45,7 @@ public sealed class ShardsTests : IAsyncLifetime
             await _node.Http.PostAsync("/v1/leases", $$"""{"queues":["{{QueueOf(shard)}}"]}""");
         }
 
-        const string Shown = """{"name":"api","concurrency":5,"scope":"shard","running":2}""";
+        const string Shown = """{"name":"api","concurrency":5,"scope":"cluster","running":2}""";
         Reply put = await _node.Http.SendAsync(
             HttpMethod.Put,
             "/v1/limits/api",

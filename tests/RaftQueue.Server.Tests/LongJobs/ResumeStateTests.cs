@@ -31,8 +31,6 @@ public sealed class ResumeStateTests
             Assert.Equal(5, Write(first, "'resumeState':4,'resumeSequence':4"));
             Assert.Equal(6, Write(first, "'resumeState':6"));
             Assert.Equal(6, Write(first, "'resumeState':3,'resumeSequence':3"));
-            Assert.Null(Write(first, "'resumeState':null,'resumeSequence':7"));
-            Assert.Null(Write(first, "'resumeState':6,'resumeSequence':6"));
             node.Advance(60_000);
             JsonNode? second = node.Lease("$a");
             Assert.Equal(1, Write(second, "'resumeState':1,'resumeSequence':1"));

@@ -137,7 +137,7 @@ public sealed class SearchTests(Chromium chromium, LocalCluster cluster) : IClas
             await form.GetByLabel("Name").FillAsync(limit);
             await form.GetByLabel("Max concurrent jobs").FillAsync("1");
             await form.GetByLabel("Rate limit (jobs)").FillAsync("100");
-            await form.GetByLabel("Scope").SelectOptionAsync("whole cluster");
+            await Expect(form.GetByLabel("Scope")).ToHaveValueAsync("cluster");
             await form.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
             await Expect(form).ToHaveCountAsync(0);
 

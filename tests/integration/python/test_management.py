@@ -101,11 +101,11 @@ class ManagementTests(Case):
     async def test_a_limit_holds_jobs_back_until_it_is_deleted(self):
         name, rate = new_name(), Rate(10, timedelta(minutes=1), 2)
         limit = await self.client.put_limit(name, concurrency=0, rate=rate)
-        self.assertEqual(raftqueue.Limit(name=name, concurrency=0, rate=rate, scope="shard", running=0), limit)
+        self.assertEqual(raftqueue.Limit(name=name, concurrency=0, rate=rate, scope="cluster", running=0), limit)
         await self.enqueue(limits=[name])
         self.assertEqual({name: 1}, (await self.client.get_queue(self.queue)).held_by)
         self.assertIn(await self.client.get_limit(name), [limit async for limit in self.client.list_limits()])
-        self.assertEqual("cluster", (await self.client.put_limit(name, concurrency=1, scope="cluster")).scope)
+        self.assertEqual("shard", (await self.client.put_limit(name, concurrency=1, scope="shard")).scope)
         for _ in range(2):
             await self.client.delete_limit(name)
         with self.assertRaises(raftqueue.NotFoundError):

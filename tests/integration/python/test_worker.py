@@ -94,6 +94,10 @@ class OutcomeTests(Case):
         self.assertEqual([[0, 2]], await until(lambda: self.payloads(follow_ups)))
         self.assertTrue(fences[0] < fences[1] < fences[2])
 
+    async def test_none_cannot_replace_a_payload(self):
+        with self.assertRaisesRegex(TypeError, "cannot replace a payload"):
+            raftqueue.Reschedule(0, payload=None)
+
     async def test_a_task_group_does_not_hide_a_permanent_error(self):
         async def fail():
             raise raftqueue.PermanentError("The account is closed.")

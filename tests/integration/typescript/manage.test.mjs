@@ -76,6 +76,7 @@ describe("the client manages", { concurrency: true }, () => {
     assert.deepEqual(await payloads({ state: ["ready", "scheduled"], order: "newest" }), [bytes, ...numbers.toReversed()]);
     assert.deepEqual(await payloads({ tag: ["a", "b"], retrying: false }), [bytes]);
     await assert.rejects(payloads({ state: [] }), TypeError);
+    await assert.rejects(payloads({ group: null }), /group must not be null/);
     await assert.rejects(payloads({ status: "dead" }), { code: "invalid_request" });
   });
 });

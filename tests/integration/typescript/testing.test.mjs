@@ -23,6 +23,7 @@ describe("a test job", () => {
     job.followUp("a", { payload: value });
     job.followUp("b", { payload: Uint8Array.of(255) });
     job.reschedule({ delayMs: 5, payload: value });
+    assert.throws(() => job.reschedule({ delayMs: 5, payload: null }), /cannot replace a payload/);
     job.setProgress(value);
     job.log("Late", "warning");
     value.at = null;

@@ -60,6 +60,8 @@ class Reschedule:
     ) -> None:
         if (delay is None) == (run_at is None):
             raise TypeError("Pass either delay or run_at.")
+        if payload is None:
+            raise TypeError("None cannot replace a payload. Omit it, or use a value such as {}.")
         self._fields: Json = {"delayMs": milliseconds(delay)} if run_at is None else {"runAt": timestamp(run_at)}
         self._fields |= job_json(None, {"content_type": content_type, "priority": priority})
         if payload is not ...:
@@ -97,7 +99,7 @@ class RunningJob(Job):
             raise asyncio.CancelledError
 
     def set_progress(self, progress: Any) -> None:
-        """Publishes a JSON value of up to 4 KiB as the job's progress, within about a second."""
+        """Publishes a JSON value of up to 4 KiB as the job's progress, within about a second. None changes nothing."""
         self.progress = _snapshot(progress)
         self._progress = {"progress": self.progress}
 

@@ -1,7 +1,7 @@
 import { Pipeline } from "../middleware.js";
 import type { Job, NewJob } from "../types/jobs.js";
 import type { NextRun, RunningJob } from "../types/worker.js";
-import { decodePayload, encodeJob, snapshot } from "../wire.js";
+import { decodePayload, encodeJob, encodeNextRun, snapshot } from "../wire.js";
 import type { LeasedJob } from "../worker/leases.js";
 import { ResumableRun } from "../worker/resume/resumable-run.js";
 
@@ -54,7 +54,7 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
     },
     reschedule: (next) => {
       steps.requireOutsideSteps("reschedule");
-      Object.assign(recording, { nextRun: asStored(next) });
+      Object.assign(recording, { nextRun: asStored(encodeNextRun(next)) });
     },
     step: (name, action) => steps.step(name, action),
     cursor: (name, initial) => steps.cursor(name, initial),

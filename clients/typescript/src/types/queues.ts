@@ -58,7 +58,7 @@ export interface LimitSettings {
   /** The maximum number of jobs that run at the same time. 0 lets none start. */
   concurrency?: number;
   rate?: Rate;
-  /** Whether each shard counts by itself, or all shards count together. Default: `shard`. */
+  /** Whether each shard counts by itself, or all shards count together. Default: `cluster`. */
   scope?: "shard" | "cluster";
 }
 

@@ -4,7 +4,7 @@ import { JobAbortedError, JobInterruptedError, PermanentError, RaftQueueError, R
 import type { Job } from "../types/jobs.js";
 import type { ChildJob } from "../types/steps.js";
 import type { Handler, RunningJob } from "../types/worker.js";
-import { decodePayload, encodeJob, snapshot, truncate } from "../wire.js";
+import { decodePayload, encodeNextRun, snapshot, truncate } from "../wire.js";
 import type { WorkerContext } from "./context.js";
 import { encodeFollowUp, prepareFollowUp } from "./follow-ups.js";
 import { LeaseKeeper } from "./lease-keeper.js";
@@ -184,7 +184,7 @@ export class JobRun {
       },
       reschedule: (next) => {
         this.#resumable?.requireOutsideSteps("reschedule");
-        this.#nextRun = snapshot({ ...encodeJob(next) }) as object;
+        this.#nextRun = snapshot({ ...encodeNextRun(next) }) as object;
       },
       step: (name, action) => this.#steps.step(name, action),
       cursor: (name, initial) => this.#steps.cursor(name, initial),

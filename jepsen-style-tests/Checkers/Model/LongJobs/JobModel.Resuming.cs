@@ -14,7 +14,7 @@ public sealed partial class JobModel
         }
 
         job.ResumeSequence = write.Sequence ?? job.ResumeSequence;
-        job.ResumeState = write.State == "null" ? null : write.State;
+        job.ResumeState = write.State;
         Coverage.Add("resume states");
         if (job.DiesAtIfReleased is null)
             return;

@@ -12,6 +12,7 @@ public sealed record Reschedule(string Token)
 
     public DateTimeOffset? RunAt { get; init; }
 
+    /// <summary>The payload of the next run. Both null and the JSON value <c>null</c> keep the current payload.</summary>
     public JsonText? Payload { get; init; }
 
     public int? Priority { get; init; }

@@ -110,11 +110,14 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
             return;
         while (members.Next(ref reader, out string name))
         {
-            if (name is "retrying")
+            // A caller whose variable was null meant specific jobs, and must not select all of them.
+            if (reader.TryTakeNull())
+                _errors.Add(name, "Must not be null. To match every value, omit the criterion.");
+            else if (name is "retrying")
                 _filter.Retrying = FieldReading.Bool(ref reader, _errors, name);
             else if (name is "state" or "tag" or "id" && reader.Kind == ValueKind.Array)
                 ReadCriterionList(ref reader, name);
-            else if (name is "id" || !reader.TryTakeNull()) // a caller that meant specific jobs must not select all
+            else
                 ReadCriterion(ref reader, name, name);
         }
     }

@@ -29,6 +29,8 @@ public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch
                 _errors.Add(name, "Must not be empty.");
         }
 
+        if (!error.IsEmpty && result.SequenceEqual("null"u8))
+            result = default;
         if (!result.IsEmpty && !error.IsEmpty)
             _errors.Add("error", "result and error are mutually exclusive.");
         if (!_errors.Any)

@@ -51,7 +51,7 @@ public sealed class EnqueueRequest(
 
         if (IsSingle)
         {
-            _parser.Finish(ref job, members);
+            _parser.Finish(ref job);
             if (_errors.Any)
                 return;
             var builder = new EnqueueBuilder(scratch.Command, queue, key, isSingle: true);

@@ -52,7 +52,7 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
                 FieldReading.Refuse(ref reader, _errors, name, "Must be null, which clears it. Only a worker can store a state.");
         }
 
-        parser.Finish(ref job, members);
+        parser.Finish(ref job);
         if (Changed == ChangedFields.None && !_errors.Any)
             _errors.Add($"Must change at least one field; {Names.Hint}.");
         if (_errors.Any)

@@ -72,7 +72,7 @@ public sealed class JobParser(
         Begin();
         while (members.Next(ref reader, out string name))
             ReadField(ref reader, ref job, name);
-        Finish(ref job, members);
+        Finish(ref job);
     }
 
     /// <summary>Resets the parser. Call this before reading each job.</summary>
@@ -197,11 +197,8 @@ public sealed class JobParser(
     }
 
     /// <summary>Completes a job and validates the rules that involve several members.</summary>
-    public void Finish(ref JobSpec job, in ObjectMembers members)
+    public void Finish(ref JobSpec job)
     {
-        bool hasBytes = members.Has("payloadBase64"u8) || members.Has("payloadBytes"u8);
-        if (hasBytes && members.Has("payload"u8))
-            _errors.Add("payload", "A job's payload is either JSON or bytes, not both.");
         if (job.PayloadKind != PayloadKind.Bytes && !job.ContentType.IsEmpty)
             _errors.Add("contentType", "Is only allowed with payloadBase64; payload is always JSON.");
         if (job.DelayMs is not null && job.RunAtMs is not null)
@@ -266,7 +263,7 @@ public sealed class JobParser(
 
     private void ReadPayload(scoped ref ValueReader reader, ref JobSpec job)
     {
-        if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull())
+        if (reader.TryTakeNull())
             return;
         if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? error))
         {
@@ -328,6 +325,8 @@ public sealed class JobParser(
             return;
         }
 
+        if (job.PayloadKind != PayloadKind.None)
+            _errors.Add("payload", "A job's payload is either JSON or bytes, not both.");
         job.PayloadKind = kind;
         job.Payload = payload;
     }

@@ -10,7 +10,7 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
     private static readonly Fields Names = new("concurrency", "rate", "scope");
     private static readonly Fields Scopes = new("shard", "cluster");
 
-    public Limit Limit { get; private set; } = new(null, null, IsClusterWide: false);
+    public Limit Limit { get; private set; } = new(null, null, IsClusterWide: true);
 
     public override bool IsShownInAudit => true;
 
@@ -29,7 +29,7 @@ public sealed class LimitRequest(RequestErrors errors) : BodyRequest
                     Limit = Limit with { Rate = ReadRate(ref reader) };
                     break;
                 default:
-                    Limit = Limit with { IsClusterWide = FieldReading.Choice(ref reader, errors, name, Scopes) == 1 };
+                    Limit = Limit with { IsClusterWide = FieldReading.Choice(ref reader, errors, name, Scopes) != 0 };
                     break;
             }
         }

@@ -103,7 +103,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         }
 
         _errors.Enter(name);
-        parser.Finish(ref job, members);
+        parser.Finish(ref job);
         _errors.Leave();
     }
 

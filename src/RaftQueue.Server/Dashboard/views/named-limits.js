@@ -157,8 +157,8 @@ function Form({ limit: { name, concurrency, rate, scope }, defined, saved, cance
       <div class="pair">
         <label>Burst (jobs) ${input('burst', isDefaultBurst ? undefined : rate?.burst, 1, '10% of rate')}</label>
         <label>Scope<select name="scope">
-          <option value="shard">each shard</option>
-          <option value="cluster" defaultSelected=${scope === 'cluster'}>whole cluster</option>
+          <option value="cluster">whole cluster</option>
+          <option value="shard" defaultSelected=${scope === 'shard'}>each shard</option>
         </select></label>
       </div>
       <div class="buttons"><button type="button" onClick=${cancel}>Cancel</button><button class="main">Save</button></div>

@@ -22,8 +22,8 @@ internal static class LimitsCommand
     private static readonly Option<LimitScope?> Scope = new("--scope")
     {
         Description =
-            "With several shards, whether the limit applies to each shard separately (shard, "
-            + "the default) or to all shards together (cluster).",
+            "With several shards, whether the limit applies to all shards together (cluster, "
+            + "the default) or to each shard separately (shard).",
         HelpName = "shard|cluster",
     };
 
@@ -141,7 +141,7 @@ internal static class LimitsCommand
             NameOf(run),
             newConcurrency,
             newRate,
-            scope ?? now?.Scope ?? LimitScope.Shard
+            scope ?? now?.Scope ?? LimitScope.Cluster
         );
         return await run.ShowAsync(PathOf(limit.Name), ClientJson.Default.LimitInfo, static limit =>
             Console.Out.WriteLine($"{limit.Name}: {Text(limit)}")
@@ -160,7 +160,7 @@ internal static class LimitsCommand
         [
             limit.Concurrency is { } max ? $"concurrency {max}" : null,
             limit.Rate is { } rate ? Rates.Text(rate) : null,
-            limit.Scope == LimitScope.Cluster ? "across all shards" : null,
+            limit.Scope == LimitScope.Shard ? "in each shard" : null,
         ];
         return string.Join(", ", words.OfType<string>());
     }

@@ -128,7 +128,7 @@ class Management(abc.ABC):
             name: If it ends in `*`, each name with that prefix gets a limit of its own.
             concurrency: The maximum number of jobs that run at once.
             rate: How many jobs may start in a period.
-            scope: Whether the limit applies to each `shard` separately (the default), or to the whole `cluster`.
+            scope: Whether the limit applies to the whole `cluster` (the default), or to each `shard` separately.
         """
         spec = without_nulls({"concurrency": concurrency, "rate": rate and rate_json(rate), "scope": scope})
         return parse_limit(await self._request("PUT", path_of("limits", name), encode(spec)))

@@ -112,7 +112,7 @@ internal sealed class FollowUpParser : IDisposable
 
         if (!members.Has("queue"u8))
             Errors.Add("queue", "This field is required.");
-        _jobs.Finish(ref job, members);
+        _jobs.Finish(ref job);
         if (Errors.Any)
             return;
         var writer = new MessagePackWriter(_scratch.Command);

@@ -114,6 +114,9 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
     private void ReadField(scoped ref ValueReader reader, ref Draft draft, string name)
     {
+        // Null counts as absent, so that it never clears stored data. A result replaces nothing, and may be null.
+        if (name is not ("token" or "result") && reader.TryTakeNull())
+            return;
         if (CheckType(reader.Kind, name, reader.Format) is { } typeError)
         {
             FieldReading.Refuse(ref reader, _errors, name, typeError);
@@ -222,7 +225,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             return;
         }
 
-        draft.Update.HasPayload |= name != "contentType" && (reader.Kind != ValueKind.Null || name == "payload");
+        draft.Update.HasPayload |= name != "contentType";
         _jobs.ReadField(ref reader, ref draft.Update.Job, name);
         if (_errors.Count == before + 1 && _errors.Code == ProblemCode.PayloadTooLarge)
         {

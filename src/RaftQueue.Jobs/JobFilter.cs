@@ -66,6 +66,9 @@ public ref struct JobFilter
     /// </summary>
     public ReadOnlySpan<byte> HoldsLimit;
 
+    /// <summary>Restricts a search to external jobs. It is not part of the encoding.</summary>
+    public bool OnlyExternal;
+
     /// <summary>Whether the filter has no criteria and therefore matches every job.</summary>
     public readonly bool IsEmpty =>
         Queue.IsEmpty && States == 0 && !NeedsContent && CreatedAfterMs is null && CreatedBeforeMs is null && Retrying is null;

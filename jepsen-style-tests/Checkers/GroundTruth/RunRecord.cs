@@ -197,10 +197,7 @@ public sealed partial class RunRecord
     /// <summary>Like <see cref="MayHaveBeenRevived"/>, but ignores retries of the job's dependencies.</summary>
     public bool MayHaveBeenRetriedDirectly(JobId job, JobState end, LogIndex after, LogIndex through)
     {
-        bool isManualRetry = CallsByJob[job.Key()]
-            .Any(call =>
-                call.Kind == OperationKind.Retry && (call.IsOpen || (call.IsOk && call.Index >= after && call.Index <= through))
-            );
+        bool isManualRetry = MayHaveBeenRetriedById(job, after, through);
         if (isManualRetry || end == JobState.Succeeded)
             return isManualRetry;
         IEnumerable<Operation> bulkRetries = BulkChangesAffecting(BulkAction.Retry, job);
@@ -209,6 +206,12 @@ public sealed partial class RunRecord
         return bulkRetries.Any(call => call.IsOpen || call.Index <= through)
             && MayHaveBeenProcessed(BulkAction.Retry, job, after, through);
     }
+
+    public bool MayHaveBeenRetriedById(JobId job, LogIndex after, LogIndex through) =>
+        CallsByJob[job.Key()]
+            .Any(call =>
+                call.Kind == OperationKind.Retry && (call.IsOpen || (call.IsOk && call.Index >= after && call.Index <= through))
+            );
 
     /// <summary>
     /// Returns whether a bulk operation with this action processed the job between two log indexes. Returns true if the log is

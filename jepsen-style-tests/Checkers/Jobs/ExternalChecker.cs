@@ -5,7 +5,7 @@ namespace RaftQueue.Checkers;
 
 /// <summary>
 /// Checks property P21: an external job, and every copy of one, is never leased, and no other job can be completed. The outcome
-/// of an accepted completion is final until a retry: reads show it, the same call succeeds again, and a different one is
+/// of an accepted completion is final until a retry by id: reads show it, the same call succeeds again, and a different one is
 /// rejected. O(n²) in the number of calls on a job.
 /// </summary>
 public static class ExternalChecker
@@ -40,8 +40,7 @@ public static class ExternalChecker
 
     private static void CheckFinal(RunRecord record, JobId job, Operation complete)
     {
-        JobState state = complete.Error is null ? JobState.Succeeded : JobState.Dead;
-        bool IsFinalAt(LogIndex index) => !record.MayHaveBeenRevived(job, state, complete.Index, index);
+        bool IsFinalAt(LogIndex index) => !record.MayHaveBeenRetriedById(job, complete.Index, index);
         foreach (Operation call in record.CallsByJob[job].Where(call => call.Index >= complete.Index && IsFinalAt(call.Index)))
         {
             if (call is { Kind: OperationKind.Read, Found: { } found })
@@ -65,6 +64,5 @@ public static class ExternalChecker
     private static bool Shows(JobSnapshot job, Operation complete) =>
         complete.Error is null
             ? job.State == JobState.Succeeded && job.Result == complete.Result
-            // A dead job becomes cancelled when it moves to another queue.
-            : job.State is JobState.Dead or JobState.Cancelled && job.Error == complete.Error;
+            : job.State == JobState.Dead && job.Error == complete.Error;
 }

@@ -46,6 +46,7 @@ public sealed record JobDetails
     public long Revision { get; init; }
     public string? ResumeState { get; init; }
     public bool IsExternal { get; init; }
+    public string? CompletedBy { get; init; }
 
     /// <summary>The time at which an external job stops waiting for its event.</summary>
     public long? ExpiresAt { get; init; }

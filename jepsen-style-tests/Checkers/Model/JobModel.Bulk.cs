@@ -122,6 +122,12 @@ public sealed partial class JobModel
     {
         if (operation.Action == BulkAction.Cancel)
             return AppliesTo(BulkAction.Cancel, job, job.State) && TryCancel(job);
+        if (operation.Action != BulkAction.Delete && job is { State: JobState.Dead, Reason: JobReason.External })
+        {
+            Coverage.Add("rejections that a bulk operation skipped");
+            return false;
+        }
+
         if (operation.Action is BulkAction.Move or BulkAction.MoveBack)
             return AppliesTo(BulkAction.Move, job, job.State) && TryMove(operation, job);
         if (!operation.IsPurge && !Matches(operation, job, job.State))

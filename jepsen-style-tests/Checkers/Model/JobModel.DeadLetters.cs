@@ -63,6 +63,12 @@ public sealed partial class JobModel
             || job.DiedIn.Contains(ModelDeadLetter.HashOf(name))
         )
             return;
+        if (job.IsExternal)
+        {
+            Coverage.Add("external jobs that stayed out of the dead letter queue");
+            return;
+        }
+
         if (job.Dependencies.Count > 0 || job.HasDependents)
         {
             Coverage.Add("jobs of a flow that stayed out of the dead letter queue");
@@ -96,7 +102,7 @@ public sealed partial class JobModel
         queue ??= AddQueue(letter.Queue);
         ModelJob job = CreateCopy(queue, letter.Job);
         _firing = firing;
-        job.Reason = job.AwaitsEvent ? JobReason.External : letter.Reason;
+        job.Reason = letter.Reason;
         CoverLongJob(job, "dead letter");
         job.Origin = letter.Origin;
         job.DiedIn = letter.DiedIn;
@@ -125,7 +131,7 @@ public sealed partial class JobModel
         job.MovedTo = movedTo;
         job.RemoveAt = forgetAt;
         job.Version++;
-        (state == JobState.Dead ? job.Queue.Dead : job.Queue.Finished).AddLast(job.ListNode);
+        AddToFinished(job);
         OnJobChanged(job);
     }
 }

@@ -93,7 +93,8 @@ public sealed partial class JobModel
         DependencyStatus status,
         bool wasCancelled,
         string? result,
-        (Int128 Key, Int128 Body)? key
+        (Int128 Key, Int128 Body)? key,
+        (JobReason Reason, string? Error) failure
     )
     {
         Last = new ModelEffect();
@@ -107,6 +108,7 @@ public sealed partial class JobModel
             )
                 continue;
             dependency.Version = version;
+            dependency.Failure = failure;
             Change(dependency, status, wasCancelled, result);
         }
 
@@ -262,6 +264,8 @@ public sealed partial class JobModel
         dependency.WasCancelled = job is { State: JobState.Cancelled, IsFailedEvent: false };
         if (dependency.HasSucceeded)
             dependency.Result = job!.Result;
+        if (job is { State: JobState.Dead or JobState.Cancelled })
+            dependency.Failure = job.FailureFor(job.Reason);
         if (job is not null)
             job.AsDependency = dependency;
         return dependency;

@@ -12,11 +12,12 @@ public sealed partial class JobModel
     /// </summary>
     private const int HoldEnds = 1;
 
-    private void DependencyFinished(ModelJob job, JobState state)
+    private void DependencyFinished(ModelJob job, JobState state, JobReason reason)
     {
         if (job.AsDependency is not { } dependency)
             return;
         DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed : DependencyStatus.Succeeded;
+        dependency.Failure = job.FailureFor(reason);
         Change(dependency, status, state == JobState.Cancelled, job.Result);
     }
 
@@ -41,6 +42,8 @@ public sealed partial class JobModel
     {
         if (job.AsDependency is not { IsFinal: false } dependency)
             return;
+        if (dependency.Status == DependencyStatus.Pending)
+            dependency.Failure = default;
         Change(dependency, DependencyStatus.Lost, dependency is { Status: DependencyStatus.Failed, WasCancelled: true }, null);
     }
 

@@ -266,7 +266,7 @@ public sealed partial class JobModel
         job.CancelRequested = false;
         job.StartedThisRun = job.Waits.Count > 0;
         job.FinishedAt = null;
-        job.Result = job.Progress = null;
+        job.Result = job.Progress = job.CompletedBy = null;
         DependencyRetried(job);
         CoverLongJob(job, "retry");
         Refresh(job, force);

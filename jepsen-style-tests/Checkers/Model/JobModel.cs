@@ -371,7 +371,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         RemoveFromLists(job);
         LeaveGroup(job);
         job.AwaitsDependencies = false;
-        DependencyFinished(job, state);
+        DependencyFinished(job, state, reason);
         job.DependentsAtEnd = job.Dependents;
         job.State = state;
         job.Reason = reason;
@@ -385,7 +385,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
             + (state == JobState.Dead ? job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs : job.KeepMs ?? Settings.DefaultKeepMs);
         if (job.WindowEnd is null)
             ReleaseKey(job);
-        (state == JobState.Dead ? job.Queue.Dead : job.Queue.Finished).AddLast(job.ListNode);
+        job.RemoveAt = Math.Max(job.RemoveAt, job.KeptUntil ?? 0);
+        AddToFinished(job);
         if (_finishedIn is { } other && other != job.Queue)
             TrimLater(other);
         _finishedIn = job.Queue;
@@ -407,6 +408,14 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         if (KeepsTooMany(queue))
             RemoveOldest(queue);
         TrimLater(queue);
+    }
+
+    private static void AddToFinished(ModelJob job)
+    {
+        if (job.State == JobState.Dead)
+            job.Queue.Dead.AddLast(job.ListNode);
+        else if (job.KeptUntil is null)
+            job.Queue.Finished.AddLast(job.ListNode);
     }
 
     private void TrimLater(ModelQueue queue)

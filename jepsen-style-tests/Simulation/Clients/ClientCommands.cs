@@ -142,6 +142,7 @@ internal static class ClientCommands
                     Sequence = operation.Job.Value.Sequence,
                     Result = Utf8(operation.Result),
                     Error = Utf8(operation.Error),
+                    CompletedBy = "sender"u8,
                 }.Write(writer)
         );
 

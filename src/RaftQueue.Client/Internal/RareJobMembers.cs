@@ -22,6 +22,7 @@ internal sealed record RareJobMembers
     public JsonText? Progress { get; init; }
     public JsonText? ResumeState { get; init; }
     public bool External { get; init; }
+    public string? CompletedBy { get; init; }
     public DateTimeOffset? ExpiresAt { get; init; }
     public string? Error { get; init; }
     public string? Schedule { get; init; }

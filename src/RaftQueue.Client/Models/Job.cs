@@ -177,6 +177,16 @@ public sealed record Job
     }
 
     /// <summary>
+    /// The name of the token that completed this external job, or null if the cluster requires no token. Omitted when jobs are
+    /// listed without their content.
+    /// </summary>
+    public string? CompletedBy
+    {
+        get => Rare.CompletedBy;
+        init => Rare = (value ?? CompletedBy) is null ? Rare : Rare with { CompletedBy = value };
+    }
+
+    /// <summary>
     /// The time at which a waiting external job times out, or null if it has no timeout. Omitted when jobs are listed without
     /// their content.
     /// </summary>

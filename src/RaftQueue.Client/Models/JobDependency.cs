@@ -13,12 +13,18 @@ public sealed record JobDependency(string Id, JsonText? Result = null)
     /// </summary>
     public JobState? State { get; init; }
 
+    /// <summary>The <see cref="Job.Reason"/> of a dead or cancelled dependency, such as <c>expired</c>.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>The <see cref="Job.Error"/> of a dead or cancelled dependency.</summary>
+    public string? Error { get; init; }
+
     /// <summary>Whether the dependent job is blocked waiting for this dependency.</summary>
     [JsonPropertyName("open")]
     public bool IsPending { get; init; }
 
     /// <summary>
-    /// Whether the result was omitted because a response holds at most 8 MiB of results. Use
+    /// Whether the result or the error was omitted because a response holds at most 8 MiB of them. Use
     /// <see cref="RaftQueueClient.ListDependenciesAsync"/> to read it.
     /// </summary>
     public bool ResultOmitted { get; init; }

@@ -117,7 +117,7 @@ internal sealed partial class ResumableRun
         {
             if (results[i].State != JobState.Succeeded)
                 failed.TryAdd(i, results[i].State == JobState.Cancelled ? JobState.Cancelled : JobState.Dead);
-            if (failed.TryGetValue(i, out JobState state))
+            if (failed.TryGetValue(i, out JobState state) && state != results[i].State)
                 results[i] = new JobDependency(results[i].Id) { State = state };
         }
 

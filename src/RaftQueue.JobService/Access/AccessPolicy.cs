@@ -30,6 +30,8 @@ public sealed record AccessPolicy(Roles Roles, RevocationCheck Check = Revocatio
 
     public static AccessPolicy Operate { get; } = new(Roles.Operate, IsAudited: true);
 
+    public static AccessPolicy Complete { get; } = new(Roles.Operate | Roles.Complete, RevocationCheck.Command);
+
     public static AccessPolicy Admin { get; } = new(Roles.Admin, IsAudited: true);
 
     public static AccessPolicy Backup { get; } = new(Roles.Backup, IsAudited: true);

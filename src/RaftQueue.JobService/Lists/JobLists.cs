@@ -45,7 +45,11 @@ public sealed class JobLists(Node node) : IDisposable
         CancellationToken cancellationToken
     )
     {
-        var criteria = new SearchCriteria(query.Filter, caller.Queues) { HoldsLimit = query.HoldsLimit };
+        var criteria = new SearchCriteria(query.Filter, caller.Queues)
+        {
+            HoldsLimit = query.HoldsLimit,
+            OnlyExternal = query.FindsExternalByKey,
+        };
         IReadOnlyList<ShardId> shards = ShardsOf(caller, query);
         using var pace = new SearchPace(criteria.Decode().HasText ? _textSearchTurns : null, node.Clock);
         if (await _search.FindAsync(criteria, shards, after, pace, cancellationToken).ConfigureAwait(false) is not { } found)
@@ -89,7 +93,10 @@ public sealed class JobLists(Node node) : IDisposable
     {
         if (query.Queue.Length > 0)
             caller.RequireQueue(query.Queue);
-        if (new SearchCriteria(query.Filter, caller.Queues).Decode().SearchesPayloads)
+        JobFilter filter = new SearchCriteria(query.Filter, caller.Queues).Decode();
+        if (query.FindsExternalByKey && filter.UniqueKey.IsEmpty)
+            caller.Require(Roles.Read, "Listing jobs without a uniqueKey");
+        if (filter.SearchesPayloads)
             caller.RequirePayloadSearch();
         return node.ShardsOf(query.Queue);
     }

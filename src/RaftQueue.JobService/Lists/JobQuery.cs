@@ -10,4 +10,7 @@ public sealed record JobQuery(byte[] Filter, byte[] Queue, JobParts Parts)
 {
     /// <inheritdoc cref="JobFilter.HoldsLimit"/>
     public byte[] HoldsLimit { get; init; } = [];
+
+    /// <summary>Restricts the query to what <see cref="Roles.Complete"/> allows: the external jobs with one unique key.</summary>
+    public bool FindsExternalByKey { get; init; }
 }

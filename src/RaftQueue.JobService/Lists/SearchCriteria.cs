@@ -9,8 +9,12 @@ internal sealed record SearchCriteria(byte[] Filter, byte[] AllowedQueues)
     /// <inheritdoc cref="JobFilter.HoldsLimit"/>
     public byte[] HoldsLimit { get; init; } = [];
 
+    /// <inheritdoc cref="JobFilter.OnlyExternal"/>
+    public bool OnlyExternal { get; init; }
+
     public string CacheKey =>
-        $"{Convert.ToBase64String(Filter)} {Convert.ToBase64String(AllowedQueues)} {Convert.ToBase64String(HoldsLimit)}";
+        $"{Convert.ToBase64String(Filter)} {Convert.ToBase64String(AllowedQueues)} {Convert.ToBase64String(HoldsLimit)}"
+        + $" {OnlyExternal}";
 
     public JobFilter Decode()
     {
@@ -22,6 +26,7 @@ internal sealed record SearchCriteria(byte[] Filter, byte[] AllowedQueues)
         {
             AllowedQueues = QueuePatterns.IsAll(AllowedQueues) ? default : AllowedQueues,
             HoldsLimit = HoldsLimit,
+            OnlyExternal = OnlyExternal,
         };
     }
 }

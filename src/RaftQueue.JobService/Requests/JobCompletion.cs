@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
@@ -10,7 +11,14 @@ public sealed class JobCompletion : EncodedRequest
     /// <summary>Encodes the event into <paramref name="buffer"/>.</summary>
     /// <param name="result">The job's result as JSON text, or empty if it has none.</param>
     /// <param name="error">The error with which the job dies, or empty if it succeeds.</param>
-    public JobCompletion(PooledBuffer buffer, IdempotencyKey? key, JobId id, ReadOnlySpan<byte> result, ReadOnlySpan<byte> error)
+    public JobCompletion(
+        PooledBuffer buffer,
+        Caller caller,
+        IdempotencyKey? key,
+        JobId id,
+        ReadOnlySpan<byte> result,
+        ReadOnlySpan<byte> error
+    )
         : base(buffer)
     {
         Id = id;
@@ -22,6 +30,7 @@ public sealed class JobCompletion : EncodedRequest
             Sequence = id.Sequence,
             Result = result,
             Error = error,
+            CompletedBy = Encoding.ASCII.GetBytes(caller.Name),
         }.Write(new MessagePackWriter(buffer));
     }
 

@@ -12,5 +12,6 @@ public enum Roles
     Admin = 16,
     Backup = 32,
     Metrics = 64,
-    Any = Read | Enqueue | Work | Operate | Admin | Backup | Metrics,
+    Complete = 128,
+    Any = Read | Enqueue | Work | Operate | Admin | Backup | Metrics | Complete,
 }

@@ -257,6 +257,9 @@ internal sealed class BulkOperations(
     private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         BulkAction action = operation.Record.Action;
+        // A retry would reopen a rejected approval, and so would a move, whose copy waits again.
+        if (job.WasCompletedWithError && action != BulkAction.Delete)
+            return false;
         if (action.IsMove())
             return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);
         if (!_operations.Matches(operation, job))

@@ -30,11 +30,12 @@ internal enum OperationStage : byte
 
     /// <summary>Ready jobs that take turns by group. The head of each subqueue is also in an earlier stage.</summary>
     Subqueues,
+    KeptEvents,
 }
 
 internal static class OperationStages
 {
-    public const OperationStage Last = OperationStage.Subqueues;
+    public const OperationStage Last = OperationStage.KeptEvents;
 
     /// <summary>
     /// Returns whether the jobs that a bulk operation scans in this stage are stored in a tree rather than a list.

@@ -31,8 +31,8 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
         Marshal.SizeOf<DependencyRecord>()
     );
 
-    // Finds the records of other shards' jobs that share a result. Each entry is (hash of the result, 0, record slot).
-    private readonly OrderedTree _results = new(
+    // Finds the records that share an error, or the result of another shard's job. Each entry is (its hash, 0, record slot).
+    private readonly OrderedTree _outcomes = new(
         pages,
         PageNumber.Root,
         header + (3 * OrderedTree.HeaderSize) + RecordSlab.HeaderSize
@@ -73,7 +73,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     {
         long slot = _records.Allocate();
         if (!result.IsEmpty)
-            record.Result = blobs.Write(result);
+            record.Outcome = blobs.Write(result);
         _records.Write(slot, record);
         _index.Insert(IndexEntry(slot, record));
         return slot;
@@ -85,6 +85,8 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
         if (!TryFindCurrent(sequence, out long slot))
             return;
         DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed : DependencyStatus.Succeeded;
+        if (state == JobState.Succeeded)
+            SetFailure(slot, JobReason.None, default);
         Change(slot, status, state == JobState.Cancelled, result, now);
     }
 
@@ -111,6 +113,8 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     {
         if (!TryFindCurrent(sequence, out long slot) || this[slot] is not { IsFinal: false } record)
             return;
+        if (record.Status == DependencyStatus.Pending)
+            SetFailure(slot, JobReason.None, default);
         Change(slot, DependencyStatus.Lost, record is { Status: DependencyStatus.Failed, WasCancelled: true }, default, now);
     }
 
@@ -128,13 +132,15 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
             DependencyRecord record = this[slot];
             if (record.IsFinal || report.Version <= record.Version)
                 continue;
+            SetFailure(slot, report.Reason, report.Error);
+            record = this[slot];
             (record.Version, record.Status) = (report.Version, report.Status);
             if (record.HasSucceeded && !report.Result.IsEmpty)
             {
-                result = result is { IsShared: true } ? result : FindOrWriteResult(report.Result);
-                (record.Result, record.ResultHash, bool isShared) = result.Value;
+                result = result is { IsShared: true } ? result : FindOrWriteOutcome(report.Result);
+                (record.Outcome, record.ResultHash, bool isShared) = result.Value;
                 if (isShared)
-                    _results.Insert(ResultEntry(slot, record));
+                    _outcomes.Insert(OutcomeEntry(slot, record.ResultHash));
             }
 
             _records.Write(slot, record);
@@ -288,24 +294,13 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
         return isFound;
     }
 
-    public int ResultLength(in DependencyRecord record) => record.Result.IsNone ? 0 : blobs.Length(record.Result);
-
-    /// <summary>Returns the JSON text of the result; empty if there is none.</summary>
-    public byte[] ReadResult(in DependencyRecord record)
-    {
-        byte[] result = new byte[ResultLength(record)];
-        if (result.Length > 0)
-            blobs.Read(record.Result, result);
-        return result;
-    }
-
     private void Change(long slot, DependencyStatus status, bool wasCancelled, ReadOnlySpan<byte> result, long now)
     {
         DependencyRecord record = this[slot];
         record.Status = status;
         record.WasCancelled = wasCancelled;
         if (record.HasSucceeded && !result.IsEmpty)
-            record.Result = blobs.Write(result);
+            record.Outcome = blobs.Write(result);
         record.LastNotified = default;
         if (!record.IsNotifying)
         {
@@ -334,39 +329,12 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
             return;
         }
 
-        bool isRemote = record.Indexing == DependencyIndexing.ByNumber;
-        if (isRemote)
+        if (record.Indexing == DependencyIndexing.ByNumber)
             Freed.Add((record.Job, record.Number));
-        if (!record.Result.IsNone)
-        {
-            bool isInUse = isRemote && _results.Remove(ResultEntry(slot, record)) && TryFindResult(record.ResultHash, out _);
-            if (!isInUse)
-                blobs.Free(record.Result);
-        }
-
+        FreeOutcome(slot, record);
         _index.Remove(IndexEntry(slot, record));
         _records.Free(slot);
     }
-
-    /// <summary>Returns a stored copy of a result. The copy cannot be shared if a different result has the same hash.</summary>
-    private (BlobRef Blob, long Hash, bool IsShared) FindOrWriteResult(ReadOnlySpan<byte> result)
-    {
-        long hash = (long)(StableHash.Hash64(result) & TreeEntry.MaxMajor);
-        if (!TryFindResult(hash, out long slot))
-            return (blobs.Write(result), hash, true);
-        return result.SequenceEqual(ReadResult(this[slot]))
-            ? (this[slot].Result, hash, true)
-            : (blobs.Write(result), hash, false);
-    }
-
-    private bool TryFindResult(long hash, out long slot)
-    {
-        bool isFound = _results.TryNext(new TreeEntry(hash, 0, 0), out TreeEntry first) && first.Major == hash;
-        slot = first.Value;
-        return isFound;
-    }
-
-    private static TreeEntry ResultEntry(long slot, in DependencyRecord record) => new(record.ResultHash, 0, slot);
 
     private bool TryFind(ulong sequence, DependencyIndexing indexing, out long slot)
     {

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// Another shard reports the status of a job that this shard subscribed to with an <see cref="AwaitCommand"/>:
-/// <c>[ envelope, [ number, version, status, wasCancelled, result ; otherNumbers ] ]</c>.
+/// <c>[ envelope, [ number, version, status, wasCancelled, result ; otherNumbers, reason, error ] ]</c>.
 /// </summary>
 public ref struct DependencyChangedCommand
 {
@@ -34,6 +34,15 @@ public ref struct DependencyChangedCommand
     /// <summary>Further subscriptions to the same job that the report applies to, so that its result is sent only once.</summary>
     public ReadOnlySpan<ulong> OtherNumbers;
 
+    /// <summary>The reason for the job's last failure. A job that has succeeded has neither a reason nor an error.</summary>
+    public JobReason Reason;
+    public ReadOnlySpan<byte> Error;
+
+    private readonly bool HasValidFailure =>
+        Status != DependencyStatus.Succeeded
+            ? Reason is not (JobReason.AwaitsDependencies or JobReason.Limit)
+            : Reason == JobReason.None && Error.IsEmpty;
+
     /// <summary>
     /// Writes the command without its idempotency envelope, which is added when the message is sent to the other shard.
     /// </summary>
@@ -45,11 +54,17 @@ public ref struct DependencyChangedCommand
         writer.WriteInt64((byte)Status);
         writer.WriteBool(WasCancelled);
         writer.WriteBinaryOrNil(Result);
-        if (!record.BeginOptional(!OtherNumbers.IsEmpty))
-            return;
-        writer.WriteArrayHeader(OtherNumbers.Length);
-        foreach (ulong number in OtherNumbers)
-            writer.WriteUInt64(number);
+        if (record.BeginOptional(!OtherNumbers.IsEmpty))
+        {
+            writer.WriteArrayHeader(OtherNumbers.Length);
+            foreach (ulong number in OtherNumbers)
+                writer.WriteUInt64(number);
+        }
+
+        if (record.BeginOptional(Reason != JobReason.None))
+            writer.WriteInt64((byte)Reason);
+        if (record.BeginOptional(!Error.IsEmpty))
+            writer.WriteString(Error);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out DependencyChangedCommand command)
@@ -63,6 +78,9 @@ public ref struct DependencyChangedCommand
             && reader.TryReadBool(out command.WasCancelled)
             && reader.TryReadBinaryOrNil(out command.Result)
             && (reader.TryReadAbsent(ref contentRest) || TryReadNumbers(ref reader, out command.OtherNumbers))
+            && (reader.TryReadAbsent(ref contentRest) || reader.TryReadEnum(out command.Reason))
+            && (reader.TryReadAbsent(ref contentRest) || reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out command.Error))
+            && command.HasValidFailure
             && reader.TryEndRecord(contentRest)
             && reader.TryEndRecord(rest);
     }

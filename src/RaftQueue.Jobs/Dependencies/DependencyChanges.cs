@@ -33,6 +33,7 @@ internal sealed class DependencyChanges(
 
         long slot = link.DependentSlot;
         JobRecord job = _jobs.Load(slot);
+        _state.Bytes.KeepResult(job, record.FinalOutcome);
         if (dependents.IsSettled(job, link, recordSlot))
             return;
         QueueState queue = _queues.At(job.Queue);
@@ -40,7 +41,6 @@ internal sealed class DependencyChanges(
         if (!current.TrySettleClaims(queue, slot, ref job))
             return;
         JobState? end = dependents.Track(job, link, recordSlot, out UnmetDependency previous);
-        _state.Bytes.KeepResult(job, record.Result);
         if (job.AwaitsDependencies)
         {
             if (end is { } state)

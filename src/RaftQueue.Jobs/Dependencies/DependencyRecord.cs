@@ -16,7 +16,9 @@ internal struct DependencyRecord
     private ulong _jobSequence;
     private UInt48 _jobSlot;
     private ushort _jobShard;
-    public BlobRef Result;
+
+    /// <summary>The job's result if it has succeeded, and otherwise the error of its last failure.</summary>
+    public BlobRef Outcome;
 
     /// <summary>
     /// For a dependency in another shard, the version of the newest status report received. It identifies outdated reports,
@@ -42,7 +44,7 @@ internal struct DependencyRecord
     /// </summary>
     public uint References;
     public DependencyStatus Status;
-    private byte _wasCancelled;
+    private byte _reasonAndWasCancelled;
     private byte _isNotifying;
     public DependencyIndexing Indexing;
 
@@ -81,9 +83,22 @@ internal struct DependencyRecord
     /// <summary>Whether the job last failed by being cancelled rather than by becoming dead.</summary>
     public bool WasCancelled
     {
-        readonly get => _wasCancelled != 0;
-        set => _wasCancelled = value ? (byte)1 : (byte)0;
+        readonly get => (_reasonAndWasCancelled & 1) != 0;
+        set => _reasonAndWasCancelled = (byte)(((int)Reason << 1) | (value ? 1 : 0));
     }
+
+    /// <summary>The reason for the job's last failure.</summary>
+    public JobReason Reason
+    {
+        readonly get => (JobReason)(_reasonAndWasCancelled >> 1);
+        set => _reasonAndWasCancelled = (byte)(((int)value << 1) | (WasCancelled ? 1 : 0));
+    }
+
+    /// <summary>
+    /// The outcome that counts toward the quotas of the dependents. An error can change until it is final, and counts with the
+    /// failed job until then.
+    /// </summary>
+    public readonly BlobRef FinalOutcome => IsFinal ? Outcome : default;
 
     /// <summary>A timer is notifying the dependents of <see cref="Status"/>.</summary>
     public bool IsNotifying

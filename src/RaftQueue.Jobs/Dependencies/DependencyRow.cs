@@ -3,7 +3,9 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Views;
 
-/// <summary>One dependency of a job: <c>[ sequence, slot, shard, state, isOpen, result, isResultOmitted ]</c>.</summary>
+/// <summary>
+/// One dependency of a job: <c>[ sequence, slot, shard, state, isOpen, result, isResultOmitted ; reason, error ]</c>.
+/// </summary>
 public ref struct DependencyRow
 {
     internal const int RequiredFields = 7;
@@ -22,8 +24,12 @@ public ref struct DependencyRow
     /// <summary>The dependency's result as JSON text. Empty if it has none or <see cref="IsResultOmitted"/> is true.</summary>
     public ReadOnlySpan<byte> Result;
 
-    /// <summary>The dependency has a result that did not fit into the response.</summary>
+    /// <summary>The dependency has a result or an error that did not fit into the response.</summary>
     public bool IsResultOmitted;
+
+    /// <summary>The reason and the error are set only if <see cref="State"/> is dead or cancelled.</summary>
+    public JobReason Reason;
+    public ReadOnlySpan<byte> Error;
 
     public static bool TryRead(scoped ref MessagePackReader reader, out DependencyRow row)
     {
@@ -39,6 +45,9 @@ public ref struct DependencyRow
             & reader.TryReadBool(out row.IsResultOmitted);
         row.Id = new JobId(sequence, new ShardId((ushort)shard), slot);
         row.State = (JobState?)state;
-        return isValid && reader.TryEndRecord(rest);
+        return isValid
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadEnum(out row.Reason))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out row.Error))
+            && reader.TryEndRecord(rest);
     }
 }

@@ -12,8 +12,8 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     private readonly Dependencies _dependencies = state.Dependencies;
 
     /// <summary>
-    /// Writes all of a job's dependencies as an array of <see cref="DependencyRow"/>s. Each row includes the dependency's result,
-    /// unless that would exceed the limit on the total size of the results.
+    /// Writes all of a job's dependencies as an array of <see cref="DependencyRow"/>s. Each row includes the dependency's result
+    /// or error, unless that would exceed the limit on their total size.
     /// </summary>
     public void WriteAll(in MessagePackWriter writer, in JobRecord job, StoredDependencies stored, int maxResultBytes)
     {
@@ -23,7 +23,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         for (int i = 0; i < stored.Count; i++)
         {
             DependencyRecord record = _dependencies[stored[i]];
-            int length = _dependencies.ResultLength(record);
+            int length = _dependencies.OutcomeLength(record);
             bool isOmitted = length > bytesLeft;
             if (!isOmitted)
                 bytesLeft -= length;
@@ -41,7 +41,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         int count = 0;
         for (long bytes = 0; count < maxRows && first + count < stored.Count; count++)
         {
-            bytes += _dependencies.ResultLength(_dependencies[stored[first + count]]);
+            bytes += _dependencies.OutcomeLength(_dependencies[stored[first + count]]);
             if (count > 0 && bytes > JobLimits.MaxDependencyResultBytes)
                 break;
         }
@@ -82,7 +82,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns an upper bound on the size of the dependency results that are delivered with a lease of this job.
+    /// Returns an upper bound on the size of the results and errors that are delivered with a lease of this job.
     /// </summary>
     public long ResultBytes(in JobRecord job)
     {
@@ -91,7 +91,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn);
         long bytes = 0;
         for (int i = 0; i < stored.Count; i++)
-            bytes += _dependencies.ResultLength(_dependencies[stored[i]]);
+            bytes += _dependencies.OutcomeLength(_dependencies[stored[i]]);
         return Math.Min(bytes, JobLimits.MaxDependencyResultBytes);
     }
 
@@ -112,14 +112,20 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
                 && record.Status != DependencyStatus.Pending
                 && !_dependencies.Unmet.Any(job.Sequence, UnmetDependency.Failed, record.Number, record.Number)
             );
-        writer.WriteRecordHeader(DependencyRow.RequiredFields);
+        JobState? shown = StateOf(record, job, isSettled);
+        bool hasFailed = shown is JobState.Dead or JobState.Cancelled;
+        RecordWriter row = writer.WriteRecordHeader(DependencyRow.RequiredFields);
         writer.WriteUInt64(record.Job.Sequence);
         writer.WriteInt64(record.Job.Slot);
         writer.WriteInt64(record.Job.Shard.Value);
-        writer.WriteInt64OrNil((byte?)StateOf(record, job, isSettled));
+        writer.WriteInt64OrNil((byte?)shown);
         writer.WriteBool(job.AwaitsDependencies && !isMet);
-        writer.WriteBinaryOrNil(isOmitted ? default : _dependencies.ReadResult(record));
-        writer.WriteBool(isOmitted);
+        writer.WriteBinaryOrNil(record.HasSucceeded && !isOmitted ? _dependencies.ReadOutcome(record) : default);
+        writer.WriteBool(isOmitted && (record.HasSucceeded || hasFailed));
+        if (row.BeginOptional(hasFailed && record.Reason != JobReason.None))
+            writer.WriteInt64((byte)record.Reason);
+        if (row.BeginOptional(hasFailed && !isOmitted && !record.Outcome.IsNone))
+            writer.WriteString(_dependencies.ReadOutcome(record));
     }
 
     private JobState? StateOf(in DependencyRecord record, in JobRecord dependent, bool isSettled)

@@ -114,7 +114,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         _dependencies.AddDependent(slot, link);
         DependencyRecord record = _dependencies[slot];
         _state.Bytes.Add(job, QueueBytes.PerDependency);
-        _state.Bytes.KeepResult(job, record.Result);
+        _state.Bytes.KeepResult(job, record.FinalOutcome);
         _state.Successors.Add(record.Job, dependent);
         return Track(job, link, slot, out _);
     }
@@ -266,7 +266,9 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
             Version = _state.Root.LastSequence, // Increases with every message, so the receiver can ignore stale reports.
             Status = record.Status,
             WasCancelled = record.WasCancelled,
-            Result = _dependencies.ReadResult(record),
+            Result = record.HasSucceeded ? _dependencies.ReadOutcome(record) : default,
+            Reason = record.Reason,
+            Error = record.HasSucceeded ? default : _dependencies.ReadOutcome(record),
         }.WriteContent(new MessagePackWriter(body));
         _state.Send(shard, CommandType.DependencyChanged, body.WrittenSpan);
     }
@@ -318,9 +320,13 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
             : job.State == JobState.Succeeded ? DependencyStatus.Succeeded
             : job.State == JobState.Cancelled && !_jobs.Rare(job).MovedTo.IsNone ? DependencyStatus.Lost
             : DependencyStatus.Failed;
-        _jobs.Run.Load(status == DependencyStatus.Succeeded ? job.Run : default);
+        _jobs.Run.Load(job.State.IsFinished() ? job.Run : default);
         bool wasCancelled = job.State == JobState.Cancelled && !IsFailedEvent(job);
-        return Add(id, DependencyIndexing.Current, status, wasCancelled, _jobs.Run.Result);
+        bool hasFailed = job.State is JobState.Dead or JobState.Cancelled;
+        slot = Add(id, DependencyIndexing.Current, status, wasCancelled, hasFailed ? default : _jobs.Run.Result);
+        if (hasFailed)
+            DependencyError.RecordFailure(_state, slot, job, job.Reason);
+        return slot;
     }
 
     private long Add(

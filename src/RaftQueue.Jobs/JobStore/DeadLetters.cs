@@ -18,12 +18,12 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
 {
     /// <summary>
     /// Moves a job that has just died and been saved to its queue's dead-letter queue, if there is one. The job stays dead in its
-    /// own queue if the dead-letter queue is full, if the job has dependencies or dependents, or if it has already died in that
-    /// queue, which would be a cycle.
+    /// own queue if the dead-letter queue is full, if the job is external or has dependencies or dependents, or if it has already
+    /// died in that queue, which would be a cycle.
     /// </summary>
     public void Forward(QueueState queue, long slot, ref JobRecord job)
     {
-        if (queue.Settings.DeadLetterQueue is not { } name || !JobCopies.CanCopy(_state, job))
+        if (queue.Settings.DeadLetterQueue is not { } name || !JobCopies.CanCopy(_state, job) || _jobs.Rare(job).IsExternal)
             return;
         if (MemoryMarshal.Cast<byte, ulong>(DiedIn(queue, job)).Contains(StableHash.Hash64(name)))
             return;
@@ -116,8 +116,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
         long slot = enqueues.CreateCopy(queue, spec);
         JobRecord job = _jobs.Load(slot);
         int district = _jobs.DistrictOf(slot);
-        if (!job.AwaitsEvent && letter.Reason != JobReason.External)
-            job.Reason = letter.Reason;
+        job.Reason = letter.Reason;
         CopyAttempts(ref job, letter, district);
         RareFields rare = _jobs.Rare(job);
         rare.Origin = letter.Origin;

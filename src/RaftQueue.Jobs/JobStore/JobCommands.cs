@@ -108,6 +108,8 @@ internal sealed class JobCommands(
         lifecycle.SaveRun(ref job);
         rare = _jobs.Rare(job);
         bool isExternal = rare.IsExternal;
+        if (!rare.CompletedBy.IsEmpty)
+            _jobs.SetRare(ref job, rare with { CompletedBy = default }, _jobs.DistrictOf(slot));
         states.ArmExpiry(slot, ref job, continues ? null : rare.ExpireAfterMs);
         _state.Dependencies.JobRetried(sequence, _entry.Now);
         dependents.Refresh(slot, job, force);

@@ -168,6 +168,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         filter.Matches(job)
         && (filter.AllowedQueues.IsEmpty || QueuePatterns.Match(filter.AllowedQueues, _queues.At(job.Queue).Name))
         && (!filter.NeedsContent || _state.MatchesDetails(filter, job))
+        && (!filter.OnlyExternal || _jobs.Rare(job).IsExternal)
         && (filter.HoldsLimit.IsEmpty || HoldsLimit(job, filter.HoldsLimit));
 
     private bool HoldsLimit(in JobRecord job, ReadOnlySpan<byte> pattern) =>
@@ -251,7 +252,14 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
     /// that <see cref="ScanGroup"/> already finds them.
     /// </summary>
     private static bool IsInGroups(OperationStage stage) =>
-        stage is not (OperationStage.Dependent or OperationStage.Scheduled or OperationStage.Dead or OperationStage.Finished);
+        stage
+            is not (
+                OperationStage.Dependent
+                or OperationStage.Scheduled
+                or OperationStage.Dead
+                or OperationStage.Finished
+                or OperationStage.KeptEvents
+            );
 
     private void ScanStage(scoped ref Search search, QueueState queue, OperationStage stage, bool includeSlotHolders)
     {
@@ -291,7 +299,8 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             OperationStage.Scheduled => filter.AllowsState(JobState.Scheduled),
             OperationStage.Blocked or OperationStage.Dependent => filter.AllowsState(JobState.Blocked),
             OperationStage.Dead => filter.AllowsState(JobState.Dead),
-            OperationStage.Finished => filter.AllowsState(JobState.Succeeded) || filter.AllowsState(JobState.Cancelled),
+            OperationStage.Finished or OperationStage.KeptEvents => filter.AllowsState(JobState.Succeeded)
+                || filter.AllowsState(JobState.Cancelled),
             OperationStage.Leased => filter.AllowsState(JobState.Leased),
             _ => filter.AllowsState(JobState.Ready),
         };
@@ -310,6 +319,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
             OperationStage.Blocked => queue.Count(JobState.Blocked),
             OperationStage.Dead => queue.Count(JobState.Dead),
             OperationStage.Finished => queue.KeptFinished,
+            OperationStage.KeptEvents => queue.Record.KeptEventCount,
             OperationStage.Leased => queue.Count(JobState.Leased),
             _ => 0,
         };

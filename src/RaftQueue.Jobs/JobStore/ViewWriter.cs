@@ -81,6 +81,8 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             writer.WriteInt64(job.Time);
         if (record.BeginOptional(rare.Revision != 0))
             writer.WriteInt64(rare.Revision);
+        if (record.BeginOptional(!rare.CompletedBy.IsEmpty))
+            writer.WriteString(rare.CompletedBy);
     }
 
     /// <summary>

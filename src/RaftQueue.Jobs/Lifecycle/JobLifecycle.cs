@@ -117,6 +117,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
 
         _jobs.Run.FinishedAt = _entry.Now;
         SaveRun(ref job);
+        if (state != JobState.Succeeded && _state.Dependencies.TryFindCurrent(job.Sequence, out long record))
+            DependencyError.RecordFailure(_state, record, job, reason);
         _state.Dependencies.JobFinished(job.Sequence, state, _jobs.Run.Result, _entry.Now);
         if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow))
             ReleaseKey(slot, ref job);
@@ -128,6 +130,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
                     ? rare.KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs
                     : rare.KeepMs ?? _state.Settings.DefaultKeepMs
             );
+        if (rare is { IsExternal: true, WindowEndMs: { } windowEndMs })
+            job.Time = Math.Max(job.Time, windowEndMs);
         _timers.Insert(TimerKind.Retention, job.Time, job.Sequence, slot);
         // A dead job is retained much longer than the other jobs in its page. Move its data elsewhere, so that it does not keep
         // an otherwise empty page allocated.
@@ -135,7 +139,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), isPacked: false);
         job.State = state;
         job.Reason = reason;
-        _jobs.PushBack(ref state == JobState.Dead ? ref queue.Record.Dead : ref queue.Record.Finished, slot, ref job);
+        AddToFinished(queue, slot, ref job);
         _states.Enter(queue, slot, job);
         _jobs.Save(slot, job);
         _entry.Output.Finished.Add(new JobId(job.Sequence, _state.Shard, slot));
@@ -143,6 +147,23 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (_finishedIn is { } other && other != queue)
             ScheduleTrim(other);
         _finishedIn = queue;
+    }
+
+    private void AddToFinished(QueueState queue, long slot, ref JobRecord job)
+    {
+        if (job.State == JobState.Dead)
+        {
+            _jobs.PushBack(ref queue.Record.Dead, slot, ref job);
+        }
+        else if (_jobs.IsExternalWithWindow(job))
+        {
+            _jobs.PushBack(ref queue.Record.KeptEvents, slot, ref job);
+            queue.Record.KeptEventCount++;
+        }
+        else
+        {
+            _jobs.PushBack(ref queue.Record.Finished, slot, ref job);
+        }
     }
 
     /// <summary>
@@ -471,7 +492,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _timers.Insert(TimerKind.Retention, retainUntil, job.Sequence, slot);
         job.State = state;
         job.Version++;
-        _jobs.PushBack(ref state == JobState.Dead ? ref queue.Record.Dead : ref queue.Record.Finished, slot, ref job);
+        AddToFinished(queue, slot, ref job);
         _states.Enter(queue, slot, job);
         RareFields rare = _jobs.Rare(job);
         rare.MovedTo = movedTo;

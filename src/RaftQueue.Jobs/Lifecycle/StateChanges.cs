@@ -63,7 +63,10 @@ internal sealed class StateChanges : JobStorePart
                 break;
             case JobState.Succeeded or JobState.Cancelled:
                 _timers.Remove(TimerKind.Retention, job.Time, job.Sequence, slot);
-                LeaveList(ref queue.Record.Finished, slot, ref job);
+                bool isKeptEvent = _jobs.IsExternalWithWindow(job);
+                LeaveList(ref isKeptEvent ? ref queue.Record.KeptEvents : ref queue.Record.Finished, slot, ref job);
+                if (isKeptEvent)
+                    queue.Record.KeptEventCount--;
                 break;
             case JobState.Blocked when job.IsAwaiting:
                 LeaveList(ref queue.Record.Dependent, slot, ref job);

@@ -3,7 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Reports the event for which an external job waits: <c>[ envelope, slot, sequence, result|nil, error|nil ]</c>.
+/// Reports the event for which an external job waits:
+/// <c>[ envelope, slot, sequence, result|nil, error|nil ; completedBy ]</c>.
 /// </summary>
 public ref struct CompleteCommand
 {
@@ -22,13 +23,18 @@ public ref struct CompleteCommand
     /// </summary>
     public ReadOnlySpan<byte> Error;
 
+    /// <summary>The name of the token that reported the event, or empty if the cluster requires no token.</summary>
+    public ReadOnlySpan<byte> CompletedBy;
+
     public readonly void Write(in MessagePackWriter writer)
     {
-        Envelope.WriteStart(writer, RequiredFields);
+        RecordWriter record = Envelope.WriteStart(writer, RequiredFields);
         writer.WriteInt64(Slot);
         writer.WriteUInt64(Sequence);
         writer.WriteBinaryOrNil(Result);
         writer.WriteStringOrNil(Error);
+        if (record.BeginOptional(!CompletedBy.IsEmpty))
+            writer.WriteString(CompletedBy);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out CompleteCommand command)
@@ -40,6 +46,7 @@ public ref struct CompleteCommand
             && reader.TryReadBinaryOrNil(JobLimits.MaxPayloadBytes, out command.Result)
             && reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out command.Error)
             && (command.Result.IsEmpty || command.Error.IsEmpty)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadQueueName(out command.CompletedBy))
             && reader.TryEndRecord(rest);
     }
 }

@@ -30,6 +30,8 @@ internal sealed class ExternalJobs(ShardState state, JobLifecycle lifecycle, Cur
     private void Finish(QueueState queue, ref JobRecord job, scoped in CompleteCommand command)
     {
         job.Version++;
+        if (!command.CompletedBy.IsEmpty)
+            _jobs.SetRare(ref job, _jobs.Rare(job) with { CompletedBy = command.CompletedBy }, _jobs.DistrictOf(command.Slot));
         if (!command.Error.IsEmpty)
         {
             _jobs.Run.RecordWithoutLease(AttemptOutcome.Failed, command.Error, _entry.Now);
@@ -47,9 +49,8 @@ internal sealed class ExternalJobs(ShardState state, JobLifecycle lifecycle, Cur
         lifecycle.Finish(queue, command.Slot, ref job, JobState.Succeeded, JobReason.None, runLoaded: true);
     }
 
-    /// <summary>A job that died keeps its reason and error when it is moved to a dead letter queue.</summary>
     private bool IsRepeat(in JobRecord job, scoped in CompleteCommand command) =>
         command.Error.IsEmpty
             ? job.State == JobState.Succeeded && _jobs.Rare(job).IsExternal && _jobs.Run.Result.SequenceEqual(command.Result)
-            : job.Reason == JobReason.External && _jobs.Run.LastError.SequenceEqual(command.Error);
+            : job.WasCompletedWithError && _jobs.Run.LastError.SequenceEqual(command.Error);
 }

@@ -167,7 +167,7 @@ internal sealed class ShardState
         Bytes.Add(job, -stored.Count * QueueBytes.PerDependency);
         for (int i = 0; i < stored.Count; i++)
         {
-            Bytes.DropResult(job, Dependencies[stored[i]].Result);
+            Bytes.DropResult(job, Dependencies[stored[i]].FinalOutcome);
             Dependencies.RemoveDependent(
                 stored[i],
                 DependencyLink.OfJob(stored[i], job.Sequence, slot, stored.RunsAfterFailureOf(i))

@@ -120,6 +120,9 @@ public ref struct JobView
     /// <summary>How often the job has been given a different payload since it was first leased.</summary>
     public long Revision;
 
+    /// <inheritdoc cref="CompleteCommand.CompletedBy"/>
+    public ReadOnlySpan<byte> CompletedBy;
+
     public static bool TryRead(scoped ref MessagePackReader reader, out JobView view)
     {
         JobView read = default;
@@ -139,6 +142,7 @@ public ref struct JobView
             && reader.TryReadOptionalFlag(ref rest, out read.IsExternal)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out read.ExpiresAtMs))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out read.Revision))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.CompletedBy))
             && reader.TryEndRecord(rest);
         view = read;
         return isValid;

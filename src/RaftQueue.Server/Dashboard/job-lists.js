@@ -36,13 +36,16 @@ export async function readJobs(path, fields, wanted = Infinity, isEnough = () =>
   return { jobs, next };
 }
 
+/** Whether a job is external and was completed with an error, like a rejected approval. Only its own page reopens it. */
+export const isRejected = ({ state, reason }) => state === 'dead' && reason === 'external';
+
 /**
- * Retries a job. Returns false instead if the job is no longer dead or cancelled, because a retry would otherwise rerun a job
- * that has succeeded since the list was read.
+ * Retries a job. Returns false instead if it is rejected, or is no longer dead or cancelled, because a retry would otherwise
+ * rerun a job that has succeeded since the list was read.
  */
 export async function retry(id) {
-  const { state } = await get(`jobs/${id}`);
-  if (state !== 'dead' && state !== 'cancelled') return false;
+  const job = await get(`jobs/${id}`);
+  if ((job.state !== 'dead' && job.state !== 'cancelled') || isRejected(job)) return false;
   await change('POST', `jobs/${id}/retry`);
   return true;
 }

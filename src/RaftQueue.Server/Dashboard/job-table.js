@@ -2,7 +2,7 @@
 import { html, useReducer, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
 import { headline, withShortId } from './format.js';
-import { retry } from './job-lists.js';
+import { isRejected, retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time } from './parts.js';
 import { SelectJob, SelectionBar, useSelection } from './search/selection.js';
 import { may } from './session.js';
@@ -65,7 +65,7 @@ function Row({ job, refresh, selection }) {
     setRetried({ version: job.version, text: (await retry(job.id)) ? 'Retried' : 'Already retried' });
     await refresh();
   };
-  const canRetry = may('operate') && (job.state === 'dead' || job.state === 'cancelled');
+  const canRetry = may('operate') && (job.state === 'dead' || job.state === 'cancelled') && !isRejected(job);
   return html`
     <tr>
       <td data-label="Job">

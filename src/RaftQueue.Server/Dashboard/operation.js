@@ -23,7 +23,7 @@ export function Operation({ id, done, close, finished }) {
       ${
         end
           ? html`<span>${matched === 0 ? 'No matching jobs were found.' : `${plural(changed, 'job')} ${done}.`}
-            ${skipped > 0 && ` ${count(skipped)} skipped: unique key in use, or cancellation already requested.`}</span>
+            ${skipped > 0 && ` ${count(skipped)} skipped: unique key in use, completed with an error, or being cancelled.`}</span>
           <button type="button" onClick=${close}>Close</button>`
           : html`<span>${plural(changed, 'job')} ${done} so far…</span><progress aria-label="In progress"></progress>`
       }

@@ -25,6 +25,7 @@ internal static class JobEndpoints
 
     // The service decides whether the role suffices for the particular job.
     private static readonly AccessPolicy ReadJob = new(Roles.Read | Roles.Enqueue);
+    private static readonly AccessPolicy ListJobs = new(Roles.Read | Roles.Complete);
     private static readonly AccessPolicy ReadDependencies = new(Roles.Read | Roles.Enqueue | Roles.Work);
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server)
@@ -33,7 +34,7 @@ internal static class JobEndpoints
             "/v1/queues/{queue}/jobs",
             server.Handle(AccessPolicy.Enqueue, WorkLane.NewWork, EnqueueEndpoint.EnqueueAsync)
         );
-        routes.MapGetAndHead("/v1/jobs", server.Handle(AccessPolicy.Read, WorkLane.NewWork, JobListing.ListAsync));
+        routes.MapGetAndHead("/v1/jobs", server.Handle(ListJobs, WorkLane.NewWork, JobListing.ListAsync));
         routes.MapGetAndHead("/v1/jobs/{id}/logs", server.Handle(ReadJob, WorkLane.NewWork, JobLogEndpoint.GetAsync));
         routes.MapGetAndHead("/v1/jobs/{id}/flow", server.Handle(AccessPolicy.Read, WorkLane.NewWork, FlowEndpoint.GetAsync));
         routes.MapGetAndHead("/v1/jobs/{id}", server.Handle(ReadJob, WorkLane.NewWork, GetAsync));

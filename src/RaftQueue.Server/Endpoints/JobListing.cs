@@ -31,6 +31,7 @@ internal static class JobListing
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, fields?.Parts ?? (JobParts.All & ~JobParts.Dependencies))
         {
             HoldsLimit = holdsLimit,
+            FindsExternalByKey = !context.Caller.Has(Roles.Read),
         };
         context.ReleaseScratch();
         JobLists lists = context.Services.Lists;

@@ -14,14 +14,17 @@ internal static class LongJobEndpoints
     private static readonly Problem NotWaiting = new(
         ProblemCode.WrongState,
         "The job is not waiting for an event: it is not external, was completed with another outcome, has expired, "
-            + "or was cancelled or moved. Retrying an external job makes it wait again."
+            + "or was cancelled or moved. Retrying an external job by its id makes it wait again."
     );
 
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
-        routes.MapPost("/v1/jobs/{id}/complete", server.Handle(AccessPolicy.Enqueue, WorkLane.Finishing, CompleteAsync));
+        routes.MapPost("/v1/jobs/{id}/complete", server.Handle(AccessPolicy.Complete, WorkLane.Finishing, CompleteAsync));
 
     private static async Task<Problem?> CompleteAsync(RequestContext context)
     {
+        // Events can be as frequent as enqueues, so only those that rely on the operate or admin role are audited.
+        if (context.Caller != Caller.Anonymous && !context.Caller.Roles.HasFlag(Roles.Complete))
+            context.Audit = new RequestAudit(context, AccessPolicy.Operate, ClientProtocol.Api);
         bool hasBody = RequestContext.HasBody(context.Http);
         if ((hasBody ? await context.ReceiveAsync() : context.RefuseQuery()) is { } receiveError)
             return receiveError;
@@ -29,10 +32,11 @@ internal static class LongJobEndpoints
             return keyError;
         if (!JobEndpoints.TryReadId(context, out JobId id))
             return Outcomes.Refused(ResultCode.JobNotFound);
-        var request = new CompleteRequest(context.Server.Limits, context.Scratch, id, key);
+        var request = new CompleteRequest(context.Server.Limits, context.Scratch, context.Caller, id, key);
         if (context.Scratch.Body.Length > 0 && context.Parse(request) is { } invalid)
             return invalid;
-        JobCompletion completion = request.Completion ?? new(context.Scratch.Command, key, id, result: default, error: default);
+        JobCompletion completion = request.Completion
+            ?? new(context.Scratch.Command, context.Caller, key, id, result: default, error: default);
         return await context.RespondAsync(
             context.Services.Jobs.CompleteAsync(context.Caller, completion),
             JobEndpoints.WriteJobAsync,

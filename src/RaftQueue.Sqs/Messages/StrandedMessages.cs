@@ -71,7 +71,7 @@ internal sealed class StrandedMessages(RetryingRequests requests)
                 // the retention period, so only the original period can limit how long a poison message is restored.
                 if (
                     (job.Reason == JobReason.Attempts || job.Error.SequenceEqual(MessageLifetime.TooManyReceivesError))
-                    && job.DependentCount == 0
+                    && job is { DependentCount: 0, IsExternal: false }
                     && MessageLifetime.Of(job, SystemAttributes.HeadersOf(job.Content))?.HasOutlivedOriginalPeriod(queue, nowMs)
                         == false
                 )

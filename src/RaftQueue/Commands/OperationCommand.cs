@@ -32,6 +32,10 @@ internal static class OperationCommand
     private static void Write(OperationInfo operation) =>
         Console.Out.WriteLine(
             Words.Count(operation.Changed, "job")
-                + (operation.Skipped > 0 ? $", {operation.Skipped} skipped because their unique key is in use" : "")
+                + (
+                    operation.Skipped > 0
+                        ? $", {operation.Skipped} skipped (for example: unique key in use, or completed with an error)"
+                        : ""
+                )
         );
 }

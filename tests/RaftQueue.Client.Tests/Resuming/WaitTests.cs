@@ -92,6 +92,7 @@ public sealed class WaitTests : QueueFixture
             outcome = await context.WaitForEventAsync("event", id);
         });
         Assert.Equal((state, result), (outcome?.State, outcome?.Result?.Text));
+        Assert.Equal((error is null ? null : "external", error), (outcome?.Reason, outcome?.Error));
         Job external = await Client.ListJobsAsync(new JobFilter { Queue = "events" }).SingleAsync();
         Assert.Equal((true, error), (external.External, external.Error));
     }

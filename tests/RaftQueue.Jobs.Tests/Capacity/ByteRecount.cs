@@ -46,7 +46,7 @@ internal static class ByteRecount
             var dependencies = new StoredDependencies(state.Jobs.Rare(job).DependsOn);
             for (int i = 0; i < dependencies.Count && !job.Has(JobFlags.Ghost); i++)
             {
-                BlobRef result = state.Dependencies[dependencies[i]].Result;
+                BlobRef result = state.Dependencies[dependencies[i]].FinalOutcome;
                 bytes += 64 + (results.Add((job.Queue, result)) ? result.Length : 0);
             }
 

@@ -87,7 +87,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             CommandType.Complete =>
             [
                 new(ItemBodies.Complete(state.External, "1", idempotency: s_key)),
-                new(ItemBodies.Complete(state.External, error: "e")),
+                new(ItemBodies.Complete(state.External, error: "e", completedBy: "t")),
             ],
             _ => [],
         };
@@ -172,7 +172,18 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
             CommandType.Await => [new(Bodies.Await(new ShardId(1), awaited, s_key, AwaitMode.Lasting), "/1/1")],
             CommandType.DependencyChanged =>
             [
-                new(Bodies.DependencyChanged(remote.Number, 1, DependencyStatus.Failed, false, null, otherNumbers: [9]), "/1/5"),
+                new(
+                    Bodies.DependencyChanged(
+                        remote.Number,
+                        1,
+                        DependencyStatus.Failed,
+                        false,
+                        null,
+                        otherNumbers: [9],
+                        failure: (JobReason.Nacked, "e")
+                    ),
+                    "/1/5"
+                ),
             ],
             CommandType.HoldDependencies =>
             [

@@ -16,7 +16,13 @@ internal sealed partial class ClusterWorkload
         CopyLongJobs();
         InterruptWaits();
         (string queue, string other) = (QueueOf(0, "importing"), QueueOf(1, "importing"));
-        List<JobId> events = cluster.Enqueue(other, Jobs(2, _ => new() { IsExternal = true }));
+        List<JobId> events = cluster.Enqueue(other, Jobs(2, i => new()
+                {
+                    IsExternal = true,
+                    Key = $"event-{i}",
+                    Until = UniqueUntil.Window,
+                    WindowMs = 86_400_000,
+                }));
         cluster.Enqueue(queue, new PlainJob { Group = "g" });
         Dependency[] references = [new() { EarlierJob = 0 }, new() { EarlierJob = 1 }];
         Release(
@@ -46,7 +52,7 @@ internal sealed partial class ClusterWorkload
         }
     }
 
-    /// <summary>Dead-letters a resume state and an external job into the other shard, and moves them back.</summary>
+    /// <summary>Dead-letters a resume state into the other shard and moves it back. A rejected external job stays dead.</summary>
     private void CopyLongJobs()
     {
         (string queue, string letters) = (QueueOf(0, "resuming"), QueueOf(1, "resumed"));
@@ -54,7 +60,9 @@ internal sealed partial class ClusterWorkload
         List<JobId> jobs = cluster.Enqueue(queue, new PlainJob { IsExternal = true }, new PlainJob());
         var nack = new ModelItem(cluster.Lease(queue, 1)[0]) { Dead = true, Resume = new($"\"{new string('s', 9_000)}\"") };
         cluster.Run(queue, CommandType.Nack, ItemBodies.Of(CommandType.Nack, [nack]));
-        cluster.Run(queue, CommandType.Complete, ItemBodies.Complete(jobs[0], error: "declined"));
+        cluster.Run(queue, CommandType.Complete, ItemBodies.Complete(jobs[0], error: "declined", completedBy: "ada"));
+        cluster.Enqueue(QueueOf(1, "declined"), new PlainJob { DependsOn = [RecordedCluster.DependencyOn(jobs[0])] });
+        Bulk(BulkAction.Retry, new() { Queue = queue, Ids = [jobs[0]] });
         cluster.Settle();
         Bulk(BulkAction.MoveBack, new() { Queue = letters });
         cluster.Settle();

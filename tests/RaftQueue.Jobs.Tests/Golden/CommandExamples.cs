@@ -192,7 +192,7 @@ internal static class CommandExamples
             (CommandType.Release, [ItemBodies.Of(CommandType.Release, [resuming, waiting])]),
             (CommandType.Change, [Bodies.Change(Id, ChangedFields.ResumeState, new PlainJob())]),
             (CommandType.Complete, [ItemBodies.Complete(Id), ItemBodies.Complete(Id, "1", idempotency: Key)]),
-            (CommandType.Complete, [ItemBodies.Complete(Id, error: "error")]),
+            (CommandType.Complete, [ItemBodies.Complete(Id, error: "error", completedBy: "token")]),
         ];
     }
 

@@ -13,7 +13,7 @@ public sealed class LongJobModelTests
         .. Each("{0} with a resume state", "lease", "prefetch", "retry", "dead letter", "move", "replacement", "revival"),
         .. Each("resume states cleared by {0}", "an ack", "a reschedule", "a replacement", "a new payload", "a change"),
         .. Each("resume states {0}", "of a late call", "that a later one had overtaken", "that ended an expiry"),
-        .. Each("{0} of an external job", "expiry", "retry", "dead letter", "move", "replacement", "change"),
+        .. Each("{0} of an external job", "expiry", "retry", "move", "replacement", "change"),
         .. Each(
             "{0} after a waiting release",
             "lease",
@@ -40,6 +40,8 @@ public sealed class LongJobModelTests
         "retries that wait for a cancelled dependency",
         "superseded events",
         "repeated events",
+        "external jobs that stayed out of the dead letter queue",
+        "rejections that a bulk operation skipped",
         "changes of a settled dependency",
     ];
 
@@ -48,7 +50,8 @@ public sealed class LongJobModelTests
     public void LongJobsMatchTheReferenceModelInCombinationWithTheOtherFeatures()
     {
         var coverage = new ModelCoverage();
-        for (int run = 0; run < TestRuns.Times(40); run++)
+        // Any change to the generator reshuffles the runs, so a rare combination may need a few more.
+        for (int run = 0; run < TestRuns.Times(40) || (run < 200 && Combinations.Any(one => coverage[one] == 0)); run++)
             coverage.Add(ModelRun.Check(StepsOf(run), localPages: 0, followerPages: 0, checkReads: false));
         Assert.DoesNotContain(Combinations, combination => coverage[combination] == 0);
     }

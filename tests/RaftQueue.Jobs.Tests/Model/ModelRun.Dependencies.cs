@@ -141,12 +141,16 @@ public sealed partial class ModelRun
         bool wasCancelled,
         string? result,
         (int, int)? key = null
-    ) =>
+    )
+    {
+        (JobReason, string?)[] failures = [default, (JobReason.Expired, null), (JobReason.Nacked, "boom"), (JobReason.None, "3")];
+        (JobReason, string?) failure = status != DependencyStatus.Succeeded ? failures[(version + numbers[0]) % 4] : default;
         Add(
             CommandType.DependencyChanged,
-            Bodies.DependencyChanged(numbers[0], version, status, wasCancelled, result, key, numbers[1..]),
-            () => _model.DependencyChanged(numbers, version, status, wasCancelled, result, key)
+            Bodies.DependencyChanged(numbers[0], version, status, wasCancelled, result, key, numbers[1..], failure),
+            () => _model.DependencyChanged(numbers, version, status, wasCancelled, result, key, failure)
         );
+    }
 
     /// <summary>
     /// Simulates a second shard that receives a message from the shard under test. It records which of its jobs that shard waits

@@ -179,15 +179,28 @@ public sealed partial class ModelRun
         if (choices.OneIn(4))
             EnqueueEventsOfOneParent(choices);
         if (choices.OneIn(3))
-            EnqueueBatch(choices.Of("a", "b"), JobWithOwnKey(choices) with { IsExternal = true });
+        {
+            PlainJob external = JobWithOwnKey(choices) with { IsExternal = true };
+            EnqueueBatch(
+                choices.Of("a", "b"),
+                choices.OneIn(3) ? external with { Until = UniqueUntil.Window, WindowMs = 5_000 } : external
+            );
+        }
+
         bool isWaiting = !choices.OneIn(4);
         ModelJob? job = JobWhere(choices, job => job.IsExternal && job.AwaitsEvent == isWaiting);
         JobId id = job is null ? AnyJob(choices) : _ids[job.Sequence];
         (string? result, string? error) = choices.Of<(string?, string?)>((null, null), ("3", null), (null, "no"), (null, "boom"));
         (int, int)? key = Key(choices, 43);
-        Add(CommandType.Complete, ItemBodies.Complete(id, result, error, key), () =>
-            _model.Complete(id.Sequence, result, error, key)
+        string? completedBy = choices.Of<string?>(null, "ada", "grace");
+        Add(CommandType.Complete, ItemBodies.Complete(id, result, error, key, completedBy), () =>
+            _model.Complete(id.Sequence, result, error, key, completedBy)
         );
+        if (job is not null && error is not null && choices.OneIn(3))
+        {
+            var filter = new ModelFilter { Queue = job.Queue.Name, Ids = [id] };
+            Add(CommandType.Bulk, Bodies.Bulk(BulkAction.Retry, filter), () => _model.Bulk(BulkAction.Retry, filter));
+        }
     }
 
     private void Steer(Choices choices)

@@ -25,6 +25,8 @@ internal sealed class ExternalJobScenario(int otherShard) : LongJobScenario(othe
 
     protected override string Outcome()
     {
+        if (Details.State == JobState.Dead && IsRefused())
+            return "stays";
         if (Lease().Count > 0)
             return "runs";
         Assert.Equal((JobState.Blocked, JobReason.External, _expiresAt), (Details.State, Details.Reason, Details.ExpiresAt));
@@ -43,7 +45,7 @@ internal sealed class ExternalJobScenario(int otherShard) : LongJobScenario(othe
         }
 
         string? outcome = base.FollowPath(path);
-        if (path is "move" or "dead-lettering")
+        if (path == "move")
             _expiresAt = null;
         return outcome;
     }

@@ -276,7 +276,8 @@ public static class Bodies
         bool wasCancelled,
         string? result,
         (int Key, int Body)? idempotency = null,
-        ulong[]? otherNumbers = null
+        ulong[]? otherNumbers = null,
+        (JobReason Reason, string? Error) failure = default
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
@@ -289,6 +290,8 @@ public static class Bodies
                     Version = version,
                     Status = status,
                     WasCancelled = wasCancelled,
+                    Reason = failure.Reason,
+                    Error = Utf8(failure.Error),
                     Result = Utf8(result),
                 }.WriteContent(writer);
             }

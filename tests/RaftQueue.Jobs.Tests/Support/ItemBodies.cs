@@ -30,7 +30,8 @@ public static class ItemBodies
         JobId id,
         string? result = null,
         string? error = null,
-        (int Key, int Body)? idempotency = null
+        (int Key, int Body)? idempotency = null,
+        string? completedBy = null
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
@@ -41,6 +42,7 @@ public static class ItemBodies
                     Sequence = id.Sequence,
                     Result = Utf8(result),
                     Error = Utf8(error),
+                    CompletedBy = Utf8(completedBy),
                 }.Write(writer)
         );
 

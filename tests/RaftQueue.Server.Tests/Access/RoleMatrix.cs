@@ -9,7 +9,7 @@ internal static class RoleMatrix
     /// <summary>No token is required.</summary>
     public const string Public = "public";
 
-    private const string Any = "read enqueue work operate backup metrics";
+    private const string Any = "read enqueue work operate backup metrics complete";
     private const string AnyForQueues = "read enqueue work operate";
     private const string Read = "read";
     private const string Enqueue = "enqueue";
@@ -43,7 +43,11 @@ internal static class RoleMatrix
         new("PATCH /v1/jobs/{id}", Operate, """{"priority":1}""", "$job"),
         new("DELETE /v1/jobs/{id}", Operate, null, "$job"),
         new("POST /v1/jobs/{id}/retry", Operate, null, "$cancelledJob"),
-        new("POST /v1/jobs/{id}/complete", Enqueue, """{"result":1}""", "$externalJob"),
+        new("POST /v1/jobs/{id}/complete", "operate complete", """{"result":1}""", "$externalJob")
+        {
+            IsAudited = true,
+            UnauditedRole = "complete",
+        },
         new("POST /v1/jobs/bulk", Operate, """{"filter":{"queue":"$queue"},"action":"cancel"}"""),
         new("GET /v1/operations/{id}", "read operate", null, "$operation"),
         new("POST /v1/leases", Work, """{"queues":["$queue"]}""") { Shows = "\"lease\":" },
@@ -169,6 +173,9 @@ internal static class RoleMatrix
 
         /// <summary>Whether the request is recorded even if it is allowed.</summary>
         public bool IsAudited { get; init; } = Roles is Operate or Admin or Backup;
+
+        /// <summary>The role to which <see cref="IsAudited"/> does not apply.</summary>
+        public string? UnauditedRole { get; init; }
 
         /// <summary>The role that an audit entry names.</summary>
         public string AuditedRole { get; init; } = Roles == Any ? "" : Roles.Split(' ')[0];

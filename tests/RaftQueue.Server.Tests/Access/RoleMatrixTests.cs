@@ -10,7 +10,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
 {
     private const string SqsRoute = "POST /";
 
-    private static readonly string[] Roles = ["read", "enqueue", "work", "operate", "backup", "metrics", "admin"];
+    private static readonly string[] Roles = ["read", "enqueue", "work", "operate", "backup", "metrics", "complete", "admin"];
 
     private readonly Dictionary<string, ApiClient> _clients = [];
     private readonly List<string> _violations = [];
@@ -99,7 +99,7 @@ public sealed class RoleMatrixTests(SecuredCluster cluster) : IClassFixture<Secu
                 : protocol.Forbidden;
             if (outcome != expected || (row.Allows(role) && !text.Contains(row.Shows, StringComparison.Ordinal)))
                 _violations.Add($"{action} {body} with {token ?? "no token"}: expected {expected}, but got {outcome}: {text}");
-            if (role is not null && (row.IsAudited || !row.Allows(role)))
+            if (role is not null && ((row.IsAudited && role != row.UnauditedRole) || !row.Allows(role)))
                 _expectedAudit.Add($"{token} {row.AuditedRole} {protocol.Name} {action} {expected}");
             if (row.Allows(role))
                 request = null;

@@ -70,14 +70,4 @@ public sealed class ExternalJobTests
             Assert.Empty(node.Ok("POST /v1/leases", "{'queues':['$a'],'pullAheadMs':60000}")["jobs"]!.AsArray());
             Assert.Equal(id, (string?)node.Ok("GET /v1/jobs?queue=$a&uniqueKey=k&state=blocked")["jobs"]![0]!["id"]);
         });
-
-    [Fact]
-    public Task CompletingNeedsTheEnqueueRoleForTheQueueAndRevealsNoPayload() => LongJobNode.RunAsync(1, node =>
-        {
-            string request = $"POST /v1/jobs/{node.Enqueue("$a", "'external':true,'payload':'secret'")}/complete";
-            Assert.Equal(403, node.Send(request, token: node.Token("'roles':['enqueue'],'queues':['$b']")).Status);
-            Reply reply = node.Send(request, token: node.Token("'roles':['enqueue'],'queues':['$a']"));
-            Assert.Equal(200, reply.Status);
-            Assert.DoesNotContain("secret", reply.Text, StringComparison.Ordinal);
-        });
 }

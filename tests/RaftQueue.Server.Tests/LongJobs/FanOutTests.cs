@@ -124,11 +124,11 @@ public sealed class FanOutTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public Task AnErrorThatArrivedBeforeTheWaitSurvivesDeadLettering(int shards) => LongJobNode.RunAsync(shards, node =>
+    public Task ATimeoutBeforeTheWaitSurvivesAMove(int shards) => LongJobNode.RunAsync(shards, node =>
         {
-            node.Ok("PUT /v1/queues/$b", "{'deadLetterQueue':'$c'}");
-            string approval = node.Enqueue("$b", "'external':true");
-            node.Ok($"POST /v1/jobs/{approval}/complete", "{'error':'denied'}");
+            string approval = node.Enqueue("$b", "'external':true,'expireAfterMs':1000");
+            node.Advance(1000);
+            node.Ok("POST /v1/jobs/bulk", "{'filter':{'queue':'$b'},'action':'move','to':'$c'}");
             node.Enqueue("$a");
             node.Accepted("release", node.Lease("$a"), $"'dependsOn':['{approval}'],'onDependencyFailure':'run'");
             Assert.Equal("dead:", LongJobNode.Outcomes(node.Lease("$a")!));

@@ -79,7 +79,7 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
                 page,
                 $"jobs/{await CreateExternalJobAsync("shop")}",
                 "no timeout",
-                buttons: ["Cancel", "Copy"]
+                buttons: ["Complete", "Fail", "Cancel", "Copy"]
             );
             await ExpectButtonsAsync(page, "schedules", "cannot edit", buttons: ["New schedule", "Run now", "Pause", "Delete"]);
             await page.GotoAsync(new Uri(cluster.Http(2), "#/jobs?queue=shop").AbsoluteUri);
@@ -96,26 +96,39 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
     }
 
     [Fact]
-    public async Task AProducerMayFailAnExternalJobButNotClearAResumeState()
+    public async Task AnApproverMayOnlyDecideAndARejectionIsReopenedOnlyOnItsPage()
     {
         JsonElement job = await cluster.PostAsync("v1/queues/hooks/jobs", "{}");
         JsonElement lease = (await cluster.PostAsync("v1/leases", """{"queues":["hooks"]}""")).GetProperty("jobs")[0];
         JsonElement token = lease.GetProperty("lease").GetProperty("token");
         await cluster.PostAsync("v1/leases/release", $$$"""{"releases":[{"token":"{{{token}}}","resumeState":{"offset":7}}]}""");
         JsonElement external = await CreateExternalJobAsync("hooks");
-        JsonElement producer = await cluster.PostAsync(
+        JsonElement approver = await cluster.PostAsync(
             "v1/tokens",
-            """{"name":"producer","roles":["read","enqueue"],"queues":["hooks"],"payloads":true}"""
+            """{"name":"approver","roles":["read","complete"],"queues":["hooks"],"payloads":true}"""
         );
         await chromium.VisitAsync(cluster.Http(1), "cluster", async page =>
         {
-            await SignInAsync(page, producer.GetProperty("token").GetString()!);
+            await SignInAsync(page, approver.GetProperty("token").GetString()!);
             await ExpectButtonsAsync(page, $"jobs/{job.GetProperty("id")}", "\"offset\": 7", buttons: ["Copy"]);
             await ExpectButtonsAsync(page, $"jobs/{external}", "no timeout", buttons: ["Complete", "Fail", "Copy"]);
             await Button(page, "Fail").ClickAsync();
             await page.GetByLabel("Error").FillAsync("Rejected by legal");
             await Button(page, "Fail job").ClickAsync();
             await Expect(page.Locator("main > .card").First).ToHaveTextAsync("Failure reason Rejected by legal");
+        });
+        await chromium.VisitAsync(cluster.Http(1), "cluster", async page =>
+        {
+            await SignInAsync(page, AdminToken);
+            await page.GotoAsync(new Uri(cluster.Http(1), "#/jobs?queue=hooks&state=dead").AbsoluteUri);
+            await Button(page, "Retry matching: Rejected by legal").ClickAsync();
+            await Button(page, "Retry jobs").ClickAsync();
+            await Expect(page.GetByText("0 retried, 1 skipped")).ToBeVisibleAsync();
+            await page.GotoAsync(new Uri(cluster.Http(1), $"#/jobs/{external}").AbsoluteUri);
+            await Expect(page.Locator(".facts")).ToContainTextAsync("approver");
+            await Button(page, "Retry").ClickAsync();
+            await Button(page, "Reopen job").ClickAsync();
+            await Expect(Button(page, "Complete")).ToBeVisibleAsync();
         });
     }
 

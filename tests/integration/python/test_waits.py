@@ -115,7 +115,7 @@ class EventTests(Case):
             timeout = 0.001 if job.payload == "timeout" else None
             event_id = await job.create_external_async("event", job.payload, queue=events, unique=job.id, expire_after=timeout)
             event = job.wait_for_event("event", event_id)
-            return event.succeeded, event.state, event.result
+            return event.succeeded, event.state, event.result, event.reason, event.error
 
         self.start(handle)
         ids = await self.enqueue_all(["result", "error", "cancel", "timeout"], max_attempts=1)
@@ -126,7 +126,12 @@ class EventTests(Case):
         self.assertEqual("Denied.", (await self.client.complete_job(error.id, error="Denied.")).error)
         await self.client.cancel_job(cancel.id)
         self.assertEqual(
-            [[True, "succeeded", {"by": "ada"}], [False, "dead", None], [False, "cancelled", None], [False, "dead", None]],
+            [
+                [True, "succeeded", {"by": "ada"}, None, None],
+                [False, "dead", None, "external", "Denied."],
+                [False, "cancelled", None, None, None],
+                [False, "dead", None, "expired", None],
+            ],
             [await self.result(job_id) for job_id in ids],
         )
         self.assertEqual(["cancel", "error", "result", "timeout"], sorted(self.payloads(events)))

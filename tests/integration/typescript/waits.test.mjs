@@ -172,11 +172,11 @@ describe("waitForEvent", { concurrency: true }, () => {
     const event = await client.enqueue(uniqueName(), { external: true });
     await client.completeJob(event.id, { error: "no" });
     const { id, result } = await runJob(t, async ({ step, waitForEvent }) => {
-      const { state, result } = await waitForEvent("event", event.id);
+      const { state, result, reason, error } = await waitForEvent("event", event.id);
       await step(state === "succeeded" ? "pay" : "cancel", () => {});
-      throw new PermanentError(`${state} ${result}`);
+      throw new PermanentError(`${state} ${result} ${reason} ${error}`);
     });
-    await assert.rejects(result(), /dead undefined/);
+    await assert.rejects(result(), /dead undefined external no/);
     await api("POST", `jobs/${event.id}/retry`, {});
     await client.completeJob(event.id, { result: "yes" });
     await api("POST", `jobs/${id}/retry`, {});

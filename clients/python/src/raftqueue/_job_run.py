@@ -307,7 +307,7 @@ def _is_result_rejected(fields: Json, rejection: Json) -> bool:
     """Another attempt would repeat finished work in vain. An operator can remove the obstacle to a follow-up job, however."""
     if "result" not in fields:
         return False
-    if "then" not in fields or rejection.get("detail", "").startswith("result: "):
+    if "then" not in fields or rejection.get("pointer") == "/result":
         return True
     # The rejection of a request that is too large or too deep names no field.
     return len(encode(fields["result"])) > _MAX_RESULT_BYTES or _is_deeper(fields["result"], _MAX_RESULT_DEPTH)

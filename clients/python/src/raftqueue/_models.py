@@ -20,12 +20,17 @@ class EnqueuedJob:
 
 @dataclass(frozen=True)
 class Dependency:
-    """A job that another job waits for. `client.get_job` sets `result_omitted` if the results exceed 8 MiB in total."""
+    """A job that another job waits for. If it is dead or cancelled, `reason` and `error` say why.
+
+    `client.get_job` sets `result_omitted` if the results and errors exceed 8 MiB in total.
+    """
 
     id: str
     state: str | None
     result: Any
     result_omitted: bool
+    reason: str | None = None
+    error: str | None = None
 
     @property
     def succeeded(self) -> bool:
@@ -42,6 +47,7 @@ class Job:
         attempt: The number of the current or last attempt, which is 0 before the first.
         runs: How often the job has been rescheduled.
         external: Whether the job waits for `complete_job` instead of a worker.
+        completed_by: The name of the token that completed an external job.
         expires_at: When a waiting external job times out.
         resume_state: The JSON value that the job's earlier runs stored, such as their finished steps.
         raw: The job as the HTTP API returned it, including the fields that have no attribute.
@@ -73,6 +79,7 @@ class Job:
     dependencies: list[Dependency]
     cancel_requested: bool
     external: bool
+    completed_by: str | None
     expires_at: datetime | None
     resume_state: Any
     raw: Json = field(repr=False)
@@ -118,7 +125,9 @@ def parse_enqueued(data: Json) -> EnqueuedJob:
 
 
 def parse_dependency(data: Json) -> Dependency:
-    return Dependency(data["id"], data.get("state"), data.get("result"), data.get("resultOmitted", False))
+    return Dependency(
+        data["id"], data.get("state"), data.get("result"), data.get("resultOmitted", False), data.get("reason"), data.get("error")
+    )
 
 
 def job_fields(data: Json) -> dict[str, Any]:
@@ -139,6 +148,7 @@ def job_fields(data: Json) -> dict[str, Any]:
         "dependencies": [parse_dependency(item) for item in data.get("dependencies", ())],
         "cancel_requested": data.get("cancelRequested", False),
         "external": data.get("external", False),
+        "completed_by": data.get("completedBy"),
         "expires_at": datetime.fromisoformat(data["expiresAt"]) if "expiresAt" in data else None,
         "resume_state": data.get("resumeState"),
         "raw": data,

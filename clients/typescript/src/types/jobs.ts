@@ -110,6 +110,8 @@ export interface Job<Payload = unknown> {
   /** Whether the job waits for `completeJob` instead of a worker, and when it times out while it is waiting. */
   external?: boolean;
   expiresAt?: string;
+  /** The name of the token that completed an external job. */
+  completedBy?: string;
   error?: string;
   cancelRequested?: boolean;
   /** The last ten attempts, oldest first. */
@@ -160,7 +162,10 @@ export interface Dependency {
   /** Whether the dependent job is still waiting for this one. */
   open?: boolean;
   result?: unknown;
-  /** Whether the result did not fit into the response. `listDependencies` returns all results. */
+  /** Why a dead or cancelled dependency failed. */
+  reason?: string;
+  error?: string;
+  /** Whether the result or the error did not fit into the response. `listDependencies` returns all of them. */
   resultOmitted?: boolean;
 }
 

@@ -74,7 +74,8 @@ export interface ExternalOptions extends Pick<JobOptions, "contentType" | "tags"
 }
 
 /** How an awaited job ended. Its result is not checked against `Result`. */
-export type JobOutcome<Result = unknown> = Success<Result> | { id: string; state: "dead" | "cancelled"; result?: undefined };
+export type JobOutcome<Result = unknown> =
+  Success<Result> | { id: string; state: "dead" | "cancelled"; result?: undefined; reason?: string; error?: string };
 
 export interface Success<Result = unknown> {
   id: string;

@@ -13,6 +13,8 @@ export interface LeaseResult {
   status: "ok" | "lease_lost" | "not_applied" | "unknown" | "invalid";
   code?: string;
   detail?: string;
+  /** The field for which the item was rejected, such as `/result`. */
+  pointer?: string;
   /** With `not_applied`: the follow-up jobs wait for a quota, and the call should be repeated after this delay. */
   retryAfterMs?: number;
   remainingMs?: number;

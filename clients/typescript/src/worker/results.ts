@@ -17,9 +17,9 @@ export function snapshotResult(result: unknown): unknown {
 }
 
 /** Whether the cluster rejected an ack because of its result, so that a retry would only repeat the work. */
-export function isResultRejected({ result, then }: Record<string, unknown>, { code, detail = "" }: LeaseResult): boolean {
+export function isResultRejected({ result, then }: Record<string, unknown>, { code, pointer }: LeaseResult): boolean {
   if (result === undefined || (code !== "invalid_request" && code !== "payload_too_large")) return false;
-  if (!then || detail.startsWith("result:")) return true;
+  if (!then || pointer === "/result") return true;
   // An error in the request as a whole names no field, so the cause may also be a follow-up job.
   return byteLength(JSON.stringify(result)) > MAX_BYTES || isUnreadable(result, 0);
 }

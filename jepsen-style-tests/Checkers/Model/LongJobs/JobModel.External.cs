@@ -9,7 +9,13 @@ public sealed partial class JobModel
     /// <param name="result">The result as JSON text, or null if there is none.</param>
     /// <param name="error">The error with which the job dies, or null if it succeeds.</param>
     /// <param name="key">The idempotency key.</param>
-    public string Complete(ulong sequence, string? result, string? error, (Int128 Key, Int128 Body)? key = null)
+    public string Complete(
+        ulong sequence,
+        string? result,
+        string? error,
+        (Int128 Key, Int128 Body)? key = null,
+        string? completedBy = null
+    )
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known, finishes: true))
@@ -19,7 +25,7 @@ public sealed partial class JobModel
         if (Touch(sequence) is not { } job)
             return Head(ResultCode.JobNotFound);
         if (job.AwaitsEvent)
-            FinishExternal(job, result, error);
+            FinishExternal(job, result, error, completedBy);
         else if (WasCompletedWith(job, result, error))
             Coverage.Add("repeated events");
         else
@@ -34,8 +40,9 @@ public sealed partial class JobModel
             ? job is { IsExternal: true, State: JobState.Succeeded } && job.Result == result
             : job.Reason == JobReason.External && job.Error() == error;
 
-    private void FinishExternal(ModelJob job, string? result, string? error)
+    private void FinishExternal(ModelJob job, string? result, string? error, string? completedBy)
     {
+        job.CompletedBy = completedBy;
         if (error is not null)
         {
             RecordWithoutLease(job, AttemptOutcome.Failed, error);

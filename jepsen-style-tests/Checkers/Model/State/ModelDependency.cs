@@ -22,6 +22,9 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
 
     public string? Result { get; set; }
 
+    /// <summary>How the job last failed.</summary>
+    public (JobReason Reason, string? Error) Failure { get; set; }
+
     /// <summary>
     /// For a dependency in another shard: the version of the latest status report received, so that older reports are ignored.
     /// </summary>
@@ -85,6 +88,7 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
                 && Status != DependencyStatus.Pending
                 && dependent.Unmet.GetValueOrDefault(this) != DependencyStatus.Failed
             );
-        return ViewText.Dependency(id.Sequence, id.Shard, state, dependent.AwaitsDependencies && !isMet, Result);
+        return ViewText.Dependency(id.Sequence, id.Shard, state, dependent.AwaitsDependencies && !isMet, Result)
+            + (state is JobState.Dead or JobState.Cancelled ? ViewText.Failure(Failure.Reason, Failure.Error) : "");
     }
 }

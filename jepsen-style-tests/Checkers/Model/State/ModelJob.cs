@@ -151,6 +151,11 @@ public sealed class ModelJob
 
     public bool IsExternal => Spec.IsExternal;
 
+    public string? CompletedBy { get; set; }
+
+    /// <summary>For an external job, the end of its unique window. The job is not removed automatically before then.</summary>
+    public long? KeptUntil => IsExternal && WindowEnd > CreatedAt ? WindowEnd : null;
+
     public bool AwaitsEvent => IsExternal && State == JobState.Blocked;
 
     /// <summary>Whether the job is external and died, even if it has been moved since.</summary>
@@ -417,6 +422,7 @@ public sealed class ModelJob
             Parent = Spec.Parent,
             ResumeState = withPayload ? ResumeState : null,
             IsExternal = IsExternal,
+            CompletedBy = CompletedBy,
             ExpiresAt = AwaitsEvent ? DiesAt : null,
             Limits = string.Join(' ', Limits),
             HeldBackBy = HeldBackBy,
@@ -465,6 +471,10 @@ public sealed class ModelJob
             IsExternal = IsExternal,
             ResumeState = ResumeState,
         };
+
+    /// <summary>Returns what the job's dependents learn if it fails for this reason.</summary>
+    internal (JobReason Reason, string? Error) FailureFor(JobReason reason) =>
+        (reason, reason == JobReason.Dependency ? DependencyError() : Error());
 
     private string DependencyError()
     {

@@ -124,7 +124,7 @@ internal static class CommandText
     {
         Require.Readable(CompleteCommand.TryRead(body, out CompleteCommand command));
         (string? result, string? error) = (ViewText.Text(command.Result), ViewText.Text(command.Error));
-        return model.Complete(command.Sequence, result, error, KeyOf(command.Envelope));
+        return model.Complete(command.Sequence, result, error, KeyOf(command.Envelope), ViewText.Text(command.CompletedBy));
     }
 
     private static string Delivered(JobModel model, ReadOnlySpan<byte> body)
@@ -192,7 +192,8 @@ internal static class CommandText
                     changed.Status,
                     changed.WasCancelled,
                     ViewText.Text(changed.Result),
-                    KeyOf(changed.Envelope)
+                    KeyOf(changed.Envelope),
+                    (changed.Reason, ViewText.WithoutSlots(ViewText.Text(changed.Error)))
                 );
         }
     }

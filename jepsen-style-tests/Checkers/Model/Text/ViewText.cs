@@ -19,7 +19,10 @@ public static class ViewText
         for (int i = 0; i < view.DependencyCount; i++)
         {
             Require.Readable(DependencyRow.TryRead(ref reader, out DependencyRow row));
-            dependencies.Add(Dependency(row.Id.Sequence, row.Id.Shard, row.State, row.IsOpen, Text(row.Result)));
+            dependencies.Add(
+                Dependency(row.Id.Sequence, row.Id.Shard, row.State, row.IsOpen, Text(row.Result))
+                    + Failure(row.Reason, WithoutSlots(Text(row.Error)))
+            );
         }
 
         var dependents = new List<ulong>();
@@ -66,6 +69,7 @@ public static class ViewText
             Revision = view.Revision,
             ResumeState = Text(view.ResumeState),
             IsExternal = view.IsExternal,
+            CompletedBy = Text(view.CompletedBy),
             ExpiresAt = view.ExpiresAtMs,
             Limits = string.Join(' ', Names(view.Limits)),
             HeldBackBy = Text(view.HeldBackBy),
@@ -177,11 +181,14 @@ public static class ViewText
     public static string Dependency(ulong sequence, ShardId shard, JobState? state, bool isOpen, string? result) =>
         $"{sequence} of shard {shard.Value} {state}{(isOpen ? " open" : "")}{(result is null ? "" : $": {result}")}";
 
+    internal static string Failure(JobReason reason, string? error) =>
+        reason == JobReason.None && error is null ? "" : $" ({reason}: {error})";
+
     /// <summary>
     /// Replaces each job id in the text with its sequence number, because ids also contain a storage slot that the reference
     /// model does not know.
     /// </summary>
-    private static string? WithoutSlots(string? text) =>
+    internal static string? WithoutSlots(string? text) =>
         text is null
             ? null
             : string.Join(

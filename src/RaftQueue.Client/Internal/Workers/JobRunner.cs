@@ -202,10 +202,7 @@ internal sealed class JobRunner(
             return true;
         }
 
-        // The server may reject either the job's result or its follow-up jobs. Only an error message about the result starts with
-        // "result".
-        bool isFollowUpRejected =
-            outcome.FollowUps is not null && result.Detail?.StartsWith("result", StringComparison.Ordinal) != true;
+        bool isFollowUpRejected = outcome.FollowUps is not null && result.Pointer != "/result";
 
         // A rejected token is unrelated to the outcome, and a missing permission can only concern the follow-up jobs.
         bool isInvalid = result is { Status: LeaseStatus.Invalid, Code: not "unauthorized" };

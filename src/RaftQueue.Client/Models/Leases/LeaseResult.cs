@@ -25,6 +25,13 @@ public sealed record LeaseResult
         init => _rare = (value ?? Detail) is null ? _rare : _rare with { Detail = value };
     }
 
+    /// <summary>The field for which the operation was rejected, such as <c>/result</c> or <c>/then/0/queue</c>.</summary>
+    public string? Pointer
+    {
+        get => _rare.Pointer;
+        init => _rare = (value ?? Pointer) is null ? _rare : _rare with { Pointer = value };
+    }
+
     /// <summary>
     /// How long to wait before repeating an operation that was not applied because its follow-up jobs would exceed a quota. The
     /// lease is still held, and must be extended until the operation succeeds.
@@ -88,6 +95,7 @@ public sealed record LeaseResult
 
         public string? Code { get; init; }
         public string? Detail { get; init; }
+        public string? Pointer { get; init; }
         public IReadOnlyList<string?>? Then { get; init; }
         public DateTimeOffset? ExpiresAt { get; init; }
         public TimeSpan? Remaining { get; init; }

@@ -15,7 +15,7 @@ public enum TokenRole
     /// <summary>Leases jobs and reports their outcomes.</summary>
     Work,
 
-    /// <summary>Changes jobs, queues, schedules and limits, and runs bulk operations.</summary>
+    /// <summary>Changes jobs, queues, schedules and limits, completes external jobs, and runs bulk operations.</summary>
     Operate,
 
     /// <summary>Performs all operations on all queues, and manages tokens, members and backups.</summary>
@@ -26,4 +26,7 @@ public enum TokenRole
 
     /// <summary>Reads <c>/metrics</c>.</summary>
     Metrics,
+
+    /// <summary>Completes external jobs, and finds them by their unique key.</summary>
+    Complete,
 }

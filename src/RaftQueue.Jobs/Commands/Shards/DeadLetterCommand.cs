@@ -90,12 +90,12 @@ public ref struct DeadLetterCommand
             && JobReference.TryRead(ref reader, out read.Origin)
             && QueueName.IsValid(read.Origin.Queue)
             && reader.TryReadEnum(out read.Reason)
-            && read.Reason is < JobReason.Dependency or JobReason.External
+            && read.Reason < JobReason.Dependency
             && reader.TryReadBinary(out read.DiedIn)
             && read.DiedIn.Length % sizeof(ulong) == 0
             && read.TryReadAttempts(ref reader)
             && JobSpec.TryRead(ref reader, out read.Job)
-            && read.Job.DependsOn.IsEmpty
+            && read.Job is { DependsOn.IsEmpty: true, IsExternal: false }
             && (reader.TryReadAbsent(ref contentRest) || reader.TryReadRaw(out read.Log))
             && JobLogView.TryRead(read.Log, out _)
             && reader.TryEndRecord(contentRest)

@@ -103,6 +103,9 @@ internal struct JobRecord
     /// <summary>Whether the job is external and has not finished.</summary>
     public readonly bool AwaitsEvent => State == JobState.Blocked && Reason == JobReason.External;
 
+    /// <summary>Whether the job is external and its event reported an error. Only a retry by id may undo that decision.</summary>
+    public readonly bool WasCompletedWithError => State == JobState.Dead && Reason == JobReason.External;
+
     /// <summary>Whether the job is in <see cref="QueueRecord.Dependent"/>. Any other blocked job waits for its group.</summary>
     public readonly bool IsAwaiting => AwaitsDependencies || AwaitsEvent;
 

@@ -226,6 +226,13 @@ internal sealed class JobTable : IDisposable
     /// </summary>
     public bool HasWaits(in JobRecord job) => job.Fence != 0 && new StoredDependencies(Rare(job).DependsOn).HasWaits;
 
+    /// <summary>
+    /// Returns whether the job is external and has a unique window. Such a job must be kept until the window ends, because a
+    /// duplicate relies on its outcome. The spans of <see cref="Rare"/> stay valid.
+    /// </summary>
+    public bool IsExternalWithWindow(in JobRecord job) =>
+        job.Has(JobFlags.KeyUntilWindow) && ReadRare(job, _filteredRare) is { IsExternal: true, WindowEndMs: not null };
+
     private RareFields ReadRare(scoped in JobRecord job, ScratchBuffer buffer)
     {
         if (job.Rare.IsNone)
@@ -276,6 +283,8 @@ internal sealed class JobTable : IDisposable
             writer.WriteInt64(fields.Revision);
         if (record.BeginOptional(fields.ParentRevision != 0))
             writer.WriteInt64(fields.ParentRevision);
+        if (record.BeginOptional(!fields.CompletedBy.IsEmpty))
+            writer.WriteString(fields.CompletedBy);
         job.Rare = Blobs.Write(_rareOut.WrittenSpan, district);
         _bytes.Add(job, job.Rare.Length);
     }

@@ -70,6 +70,9 @@ internal ref struct RareFields
     /// <inheritdoc cref="JobSpec.ParentRevision"/>
     public long ParentRevision;
 
+    /// <summary>The name of the token that completed the job, which is external.</summary>
+    public ReadOnlySpan<byte> CompletedBy;
+
     /// <summary>Returns the fields that a producer specifies. The unique key may be derived from the payload.</summary>
     public static RareFields Of(scoped in JobSpec spec, ReadOnlySpan<byte> uniqueKey) =>
         new()
@@ -160,7 +163,8 @@ internal ref struct RareFields
             && (TryReadAbsent(ref reader) || JobIdEncoding.TryRead(ref reader, out fields.Parent))
             && (TryReadAbsent(ref reader) || reader.TryReadBool(out fields.IsExternal))
             && (TryReadAbsent(ref reader) || reader.TryReadInt64(out fields.Revision))
-            && (TryReadAbsent(ref reader) || reader.TryReadInt64(out fields.ParentRevision));
+            && (TryReadAbsent(ref reader) || reader.TryReadInt64(out fields.ParentRevision))
+            && (TryReadAbsent(ref reader) || reader.TryReadString(out fields.CompletedBy));
         Invariant.That(isValid, "a job's rare fields can be decoded");
         return fields;
     }

@@ -89,6 +89,13 @@ internal struct QueueRecord
     /// <summary>The bytes that the queue's jobs store, in any state (see <see cref="QueueBytes"/>).</summary>
     public long JobBytes;
 
+    /// <summary>
+    /// The succeeded and cancelled external jobs that have a unique window. They are not in <see cref="Finished"/>, because only
+    /// their retention time may remove them.
+    /// </summary>
+    public JobList KeptEvents;
+    public long KeptEventCount;
+
     [InlineArray(QueueState.Priorities)]
     public struct ReadyLists
     {

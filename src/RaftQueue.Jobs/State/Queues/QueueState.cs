@@ -118,7 +118,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>What the queue counts toward its quotas, apart from its schedules, which can outlive it.</summary>
     public QuotaUsage Usage => new(1, Record.JobBytes + Record.Settings.Length);
 
-    public long KeptFinished => Count(JobState.Succeeded) + Count(JobState.Cancelled);
+    public long KeptFinished => Count(JobState.Succeeded) + Count(JobState.Cancelled) - Record.KeptEventCount;
 
     public long Unfinished =>
         Count(JobState.Scheduled) + Count(JobState.Ready) + Count(JobState.Leased) + Count(JobState.Blocked);
@@ -150,6 +150,8 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
             return ref Record.Dead;
         if (stage == OperationStage.Finished)
             return ref Record.Finished;
+        if (stage == OperationStage.KeptEvents)
+            return ref Record.KeptEvents;
         if (stage == OperationStage.Leased)
             return ref Record.Leased;
         if (stage == OperationStage.Dependent)

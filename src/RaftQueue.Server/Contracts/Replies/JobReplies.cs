@@ -182,6 +182,7 @@ public static class JobReplies
             reply.Value(job.Reason.Text());
         if (job.IsExternal && TryName(reply, JsonNames.External, fields))
             reply.Value(true);
+        Text(reply, JsonNames.CompletedBy, job.CompletedBy, fields);
         Text(reply, JsonNames.Limit, job.HeldBackBy, fields);
         Number(reply, JsonNames.Priority, job.Priority, fields);
         Number(reply, JsonNames.Attempt, job.Attempt, fields);
@@ -399,8 +400,11 @@ public static class JobReplies
                 reply.Value(true);
             }
 
+            if (row.Reason != JobReason.None)
+                reply.Member("reason"u8, row.Reason.Text());
+            Text(reply, JsonNames.Error, row.Error);
             Json(reply, JsonNames.Result, withResults ? row.Result : default, fields: null);
-            if (withResults && row.IsResultOmitted)
+            if (row.IsResultOmitted && (withResults || row.State != JobState.Succeeded))
             {
                 reply.Name(JsonNames.ResultOmitted);
                 reply.Value(true);

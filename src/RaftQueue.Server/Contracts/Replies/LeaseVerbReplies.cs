@@ -71,36 +71,47 @@ internal static class LeaseVerbReplies
         string at = index < 0 ? "" : $"/then/{index}";
         return code switch
         {
-            ResultCode.JobNotFound => new Problem(
+            ResultCode.JobNotFound => Problem.At(
                 ProblemCode.JobNotFound,
-                $"{at}/dependsOn: The job does not exist, is no longer retained, or has moved to another queue."
+                $"{at}/dependsOn",
+                "The job does not exist, is no longer retained, or has moved to another queue."
             ),
-            ResultCode.ReferencesOtherShard => Problem.Invalid(
-                $"{at}/dependsOn: The reference names a job whose queue is in a different shard from both this job and the "
+            ResultCode.ReferencesOtherShard => Invalid(
+                $"{at}/dependsOn",
+                "The reference names a job whose queue is in a different shard from both this job and the "
                     + "leased job. Put the referenced job into the queue of either of them."
             ),
-            ResultCode.WaitsForOtherShard => Problem.Invalid(
-                $"{at}/queue: A job cannot wait for a new job in another shard. Put the new job into the leased job's queue, or "
+            ResultCode.WaitsForOtherShard => Invalid(
+                $"{at}/queue",
+                "A job cannot wait for a new job in another shard. Put the new job into the leased job's queue, or "
                     + "ack the job with a follow-up in the new job's queue that depends on it. An external job can instead be "
                     + "enqueued first and named by its id."
             ),
-            ResultCode.WaitsForOrdinaryJob => Problem.Invalid(
-                $"{at}/dependsOn: In a release with dependsOn, an id must be that of an external job. Create any other job in "
+            ResultCode.WaitsForOrdinaryJob => Invalid(
+                $"{at}/dependsOn",
+                "In a release with dependsOn, an id must be that of an external job. Create any other job in "
                     + "then, and refer to it as \"#ref\"."
             ),
-            ResultCode.WaitsForOwnGroup => Problem.Invalid(
-                $"{at}/group: The job could not start while the released job holds their group. Give it another group."
+            ResultCode.WaitsForOwnGroup => Invalid(
+                $"{at}/group",
+                "The job could not start while the released job holds their group. Give it another group."
             ),
-            ResultCode.WaitsForDuplicate => Problem.Invalid(
-                $"{at}/unique: In a release with dependsOn, a job may be a duplicate only of an external job. "
-                    + "Give it another key."
+            ResultCode.WaitsForDuplicate => Invalid(
+                $"{at}/unique",
+                "In a release with dependsOn, a job may be a duplicate only of an external job. " + "Give it another key."
             ),
-            ResultCode.TooManyDependencies => Problem.Invalid(
-                $"/dependsOn: A job may have at most {JobLimits.MaxDependencies:N0} dependencies, including those of its earlier "
+            ResultCode.TooManyDependencies => Invalid(
+                "/dependsOn",
+                $"A job may have at most {JobLimits.MaxDependencies:N0} dependencies, including those of its earlier "
                     + "releases. Wait for fewer jobs, or continue in a follow-up job."
             ),
-            _ => new Problem(Outcomes.Refused(code)!.Code, $"{at}: {Outcomes.Refused(code)!.Detail}"),
+            ResultCode.UniqueConflict => Refused($"{at}/unique"),
+            _ => Refused(at),
         };
+
+        static Problem Invalid(string pointer, string detail) => Problem.At(ProblemCode.InvalidRequest, pointer, detail);
+
+        Problem Refused(string pointer) => Problem.At(Outcomes.Refused(code)!.Code, pointer, Outcomes.Refused(code)!.Detail);
     }
 
     /// <summary>
@@ -125,6 +136,7 @@ internal static class LeaseVerbReplies
         reply.Member("retryAfterMs"u8, problem.RetryAfterMs!.Value);
         reply.Member("code"u8, problem.Code.Text);
         reply.Member("detail"u8, $"/then/{followUp}: {problem.Detail}");
+        reply.Member("pointer"u8, $"/then/{followUp}");
     }
 
     private static void WriteInvalid(ReplyWriter reply, Problem problem)
@@ -132,5 +144,7 @@ internal static class LeaseVerbReplies
         reply.Member("status"u8, "invalid");
         reply.Member("code"u8, problem.Code.Text);
         reply.Member("detail"u8, problem.Detail);
+        if (problem.Errors is [var first, ..])
+            reply.Member("pointer"u8, first.Pointer);
     }
 }

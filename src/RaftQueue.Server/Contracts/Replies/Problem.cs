@@ -29,6 +29,10 @@ public sealed record Problem(ProblemCode Code, string Detail)
         return new Problem(errors.Code, $"{where}: {first.Detail}{more}") { Errors = [.. errors.Items] };
     }
 
+    /// <summary>Creates a problem for one field. <see cref="Detail"/> begins with the field's pointer.</summary>
+    public static Problem At(ProblemCode code, string pointer, string detail) =>
+        new(code, $"{pointer}: {detail}") { Errors = [new RequestError(pointer, detail)] };
+
     /// <summary>Creates a problem for invalid input outside the body, or for the body in general.</summary>
     public static Problem Invalid(string detail) => new(ProblemCode.InvalidRequest, detail);
 

@@ -6,7 +6,8 @@ namespace RaftQueue.Server.Contracts;
 /// <summary>Parses the event that completes an external job: an optional <c>result</c>, or an <c>error</c>.</summary>
 /// <param name="id">The external job.</param>
 /// <param name="key">The request's idempotency key.</param>
-public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch, JobId id, IdempotencyKey? key) : BodyRequest
+public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch, Caller caller, JobId id, IdempotencyKey? key)
+    : BodyRequest
 {
     private static readonly Fields Names = new("result", "error") { Remark = "the event's data goes under \"result\"; " };
 
@@ -34,7 +35,14 @@ public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch
         if (!result.IsEmpty && !error.IsEmpty)
             _errors.Add("error", "result and error are mutually exclusive.");
         if (!_errors.Any)
-            Completion = new JobCompletion(scratch.Command, key, id, result, TextRules.Truncate(error, limits.ErrorBytes));
+            Completion = new JobCompletion(
+                scratch.Command,
+                caller,
+                key,
+                id,
+                result,
+                TextRules.Truncate(error, limits.ErrorBytes)
+            );
     }
 
     private ReadOnlySpan<byte> ReadResult(scoped ref ValueReader reader, string name)

@@ -24,6 +24,7 @@ public sealed class JobFields
         JsonNames.State,
         JsonNames.Reason,
         JsonNames.External,
+        JsonNames.CompletedBy,
         JsonNames.Priority,
         JsonNames.Attempt,
         JsonNames.MaxAttempts,

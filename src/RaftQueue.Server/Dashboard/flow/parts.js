@@ -3,7 +3,7 @@ import { html, useEffect, useMemo, useRef, useState } from '../lib/preact.js';
 import { to } from '../address.js';
 import { useLive } from '../api.js';
 import { count, plural, shortId } from '../format.js';
-import { retry } from '../job-lists.js';
+import { isRejected, retry } from '../job-lists.js';
 import { Action, Failure, JobLink, State, stateName, states } from '../parts.js';
 import { may } from '../session.js';
 import { awaitedChildren, failedSteps, hasMoved } from './steps.js';
@@ -147,6 +147,7 @@ function StepsToRetry({ steps, followUps }) {
 
 /** Retries a step. Returns null, or the reason why the step was not retried. */
 async function tryRetry(job) {
+  if (isRejected(job)) return 'It was completed with an error. Reopen it on its own page.';
   try {
     return (await retry(job.id)) ? null : 'It had already been retried.';
   } catch (error) {

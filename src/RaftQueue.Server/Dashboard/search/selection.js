@@ -2,7 +2,7 @@
 import { html, useState } from '../lib/preact.js';
 import { ApiError, change, get } from '../api.js';
 import { count, plural } from '../format.js';
-import { retry } from '../job-lists.js';
+import { isRejected, retry } from '../job-lists.js';
 import { Action } from '../parts.js';
 
 const skipped = 'skipped (state changed, or unique key in use)';
@@ -35,7 +35,7 @@ const actions = [
     name: 'Retry',
     batchBy: 'id',
     appliesTo: ({ state }) => state === 'dead' || state === 'cancelled',
-    run: async ([{ id }]) => [(await retry(id)) ? 'retried' : skipped],
+    run: async ([job]) => [isRejected(job) ? 'skipped (completed with an error)' : (await retry(job.id)) ? 'retried' : skipped],
     effect: 'The jobs will run again with their attempt counts reset.',
     others: 'not dead or cancelled',
   },

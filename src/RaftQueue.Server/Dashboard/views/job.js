@@ -12,6 +12,7 @@ import { ExternalButtons } from '../resume/external.js';
 import { ResumeState } from '../resume/state.js';
 import { CurrentWait, openWaitOf } from '../resume/waits.js';
 import { isAccessible, may } from '../session.js';
+import { isRejected } from '../job-lists.js';
 import { WhyWaiting } from '../waiting.js';
 import { CeleryTask } from './celery-task.js';
 
@@ -27,6 +28,7 @@ export function Job({ id }) {
     await refresh();
     setEditing(false);
   };
+  const mayComplete = job.external && (may('complete') || may('operate'));
   const edit =
     may('operate') &&
     job.state !== 'leased' &&
@@ -34,7 +36,7 @@ export function Job({ id }) {
     html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;
   return html`
     <${Heading} title=${job.type ?? 'Job'}>
-      ${may('enqueue') && job.external && html`<${ExternalButtons} key=${job.id} job=${job} path=${path} refresh=${refresh} />`}
+      ${mayComplete && html`<${ExternalButtons} key=${job.id} job=${job} path=${path} refresh=${refresh} />`}
       ${may('operate') && !error && !isEditing && html`<${Buttons} job=${job} path=${path} refresh=${refresh} />`}
     <//>
     <${Failure} error=${error} />
@@ -124,9 +126,17 @@ function Buttons({ job, path, refresh }) {
       : 'The job has already succeeded. Its side effects will be repeated.',
     yes: 'Run again',
   };
+  const reopen = isRejected(job) && {
+    title: 'Reopen this job?',
+    text: 'The job was completed with an error. It will wait for another event, which may let the jobs that depend on it run.',
+    yes: 'Reopen job',
+  };
   return html`
     ${job.state === 'scheduled' && html`<${Action} key="now" kind="main" press=${act('PATCH', path, { delayMs: 0 })}>Run now<//>`}
-    ${(job.state === 'dead' || job.state === 'cancelled') && html`<${Action} key="retry" kind="main" press=${retry}>Retry<//>`}
+    ${
+      (job.state === 'dead' || job.state === 'cancelled') &&
+      html`<${Action} key="retry" kind="main" press=${retry} question=${reopen}>Retry<//>`
+    }
     ${job.state === 'succeeded' && html`<${Action} key="again" press=${retry} question=${again}>Run again<//>`}
     ${
       !job.finishedAt &&
@@ -169,6 +179,7 @@ function Facts({ job, flow }) {
     Source: job.source,
     Started: at(job.startedAt),
     Finished: at(job.finishedAt),
+    'Completed by': job.completedBy,
     'Unique key': job.uniqueKey && jobs('uniqueKey', job.uniqueKey),
     Group: job.group && jobs('group', job.group),
     Limits: job.limits?.join(', '),

@@ -199,6 +199,7 @@ internal static class JobCommand
             ("moved to", FormatReference(job.MovedTo)),
             ("started", Times.Text(job.StartedAt)),
             ("finished", Times.Text(job.FinishedAt)),
+            ("completed", job.CompletedBy is null ? null : $"by {job.CompletedBy}"),
             ("group", job.Group),
             ("waits for", job is { External: true, State: JobState.Blocked } ? AwaitedEvent(job) : null),
             ("waits for", FormatIds(job.Dependencies.Where(other => IsAwaited(job, other)).Select(other => other.Id))),

@@ -15,7 +15,7 @@ internal static class JobCompleteCommand
 
     private static readonly Option<string?> UniqueKey = new("--unique-key")
     {
-        Description = "The job's unique key. Finding a job by its key needs the read role.",
+        Description = "The job's unique key. Finding a job by its key needs the complete or read role.",
         HelpName = "KEY",
     };
 

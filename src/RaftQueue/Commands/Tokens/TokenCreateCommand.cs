@@ -12,7 +12,7 @@ internal static class TokenCreateCommand
     private static readonly Option<string[]> Roles = new("--role")
     {
         Description = "What the token may do. Can be repeated, because only admin includes the other roles.",
-        HelpName = "read|enqueue|work|operate|backup|metrics|admin",
+        HelpName = "read|enqueue|work|complete|operate|backup|metrics|admin",
         Required = true,
     };
 
@@ -40,7 +40,8 @@ internal static class TokenCreateCommand
         "Make the secret expire at this time (RFC 3339; UTC if there is no offset)."
     );
 
-    static TokenCreateCommand() => Roles.AcceptOnlyFromAmong("read", "enqueue", "work", "operate", "backup", "metrics", "admin");
+    static TokenCreateCommand() =>
+        Roles.AcceptOnlyFromAmong("read", "enqueue", "work", "complete", "operate", "backup", "metrics", "admin");
 
     public static Command BuildCreate() =>
         ClientCommand.Build(

@@ -58,7 +58,7 @@ public sealed partial class ReferenceTests
     [Fact]
     public void TheRolesAreThoseThatTheServerEnforces()
     {
-        string[] all = ["read", "enqueue", "work", "operate", "backup", "metrics"];
+        string[] all = ["read", "enqueue", "work", "operate", "backup", "metrics", "complete"];
         foreach (Operation operation in ApiDocument.Operations)
         {
             RoleMatrix.Row row = RoleMatrix.Http.Single(row => row.Name == $"{operation.Method} {operation.Path}");

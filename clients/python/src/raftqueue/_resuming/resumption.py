@@ -181,7 +181,10 @@ class Resumption:
         failed |= recorded
         if failed != recorded:
             self._record("wait", name, wait | {"failed": failed})
-        return [Dependency(job.id, failed[str(i)], None, False) if str(i) in failed else job for i, job in enumerate(found)]
+        return [
+            job if failed.get(str(i), job.state) == job.state else Dependency(job.id, failed[str(i)], None, False)
+            for i, job in enumerate(found)
+        ]
 
     async def _run_step(self, name: str, function: Callable[[], Any], result: StepResult) -> Ending:
         try:

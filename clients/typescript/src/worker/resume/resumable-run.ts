@@ -204,8 +204,9 @@ export class ResumableRun {
     }
     // A failure that the handler acts on must stay one, although an operator may retry that job before the next run.
     const failed = { ...recorded };
-    const outcomes = dependencies.slice(first, first + count).map(({ id, state, result }, index) => {
+    const outcomes = dependencies.slice(first, first + count).map(({ id, state, result, reason, error }, index) => {
       if (state !== "succeeded") failed[index] ??= state === "cancelled" ? state : "dead";
+      if (failed[index] === state) return { id, state, result: undefined, reason, error };
       return { id, state: failed[index] ?? state, result: failed[index] ? undefined : result };
     });
     if (Object.keys(failed).length > Object.keys(recorded).length) {

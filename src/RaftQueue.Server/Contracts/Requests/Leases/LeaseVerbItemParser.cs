@@ -109,7 +109,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         _refusals ??= [];
         if (_refusals.TryGetValue(refusal.Detail, out Problem? known))
             return known;
-        return _refusals[refusal.Detail] = new Problem(refusal.Code, refusal.Detail);
+        return _refusals[refusal.Detail] = refusal with { Errors = [refusal.Errors[0]] };
     }
 
     private void ReadField(scoped ref ValueReader reader, ref Draft draft, string name)
@@ -207,9 +207,10 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
             FieldReading.Refuse(ref reader, _errors, name, $"It {reason}.");
         else if (text.Length > maxBytes)
-            refusal = new Problem(
+            refusal = Problem.At(
                 ProblemCode.PayloadTooLarge,
-                $"{name}: must be at most {maxBytes} bytes, but is {text.Length}."
+                $"/{name}",
+                $"Must be at most {maxBytes} bytes, but is {text.Length}."
             );
         else
             return text;
@@ -230,7 +231,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         if (_errors.Count == before + 1 && _errors.Code == ProblemCode.PayloadTooLarge)
         {
             // An oversized payload invalidates only this token. The request itself is well formed.
-            draft.Refusal = new Problem(ProblemCode.PayloadTooLarge, $"{name}: {_errors.Items[^1].Detail}");
+            draft.Refusal = Problem.At(ProblemCode.PayloadTooLarge, $"/{name}", _errors.Items[^1].Detail);
             _errors.RemoveLast();
         }
     }

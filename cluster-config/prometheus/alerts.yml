@@ -173,6 +173,20 @@ groups:
           summary: A job in queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has waited for {{ $value | humanizeDuration }}.
           runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
 
+      - alert: RaftQueueGroupBlocked
+        expr: |
+          max by (raftqueue_cluster, queue) (
+            raftqueue_queue_oldest_group_blocked_seconds
+            unless raftqueue_queue_paused == 1
+            and ignoring (queue) raftqueue_ready == 1
+          ) > 60 * 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job in queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} has waited for its group for {{ $value | humanizeDuration }}.
+          runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
+
       # A limit of 0 blocks queues on purpose, so it fires neither of these two alerts.
       - alert: RaftQueueQuotaNearlyFull
         expr: |

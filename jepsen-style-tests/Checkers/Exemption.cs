@@ -11,6 +11,8 @@ public enum Exemption
     LimitOfZero,
     AwaitedEvent,
     RetriedWithoutDependency,
+    GroupCycle,
+    LoweredGroupConcurrency,
 
     // Weaker promises about jobs.
     UndeliveredLease,

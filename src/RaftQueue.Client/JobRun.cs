@@ -50,6 +50,11 @@ public sealed partial class JobRun
     /// <summary>Signaled when the job must not wait for other jobs to join its batch, because none will come.</summary>
     internal CancellationToken FlushBatch { get; init; }
 
+    /// <summary>The number of the attempt whose failure makes the job dead, given the progress of this run so far.</summary>
+    internal int AttemptLimit => Job.Attempt - 1 + Job.MaxAttempts - FailuresSinceProgress;
+
+    private int FailuresSinceProgress => State is { HasProgressed: true } ? 0 : Job.Failures;
+
     internal int FollowUpCount => Volatile.Read(ref _followUps).Count;
 
     /// <summary>The lines to send, or null if the run has logged nothing.</summary>
@@ -85,13 +90,14 @@ public sealed partial class JobRun
     /// </summary>
     public void ThenIfDead(string queue, NewJob job) => Add(queue, job, ifDead: true);
 
-    internal bool IsPermanentFailure(JobOutcome outcome) =>
-        outcome is JobOutcome.Failure failure && (failure.Final || Job.Attempt >= Job.MaxAttempts) && !IsCancelRequested;
+    /// <summary>Predicts whether the outcome makes the job dead, assuming that progress can still reset its failures.</summary>
+    internal bool IsPermanentFailure(JobOutcome outcome) => IsFatal(outcome, FailuresSinceProgress);
 
     internal IReadOnlyList<FollowUp> FollowUpsFor(JobOutcome outcome)
     {
-        bool isDead = IsPermanentFailure(outcome);
-        return FollowUpCount > 0 && (isDead || outcome.IsSuccess) ? Find(isDead) : [];
+        // Only the cluster knows whether progress has reset the failures, so it decides whether these jobs are enqueued.
+        bool mayDie = IsFatal(outcome, Job.Failures);
+        return FollowUpCount > 0 && (mayDie || outcome.IsSuccess) ? Find(mayDie) : [];
 
         ImmutableList<FollowUp> Find(bool ifDead) => Volatile.Read(ref _followUps).FindAll(followUp => followUp.IfDead == ifDead);
     }
@@ -108,6 +114,9 @@ public sealed partial class JobRun
     internal void LoseLease() => Interlocked.Or(ref _state, 1);
 
     internal void RequestCancel() => Interlocked.Or(ref _state, 2);
+
+    private bool IsFatal(JobOutcome outcome, int earlierFailures) =>
+        outcome is JobOutcome.Failure failure && (failure.Final || earlierFailures + 1 >= Job.MaxAttempts) && !IsCancelRequested;
 
     private void Add(string queue, NewJob job, bool ifDead)
     {

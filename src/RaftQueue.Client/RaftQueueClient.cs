@@ -20,7 +20,7 @@ public sealed partial class RaftQueueClient : IDisposable
 
     /// <summary>The job fields that are requested when jobs are listed without their content.</summary>
     private const string SummaryFields =
-        "queue,type,state,reason,priority,attempt,maxAttempts,runs,version,createdAt,runAt,startedAt,finishedAt,"
+        "queue,type,state,reason,priority,attempt,maxAttempts,failures,runs,version,createdAt,runAt,startedAt,finishedAt,"
         + "schedule,scheduledFor,origin,movedTo,group,limits,limit,uniqueKey,tags,progress,error,cancelRequested,lease";
 
     private readonly RaftQueueClientOptions _options;

@@ -160,7 +160,7 @@ internal sealed class QueueWorker(
                 job.Id,
                 isDead ? "is dead" : "failed and will be retried",
                 job.Attempt,
-                job.MaxAttempts,
+                run.AttemptLimit,
                 exception?.Message ?? failure.Error
             );
         }

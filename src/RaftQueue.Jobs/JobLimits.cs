@@ -29,6 +29,12 @@ public static class JobLimits
     public const int MaxProgressBytes = 65_536;
     public const int MaxResumeStateBytes = 65_536;
 
+    /// <summary>How often progress can reset a job's failures, so that a job that only appears to progress still dies.</summary>
+    public const int MaxFailureResets = 1_000;
+
+    /// <summary>The number of dependency links that a release follows to find the groups that its ancestors hold.</summary>
+    public const int MaxAncestorLinks = 2_000;
+
     /// <summary>The size of a job's log, as the sum of <see cref="LogLine.Size"/>.</summary>
     public const int MaxLogBytes = 65_536;
     public const int MaxLogMessageBytes = 16_384;

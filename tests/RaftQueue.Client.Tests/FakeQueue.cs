@@ -134,7 +134,8 @@ internal sealed class FakeQueue
             _fence++;
             jobs.Add(
                 $$$"""
-                {"id":"job{{{_fence}}}","queue":"q","state":"leased","priority":0,"attempt":{{{Attempt}}},"maxAttempts":{{{MaxAttempts}}},"runs":0,"version":2,
+                {"id":"job{{{_fence}}}","queue":"q","state":"leased","priority":0,"attempt":{{{Attempt}}},
+                "maxAttempts":{{{MaxAttempts}}},"failures":{{{Attempt - 1}}},"runs":0,"version":2,
                  "createdAt":"2026-01-01T00:00:00.000Z","payload":{{{payload}}},
                  "lease":{"token":"t{{{_fence}}}","fence":{{{_fence}}},"expiresAt":"2026-01-01T00:00:30.000Z","remainingMs":{{{RemainingMs}}} }}
                 """

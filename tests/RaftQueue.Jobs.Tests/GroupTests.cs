@@ -37,7 +37,7 @@ public sealed class GroupTests
             }
         );
         shard.Advance(50);
-        Assert.Equal("q [0,1,0,0,0,0,2] oldest 1000010 totals 3/0/0", shard.Replica.Queue("q"));
+        Assert.Equal("q [0,1,0,0,0,0,2] oldest 1000010 totals 3/0/0 blocked by a group since 1000050", shard.Replica.Queue("q"));
         foreach (JobId id in new[] { ids[1], ids[2], ids[0] })
         {
             List<LeaseToken> tokens = shard.Lease("q", 10);

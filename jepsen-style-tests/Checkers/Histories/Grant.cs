@@ -18,6 +18,11 @@ public sealed record Grant(
     long LeaseMs
 )
 {
+    public string? Group { get; init; }
+
+    /// <summary>The attempts that have failed since the job last progressed.</summary>
+    public long Failures { get; init; } = Attempt - 1;
+
     /// <inheritdoc cref="JobSnapshot.ResumeState"/>
     public string? ResumeState { get; init; }
 

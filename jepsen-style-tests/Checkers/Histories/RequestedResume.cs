@@ -6,7 +6,8 @@ namespace RaftQueue.Checkers;
 /// <summary>The resume state that a call stores.</summary>
 /// <param name="State">The state as formatted by <see cref="Text"/>, or null to clear it.</param>
 /// <param name="Sequence">The number that orders the writes of one lease, if the call has one.</param>
-public sealed record RequestedResume(string? State, long? Sequence = null)
+/// <param name="Progressed">Whether the write resets the job's failures.</param>
+public sealed record RequestedResume(string? State, long? Sequence = null, bool Progressed = false)
 {
     /// <summary>Formats a state that is given as JSON text, and shortens a long one. Returns null if the text is empty.</summary>
     public static string? Text(ReadOnlySpan<byte> json) => json.IsEmpty ? null : ViewText.PayloadText(PayloadKind.Bytes, json);

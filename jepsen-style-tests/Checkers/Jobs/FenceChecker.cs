@@ -159,7 +159,9 @@ public static class FenceChecker
             .FirstOrDefault();
         long ends = extend?.ExpiresAtMs ?? earlier.Grant.ExpiresAtMs;
         bool backsOff = sameJob && !record.MayHaveBeenRevived(job, JobState.Dead, earlier.Call.Index, later.Call.Index);
-        long backOffMs = backsOff && record.RetryOf(job) is { } retry ? ModelBackOff.MinMs(retry, earlier.Grant.Attempt) : 0;
+        bool mayHaveProgressed = calls.Exists(call => call.Resume is { Progressed: true } && (call.TokenAccepted || call.IsOpen));
+        long failures = mayHaveProgressed ? 1 : earlier.Grant.Failures + 1;
+        long backOffMs = backsOff && record.RetryOf(job) is { } retry ? ModelBackOff.MinMs(retry, failures) : 0;
         if (record.StampOf(job, later.Call.Index) is { } at)
             Require.That(
                 at >= ends + backOffMs,

@@ -8,9 +8,9 @@ namespace RaftQueue.Checkers;
 /// in the order in which they became due, unless they were leased before their due time with <c>pullAheadMs</c>. O(n log n).
 /// </summary>
 /// <remarks>
-/// A job is in progress from its first lease until it finishes, including backoff and waits for other jobs. This checker uses
-/// only requests and responses, which cover only some jobs. If the log is known, <see cref="Model.GroupWatch"/> checks every
-/// lease.
+/// A job is in progress from its first lease until it finishes, including backoff and, if the concurrency is 1, waits for other
+/// jobs. This checker uses only requests and responses, which cover only some jobs. If the log is known,
+/// <see cref="Model.GroupWatch"/> checks every lease.
 /// </remarks>
 public static class GroupChecker
 {
@@ -48,7 +48,7 @@ public static class GroupChecker
         var inProgress = new PriorityQueue<(Operation Call, Grant Grant), long>();
         foreach (
             (Operation call, Grant grant, long end) in group
-                .SelectMany(job => InProgressSpans(record, job))
+                .SelectMany(job => InProgressSpans(record, job, includesWaits: maxConcurrency == 1))
                 .OrderBy(held => held.Call.Index.Value)
                 .ThenBy(held => held.Grant.Fence)
         )
@@ -70,7 +70,11 @@ public static class GroupChecker
     }
 
     /// <summary>Returns each lease of the job with the log index up to which the job was definitely unfinished.</summary>
-    private static IEnumerable<(Operation Call, Grant Grant, long End)> InProgressSpans(RunRecord record, JobId job)
+    private static IEnumerable<(Operation Call, Grant Grant, long End)> InProgressSpans(
+        RunRecord record,
+        JobId job,
+        bool includesWaits
+    )
     {
         List<(Operation Call, Grant Grant)> grants = [.. record.GrantsByJob[job]];
         for (int i = 0; i < grants.Count; i++)
@@ -97,7 +101,8 @@ public static class GroupChecker
                 && (
                     (endings.All(use => use.Kind == OperationKind.Nack) && IsNextAttempt(record, job, grants[i], grants[i + 1]))
                     || (
-                        endings is [{ TokenAccepted: true, DependsOn.Count: > 0 } wait, ..]
+                        includesWaits
+                        && endings is [{ TokenAccepted: true, DependsOn.Count: > 0 } wait, ..]
                         && EndsWait(record, job, wait, grants[i + 1].Call)
                     )
                 );

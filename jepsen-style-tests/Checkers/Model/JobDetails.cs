@@ -22,6 +22,8 @@ public sealed record JobDetails
     public long MaxAttempts { get; init; }
     public long Runs { get; init; }
     public long Version { get; init; }
+
+    public long Failures { get; init; }
     public long CreatedAt { get; init; }
     public long RunAt { get; init; }
     public long? StartedAt { get; init; }

@@ -250,6 +250,7 @@ public sealed partial class JobModel
         job.AllowsLateAck = false;
         job.StartedThisRun = true;
         job.Attempt++;
+        job.HasKeptSlotForWait = job.HasYieldedSlot = false;
         job.Version++;
         job.Fence = ++_fence;
         job.EndedBy = null;

@@ -128,7 +128,7 @@ public sealed partial class JobModel
         if (!job.AwaitsDependencies && hasNotStarted && dependency.Status == DependencyStatus.Pending)
         {
             RemoveFromLists(job);
-            if (job.Waits.Count == 0)
+            if (!HoldsGroupForWait(job))
                 LeaveGroup(job);
             job.AwaitsDependencies = true;
             job.Reason = JobReason.Dependency;

@@ -61,6 +61,7 @@ public sealed partial class JobModel
         }
 
         job.State = JobState.Blocked;
+        job.GroupBlockedSince = Now;
         job.GroupWaitPosition = ++job.Queue.LastGroupWaitPosition;
         job.Queue.Blocked.Add((GroupNumber(job.Group), job.GroupWaitPosition, job.Sequence));
         return false;
@@ -94,7 +95,7 @@ public sealed partial class JobModel
     {
         if (!job.HasGroupSlot)
             return;
-        job.HasGroupSlot = false;
+        job.HasGroupSlot = job.HasKeptSlotForWait = false;
         if (--job.Queue.GroupSlots[job.Group!] == 0)
             job.Queue.GroupSlots.Remove(job.Group!);
         AdmitFromGroup(job.Queue, GroupNumber(job.Group!));

@@ -58,7 +58,7 @@ public sealed partial class JobModel
 
             job.Queue.Succeeded++;
             job.Runs++;
-            job.Attempt = 0;
+            (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
             job.Progress = null;
             job.StartedThisRun = false;
             LeaveGroup(job);
@@ -125,8 +125,9 @@ public sealed partial class JobModel
         if (items.Any(IsForbidden))
             return Forbidden();
         var rows = new List<string>();
-        foreach (ModelItem item in items.Select(WithoutCancelledWait))
+        foreach (ModelItem sent in items.Select(WithoutCancelledWait))
         {
+            ModelItem item = sent.ThenOnlyIfDead && !IsFatal(sent) ? sent with { FollowUps = [] } : sent;
             if (
                 item.FollowUps.Count + item.DependsOn.Count > 0
                 && IsTokenValid(item.Token, verb, out ModelJob? ending, out _)
@@ -205,8 +206,8 @@ public sealed partial class JobModel
         }
         else if (item.DependsOn.Count > 0)
         {
+            KeepOrYieldSlot(job);
             WaitUntil(job, Math.Max(runAt, Now), retry: false);
-            job.IsReleasedHead = true;
         }
         else if (runAt > Now)
         {
@@ -286,6 +287,7 @@ public sealed partial class JobModel
         job.State = JobState.Leased;
         job.Reason = JobReason.None;
         job.Retrying = false;
+        job.Failures--;
         job.FinishedAt = null;
         job.RunAt = job.RunAtBeforeExpiry;
         job.EndedBy = null;

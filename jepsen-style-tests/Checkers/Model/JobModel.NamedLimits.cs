@@ -61,7 +61,8 @@ public sealed partial class JobModel
             .Settings.DefaultLimits.Select(name => (Limit: name, Jobs: queue.Counts[(int)JobState.Ready]))
             .UnionBy(ofJobs, held => held.Limit)
             .Where(held => held.Jobs > 0 && !Limits.HasPermit(held.Limit));
-        return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10));
+        return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10))
+            + ViewText.GroupBlocked(queue.Blocked.Min(place => (long?)_jobs[place.Sequence].GroupBlockedSince));
     }
 
     private void EnterLimited(ModelJob job, long turn)

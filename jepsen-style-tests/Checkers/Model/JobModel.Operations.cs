@@ -259,7 +259,7 @@ public sealed partial class JobModel
             TakeKey(job);
         RemoveFromLists(job);
         InvalidateExpiredToken(job);
-        job.Attempt = 0;
+        (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
         job.Version++;
         long runAt = job.EndedByDependency ? Math.Max(job.RunAt, Now) : Now;
         job.Reason = JobReason.None;

@@ -280,7 +280,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
     private void BackOff(ModelJob job, long? delayMs = null, long notBefore = 0)
     {
-        long runAt = Now + (delayMs ?? ModelBackOff.DelayMs(job.Retry, job.Sequence, job.Attempt));
+        long runAt = Now + (delayMs ?? ModelBackOff.DelayMs(job.Retry, job.Sequence, job.Failures));
         WaitUntil(job, Math.Max(runAt, notBefore), retry: true);
     }
 
@@ -336,6 +336,8 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         EndLease(job, by);
         job.EndedBy = by;
+        if (outcome is AttemptOutcome.Failed or AttemptOutcome.Expired)
+            job.Failures++;
         job.HasBegun |= outcome is AttemptOutcome.Failed or AttemptOutcome.Expired && job.DiesAtIfReleased is not null;
         job.Version++;
         if (outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
@@ -355,7 +357,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
             Finish(job, JobState.Cancelled, JobReason.None);
         else if (dead)
             Finish(job, JobState.Dead, JobReason.Nacked);
-        else if (job.Attempt >= job.MaxAttempts)
+        else if (job.Failures >= job.MaxAttempts)
             Finish(job, JobState.Dead, JobReason.Attempts);
         else
         {
@@ -461,6 +463,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.PayloadKind = PayloadKind.None;
         job.StartedAt = job.FinishedAt = null;
         job.Attempts.Clear();
+        job.Failures = 0;
     }
 
     /// <summary>
@@ -470,7 +473,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void WaitUntil(ModelJob job, long runAt, bool retry)
     {
         job.RunAt = runAt;
-        job.IsReleasedHead = job.Waits.Count > 0 && job.HasGroupSlot;
+        job.IsReleasedHead = (job.Waits.Count > 0 || job.Attempt > 0) && job.HasGroupSlot;
         job.HasJoinedGroupEarly = false;
         job.DueBeforeReplacement = null;
         if (job.IsExternal)

@@ -111,8 +111,8 @@ internal sealed partial class ClientRequests
     }
 
     private static RequestedResume? ResumeOf(ModelItem? item) =>
-        item?.Resume is (string state, var sequence)
-            ? new RequestedResume(RequestedResume.Text(Encoding.UTF8.GetBytes(state)), sequence)
+        item?.Resume is (string state, var sequence, bool progressed)
+            ? new RequestedResume(RequestedResume.Text(Encoding.UTF8.GetBytes(state)), sequence, progressed)
             : null;
 
     private List<ModelFollowUp> FollowUps(int position)

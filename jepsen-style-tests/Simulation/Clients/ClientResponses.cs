@@ -235,6 +235,8 @@ internal static class ClientResponses
                     grant.RemainingMs
                 )
                 {
+                    Group = ViewText.Text(grant.Job.Group),
+                    Failures = grant.Job.Failures,
                     ResumeState = RequestedResume.Text(grant.Job.ResumeState),
                     Dependencies = Dependencies(grant.Job),
                 }

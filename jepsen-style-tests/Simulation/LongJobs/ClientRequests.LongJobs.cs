@@ -30,7 +30,10 @@ internal sealed partial class ClientRequests
     private ModelItem WithLongJob(OperationKind kind, ModelItem item, Grant grant, int position)
     {
         if (kind is OperationKind.Extend or OperationKind.Nack or OperationKind.Release && !OneIn(4))
-            item = item with { Resume = new ModelResume(ResumeState(position), OneIn(4) ? null : _random.NextBelow(5)) };
+            item = item with
+            {
+                Resume = new ModelResume(ResumeState(position), OneIn(4) ? null : _random.NextBelow(5), OneIn(2)),
+            };
         if (kind == OperationKind.Release && (_step.Kind == StepKind.Wait || OneIn(4)))
             return WithWait(item, grant, position);
         return kind != OperationKind.Extend && OneIn(6) ? item with { FollowUps = FanOut(grant, position) } : item;
@@ -48,6 +51,14 @@ internal sealed partial class ClientRequests
     private ModelItem WithWait(ModelItem item, Grant grant, int position)
     {
         List<ModelFollowUp> children = OneIn(3) && shared.LongJobs.HasExternalJobs ? [] : FanOut(grant, position);
+        // Only a fair queue accepts a child in the group of the job or an ancestor. Any other group may close a cycle.
+        if (children.Count > 0 && OneIn(2) && shared.LongJobs.GroupedAncestorOf(grant.Job) is { } ancestor)
+        {
+            bool isSameGroup = ancestor.Job != grant.Job || Workload.Limited.Contains(grant.Queue);
+            string? group = isSameGroup ? ancestor.Group : Groups[(int)_random.NextBelow(Groups.Length)];
+            children[^1] = new ModelFollowUp(ancestor.Queue, children[^1].Job with { Group = group });
+        }
+
         List<Dependency> awaited =
         [
             .. Enumerable

@@ -38,10 +38,36 @@ internal sealed partial class SeedEnd
         return waiting.Count > 0;
     }
 
+    /// <summary>Cancels one job of a proven cycle of groups in each shard that has one. Returns whether there was any.</summary>
+    private bool BreakGroupCycles()
+    {
+        List<(JobId Id, JobSnapshot State)> blocked = FindJobs(new ModelFilter { States = [JobState.Blocked] });
+        if (!blocked.Exists(job => job.State.Reason == JobReason.None))
+            return false;
+        bool hasCycle = false;
+        foreach (ShardGroundTruth shard in Replay(ended: false)?.Shards ?? [])
+        {
+            if (GroupCycles.Find(shard.Jobs) is not var (holder, exemption))
+                continue;
+            Cancel(blocked.Single(job => job.Id.Shard == shard.Shard && job.Id.Sequence == holder.Sequence).Id);
+            tally.Exemptions.Count(exemption);
+            hasCycle = true;
+        }
+
+        return hasCycle;
+    }
+
+    private void Cancel(JobId id)
+    {
+        SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
+        Operation cancel = New(node, OperationKind.Cancel, "", id);
+        cancel.Shard = id.Shard;
+        Complete(node, cancel, ClientCommands.CancelOrRetry(cancel));
+    }
+
     /// <summary>
     /// Cancels the jobs that still wait for a dependency, and returns whether there were any. Such jobs are legitimate: one that
-    /// was retried while its dependency is dead stays blocked until an operator acts, and so do two jobs that each wait for a
-    /// child in the other's group.
+    /// was retried while its dependency is dead stays blocked until an operator acts.
     /// </summary>
     private bool CancelBlockedJobs()
     {
@@ -49,13 +75,7 @@ internal sealed partial class SeedEnd
         List<(JobId Id, JobSnapshot State)> blocked = FindJobs(new ModelFilter { States = [JobState.Blocked] });
         blocked.RemoveAll(job => job.State.Reason != JobReason.Dependency);
         foreach ((JobId id, _) in blocked)
-        {
-            SimulatedNode node = cluster.Nodes[history.NextId % cluster.Nodes.Count];
-            Operation cancel = New(node, OperationKind.Cancel, "", id);
-            cancel.Shard = id.Shard;
-            Complete(node, cancel, ClientCommands.CancelOrRetry(cancel));
-        }
-
+            Cancel(id);
         tally.Exemptions.Count(Exemption.RetriedWithoutDependency, blocked.Count);
         return blocked.Count > 0;
     }

@@ -132,6 +132,7 @@ internal sealed partial class SeedEnd(
             workload.QueueNames.Any(name => Counts(name).Unfinished > 0)
             || HasPendingWork()
             || EndExternalJobs()
+            || BreakGroupCycles()
             || CancelBlockedJobs()
         );
 

@@ -17,6 +17,7 @@ internal struct JobBuilder()
     public int Priority { get; set; }
     public int Attempt { get; set; }
     public int MaxAttempts { get; set; }
+    public int Failures { get; set; }
     public long Runs { get; set; }
     public long Version { get; set; }
     public DateTimeOffset CreatedAt { get; set; }
@@ -42,6 +43,7 @@ internal struct JobBuilder()
             Priority = Priority,
             Attempt = Attempt,
             MaxAttempts = MaxAttempts,
+            Failures = Failures,
             Runs = Runs,
             Version = Version,
             CreatedAt = CreatedAt,

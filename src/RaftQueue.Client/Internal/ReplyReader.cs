@@ -213,6 +213,9 @@ internal ref struct ReplyReader
             case "maxAttempts":
                 job.MaxAttempts = _json.GetInt32();
                 return true;
+            case "failures":
+                job.Failures = _json.GetInt32();
+                return true;
             case "runs":
                 job.Runs = _json.GetInt64();
                 return true;

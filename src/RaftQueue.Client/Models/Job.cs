@@ -39,7 +39,21 @@ public sealed record Job
     /// <summary>The number of the current or last attempt, or 0 before the first lease.</summary>
     public int Attempt { get; init; }
 
+    /// <summary>The number of <see cref="Failures"/> at which the job dies. <see cref="Attempt"/> can exceed it.</summary>
     public int MaxAttempts { get; init; }
+
+    /// <summary>The number of attempts that have failed since the job last finished a step or moved a cursor.</summary>
+    public int Failures { get; init; }
+
+    /// <summary>The number of the attempt whose failure makes the job dead, unless it progresses. For display only.</summary>
+    internal int AttemptLimit
+    {
+        get
+        {
+            bool hasOtherAttempt = Failures < MaxAttempts && State is JobState.Leased or JobState.Succeeded or JobState.Cancelled;
+            return MaxAttempts + Math.Max(0, Attempt - Failures - (hasOtherAttempt ? 1 : 0));
+        }
+    }
 
     /// <summary>The number of times the job was rescheduled after a successful run.</summary>
     public long Runs { get; init; }

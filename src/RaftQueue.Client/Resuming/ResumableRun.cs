@@ -17,6 +17,7 @@ internal sealed partial class ResumableRun
     private readonly JobRun _run;
     private readonly RunningJob _job;
     private readonly CancellationToken _handlerToken;
+    private ResumeDocument? _leased;
     private ResumeDocument? _document;
     private volatile JobOutcome? _outcome;
 
@@ -33,7 +34,7 @@ internal sealed partial class ResumableRun
         get
         {
             lock (_lock)
-                return _document ??= Load();
+                return _document ??= _leased = Load();
         }
     }
 
@@ -187,7 +188,7 @@ internal sealed partial class ResumableRun
     private void Change(ResumeDocument document)
     {
         _document = document;
-        _run.GetOrCreateState().Set(document.ToJson);
+        _run.GetOrCreateState().Set(document.ToJson, document.HasProgressedSince(_leased!));
     }
 
     private ResumeDocument WithinLimit(ResumeDocument document, string subject) =>

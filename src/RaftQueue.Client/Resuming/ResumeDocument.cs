@@ -63,6 +63,11 @@ internal sealed record ResumeDocument
                 : Cursors.Add((name, value)),
         };
 
+    /// <summary>Returns whether this document has a step that an earlier one lacks, or a different cursor.</summary>
+    public bool HasProgressedSince(ResumeDocument earlier) =>
+        Steps.Count > earlier.Steps.Count
+        || Cursors.Exists(cursor => Find(earlier.Cursors, cursor.Name)?.Text != cursor.Value.Text);
+
     public JsonText ToJson() => new(Serialize().WrittenSpan);
 
     public int CountBytes() => Serialize().WrittenCount;

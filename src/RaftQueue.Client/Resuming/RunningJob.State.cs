@@ -54,7 +54,14 @@ internal sealed partial class RunningJob
     }
 
     private Extend WithState(Extend extend) =>
-        Run.State?.Next() is var (state, sequence) ? extend with { ResumeState = state, ResumeSequence = sequence } : extend;
+        Run.State?.Next() is var (state, sequence, progressed)
+            ? extend with
+            {
+                ResumeState = state,
+                ResumeSequence = sequence,
+                Progressed = progressed,
+            }
+            : extend;
 
     private void RecordStateResult(Extend extend, LeaseResult result)
     {

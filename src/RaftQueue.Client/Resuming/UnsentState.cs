@@ -7,6 +7,7 @@ internal sealed class UnsentState
     private Func<JsonText>? _serialize;
     private long _sequence;
     private long _confirmed;
+    private volatile bool _hasProgressed;
     private volatile RaftQueueException? _rejection;
 
     /// <summary>
@@ -14,6 +15,9 @@ internal sealed class UnsentState
     /// would also make the cluster reject the extensions and the outcome that carry it.
     /// </summary>
     public RaftQueueException? Rejection => _rejection;
+
+    /// <summary>Whether the newest state contains work that the state in the lease did not.</summary>
+    public bool HasProgressed => _hasProgressed && _rejection is null;
 
     public bool IsPending
     {
@@ -25,18 +29,18 @@ internal sealed class UnsentState
     }
 
     /// <summary>Records a change. The state is serialized only when it is sent, which is less often than it may change.</summary>
-    public void Set(Func<JsonText> serialize)
+    public void Set(Func<JsonText> serialize, bool hasProgressed = false)
     {
         lock (_lock)
-            (_serialize, _sequence) = (serialize, _sequence + 1);
+            (_serialize, _sequence, _hasProgressed) = (serialize, _sequence + 1, hasProgressed);
     }
 
     /// <summary>Returns the state to send with its sequence number, or null if there is none.</summary>
-    public (JsonText State, long Sequence)? Next()
+    public (JsonText State, long Sequence, bool? Progressed)? Next()
     {
         // Serializing under the lock ensures that a higher number never has an older state.
         lock (_lock)
-            return IsPending ? (_serialize!(), _sequence) : null;
+            return IsPending ? (_serialize!(), _sequence, _hasProgressed ? true : null) : null;
     }
 
     public void Confirm(long sequence)

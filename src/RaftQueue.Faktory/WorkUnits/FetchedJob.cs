@@ -36,7 +36,7 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
             json.WriteString("jobtype", type.IsEmpty ? job.Queue : type);
             WriteArguments(json, job);
             var written = new HashSet<string>(StringComparer.Ordinal) { "jid", "enqueued_at" };
-            if (job.Attempt > 1)
+            if (job.Failures > 0)
                 written.Add("failure");
             foreach (JsonProperty field in fields?.RootElement.EnumerateObject() ?? default)
             {
@@ -51,7 +51,7 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
             if (!written.Contains("reserve_for"))
                 json.WriteNumber("reserve_for", Reservation.DefaultMs / 1000);
             json.WriteString("enqueued_at", TimeOf(Math.Max(job.RunAtMs, job.CreatedAtMs)));
-            if (job.Attempt > 1)
+            if (job.Failures > 0)
                 WriteFailure(json, job);
             json.WriteEndObject();
         }
@@ -97,8 +97,8 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
     private static void WriteFailure(Utf8JsonWriter json, scoped in JobView job)
     {
         json.WriteStartObject("failure");
-        json.WriteNumber("retry_count", job.Attempt - 2);
-        json.WriteNumber("remaining", job.MaxAttempts - job.Attempt + 1);
+        json.WriteNumber("retry_count", job.Failures - 1);
+        json.WriteNumber("remaining", job.MaxAttempts - job.Failures);
         MessagePackReader attempts = job.Attempts;
         long failedAtMs = job.CreatedAtMs;
         for (int i = 0; i < job.AttemptCount && AttemptView.TryRead(ref attempts, out AttemptView attempt); i++)

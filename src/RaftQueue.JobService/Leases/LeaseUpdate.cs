@@ -33,6 +33,9 @@ public ref struct LeaseUpdate
     /// <inheritdoc cref="NackItem.AllowsAck"/>
     public bool AllowsAck;
 
+    /// <inheritdoc cref="NackItem.ThenOnlyIfDead"/>
+    public bool ThenOnlyIfDead;
+
     /// <inheritdoc cref="ReleaseItem.Started"/>
     public bool Started;
 
@@ -67,6 +70,7 @@ public ref struct LeaseUpdate
                     DelayMs = Job.DelayMs,
                     Dead = Dead,
                     AllowsAck = AllowsAck,
+                    ThenOnlyIfDead = ThenOnlyIfDead,
                     Resume = Resume,
                     Logs = Logs,
                     FollowUps = FollowUps,

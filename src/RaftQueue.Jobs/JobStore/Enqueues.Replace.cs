@@ -44,6 +44,7 @@ internal sealed partial class Enqueues
         bool isBlocked = dependsOn is not null && HasUnmetDependencies(job);
         bool keepsPosition = runAt <= _entry.Now && !isBlocked;
         long turn = keepsPosition && job is { State: JobState.Blocked, IsAwaiting: false } ? job.Previous : 0L;
+        long blockedSinceMs = job.Next;
         // If each replacement sent the job to the back, it would never start while they arrive faster than the queue advances.
         bool staysReady = keepsPosition && job.State == JobState.Ready && job.Priority == (spec.Priority ?? 0);
         if (staysReady)
@@ -63,7 +64,7 @@ internal sealed partial class Enqueues
         else if (isBlocked)
             states.Await(queue, slot, ref job);
         else if (turn != 0)
-            states.Groups.WaitForTurn(queue, slot, ref job, turn);
+            states.Groups.WaitForTurn(queue, slot, ref job, turn, blockedSinceMs);
         else
             states.Wait(queue, slot, ref job, retry: false);
         if (end is { } state)

@@ -103,6 +103,7 @@ internal sealed class JobCommands(
         job.Clear(continues ? JobFlags.CancelRequested : JobFlags.Started | JobFlags.CancelRequested);
         _jobs.Run.Load(job.Run);
         _jobs.Run.FinishedAt = 0;
+        _jobs.Run.ClearFailureResets();
         _jobs.Run.SetResult(default);
         _jobs.Run.SetProgress(default);
         lifecycle.SaveRun(ref job);

@@ -267,7 +267,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         {
             for (long slot = queue.ListOf(stage).Head; slot != 0 && !IsOverBudget(search); )
             {
-                // A job that waits after a release keeps its slot in its group.
+                // A job that waits after a release may keep its slot in its group.
                 bool wasExamined = !includeSlotHolders && _jobs.Load(slot).Has(JobFlags.HasGroupSlot);
                 slot = (wasExamined ? _jobs.Load(slot) : Examine(ref search, queue, slot)).Next;
             }

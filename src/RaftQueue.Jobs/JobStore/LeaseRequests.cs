@@ -161,7 +161,7 @@ internal sealed class LeaseRequests(
         long leaseMs = command.LeaseMs ?? queue.Settings.Defaults.LeaseMs ?? _state.Settings.DefaultLeaseMs;
         lifecycle.Grant(queue, slot, ref job, leaseMs, command.Worker, Key);
         Granted.Add(new LeaseReference(slot, job.Sequence, job.Fence));
-        budget.HasLastAttempt |= job.Attempt >= job.MaxAttempts;
+        budget.HasLastAttempt |= !HasAttemptsLeft(job, 1);
         return true;
     }
 
@@ -172,11 +172,20 @@ internal sealed class LeaseRequests(
     /// </summary>
     private bool MayPrefetch(QueueState queue, in JobRecord job) =>
         queue is { HasLimits: false, Settings: { Rate: null, Concurrency: null } }
-        && job.Attempt + 1L < job.MaxAttempts
+        && HasAttemptsLeft(job, 2)
         && !job.Has(JobFlags.Expires)
         && !job.Has(JobFlags.Returned)
         && _jobs.LimitsOf(job).IsEmpty
         && _jobs.Rare(job) is { TimeoutMs: null, Group.IsEmpty: true };
+
+    /// <summary>Returns whether the job can have this many more attempts. It reads the run data only near the limit.</summary>
+    private bool HasAttemptsLeft(in JobRecord job, long count)
+    {
+        if (job.Attempt + count <= job.MaxAttempts)
+            return true;
+        _jobs.Run.Load(job.Run);
+        return _jobs.Run.CountedAttempts(job) + count <= job.MaxAttempts;
+    }
 
     /// <summary>
     /// Returns whether the job has passed its expiry time without being leased. This can happen before the timer that expires the

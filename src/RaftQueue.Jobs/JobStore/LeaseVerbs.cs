@@ -96,7 +96,8 @@ internal sealed class LeaseVerbs(
     private void Nack(scoped in NackItem item, in MessagePackWriter writer)
     {
         LeaseEnd end = item.AllowsAck ? LeaseEnd.NackAllowingAck : LeaseEnd.Nack;
-        if (!TryEnd(item.Lease, LeaseEnd.Nack, item.FollowUps, writer, out JobRecord job, out QueueState queue))
+        ReadOnlySpan<byte> next = !item.ThenOnlyIfDead || IsFatal(item) ? item.FollowUps : default;
+        if (!TryEnd(item.Lease, LeaseEnd.Nack, next, writer, out JobRecord job, out QueueState queue))
             return;
         long slot = item.Lease.Slot;
         lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Failed, item.Error);
@@ -112,7 +113,17 @@ internal sealed class LeaseVerbs(
             lifecycle.WaitForRetry(queue, slot, ref job, item.DelayMs, _postponedUntilMs);
         }
 
-        followUps.Enqueue(item.FollowUps, item.Lease, writer);
+        followUps.Enqueue(next, item.Lease, writer);
+    }
+
+    /// <summary>Returns whether the nack will make its job dead.</summary>
+    private bool IsFatal(scoped in NackItem item)
+    {
+        if (!IsValidCall(item.Lease, LeaseEnd.Nack, out JobRecord job, out _, out _) || job.Has(JobFlags.CancelRequested))
+            return false;
+        _jobs.Run.Load(job.Run);
+        uint failures = _resumeStates.ResetsFailures(job, item.Resume) ? 1 : _jobs.Run.CountedAttempts(job);
+        return item.Dead || failures >= job.MaxAttempts;
     }
 
     private void Extend(scoped in ExtendItem item, in MessagePackWriter writer)
@@ -180,7 +191,7 @@ internal sealed class LeaseVerbs(
         GiveBack(queue, ref job, item, end, isWait: true, failure);
     }
 
-    /// <summary>Ends a lease without counting its attempt. The job keeps its place in its group.</summary>
+    /// <summary>Ends a lease without counting its attempt.</summary>
     /// <param name="isWait">Whether the release has added dependencies to the job.</param>
     /// <param name="failure">The state in which the job must end because one of those has already failed, if any.</param>
     private void GiveBack(
@@ -222,8 +233,10 @@ internal sealed class LeaseVerbs(
         }
 
         lifecycle.SaveRun(ref job, isDelayed ? _state.DistrictOf(job.RunAt) : 0);
+        if (isWait)
+            states.Groups.BeginWait(queue, slot, ref job);
         // A job that was leased before its due time gives up its place in its group when it is released, so that it does not
-        // block jobs of the group that are already due. A job that waits has begun its work, and keeps its place.
+        // block jobs of the group that are already due.
         if (!isWait && isDelayed && item.DelayMs is null or 0 && job.BorrowsGroupSlot)
             states.Groups.LeaveGroup(queue, slot, ref job);
         if (isWait && _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None)
@@ -254,6 +267,7 @@ internal sealed class LeaseVerbs(
         _state.Recent.Now.Succeeded++;
         job.Runs++;
         job.Attempt = 0;
+        _jobs.Run.ClearFailureResets();
         job.Clear(JobFlags.Started);
         job.Priority = (byte)(item.Priority ?? job.Priority);
         if (item.Priority is not null)
@@ -302,7 +316,12 @@ internal sealed class LeaseVerbs(
         }
 
         bool live = TryReinstate(lease, end, out job, out queue);
-        LeaseEnd lastEnd = job.LastEnd == LeaseEnd.NackAllowingAck ? LeaseEnd.Nack : job.LastEnd;
+        LeaseEnd lastEnd = job.LastEnd switch
+        {
+            LeaseEnd.NackAllowingAck => LeaseEnd.Nack,
+            LeaseEnd.WaitHoldingGroup => LeaseEnd.Release,
+            _ => job.LastEnd,
+        };
         bool repeat = !live && job.Sequence != 0 && lease.Fence != 0 && job.Fence == lease.Fence && lastEnd == end;
         _entry.MixOutcome(
             live ? 1UL

@@ -83,6 +83,8 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             writer.WriteInt64(rare.Revision);
         if (record.BeginOptional(!rare.CompletedBy.IsEmpty))
             writer.WriteString(rare.CompletedBy);
+        if (record.BeginOptional(_jobs.Run.Failures(job) != 0))
+            writer.WriteInt64(_jobs.Run.Failures(job));
     }
 
     /// <summary>
@@ -163,7 +165,7 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
 
     public void WriteQueue(in MessagePackWriter writer, QueueState queue)
     {
-        writer.WriteRecordHeader(QueueView.RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(QueueView.RequiredFields);
         writer.WriteString(queue.Name);
         byte[] settings = _queues.ReadSettings(queue);
         if (settings.Length == 0)
@@ -187,6 +189,10 @@ internal sealed class ViewWriter(ShardState state, LimitedJobs limited) : JobSto
             writer.WriteString(name);
             writer.WriteInt64(jobs);
         }
+
+        long longestWaiting = queue.Count(JobState.Blocked) == 0 ? 0 : queue.Groups.LongestWaiting;
+        if (record.BeginOptional(longestWaiting != 0))
+            writer.WriteInt64(_jobs.Load(longestWaiting).Next);
     }
 
     /// <summary>

@@ -53,14 +53,14 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
             return true;
         }
 
-        WaitForTurn(queue, slot, ref job, ++queue.Record.LastTurn);
+        WaitForTurn(queue, slot, ref job, ++queue.Record.LastTurn, _entry.Now);
         return false;
     }
 
     /// <summary>Blocks the job and saves it. Its group's wait list is ordered by <paramref name="turn"/>.</summary>
-    public void WaitForTurn(QueueState queue, long slot, ref JobRecord job, long turn)
+    public void WaitForTurn(QueueState queue, long slot, ref JobRecord job, long turn, long sinceMs)
     {
-        job.Previous = turn;
+        (job.Previous, job.Next) = (turn, sinceMs);
         queue.Groups.Wait(GroupOf(job), turn, slot);
         job.State = JobState.Blocked;
         states.Enter(queue, slot, job);
@@ -92,8 +92,31 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
         long group = GroupOf(job);
         queue.Groups.ReleaseSlot(group, job.Sequence, slot);
         job.Clear(JobFlags.HasGroupSlot);
+        if (job.LastEnd == LeaseEnd.WaitHoldingGroup)
+            job.LastEnd = LeaseEnd.Release;
         TryAdmitNext(queue, group);
     }
+
+    /// <summary>
+    /// Handles the slot of a job that was released with dependencies. The job keeps it only if its group runs one job at a time,
+    /// because no other group has an order to protect. The job must not be in any list.
+    /// </summary>
+    public void BeginWait(QueueState queue, long slot, ref JobRecord job)
+    {
+        if (queue.Settings.GroupConcurrency > 1)
+            LeaveGroup(queue, slot, ref job);
+        else if (job.Has(JobFlags.HasGroupSlot))
+            job.LastEnd = LeaseEnd.WaitHoldingGroup;
+    }
+
+    /// <summary>
+    /// Returns whether the job has held its group since its last wait began, and has not resumed. <see cref="WaitRules"/> keeps
+    /// the descendants of such a job out of that group.
+    /// </summary>
+    public static bool IsHeldForWait(ShardState state, in JobRecord job) =>
+        job.LastEnd == LeaseEnd.WaitHoldingGroup
+        && state.Queues.At(job.Queue).Settings.GroupConcurrency == 1
+        && state.Jobs.HasWaits(job);
 
     /// <summary>
     /// Unblocks the first waiting job of a group. Returns false if no job is waiting or the group is at its concurrency limit.

@@ -219,7 +219,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             return true;
         if (dead)
             Finish(queue, slot, ref job, JobState.Dead, JobReason.Nacked, runLoaded: true);
-        else if (job.Attempt >= job.MaxAttempts)
+        else if (_jobs.Run.CountedAttempts(job) >= job.MaxAttempts)
             Finish(queue, slot, ref job, JobState.Dead, JobReason.Attempts, runLoaded: true);
         else
             return false;
@@ -233,7 +233,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void WaitForRetry(QueueState queue, long slot, ref JobRecord job, long? delayMs, long notBeforeMs = 0)
     {
         RetryPolicy retry = _jobs.Rare(job).Retry ?? RetryPolicy.Default;
-        job.RunAt = Math.Max(notBeforeMs, _entry.Now + (delayMs ?? retry.DelayMs(job.Sequence, job.Attempt)));
+        job.RunAt = Math.Max(notBeforeMs, _entry.Now + (delayMs ?? retry.DelayMs(job.Sequence, _jobs.Run.CountedAttempts(job))));
         SaveRun(ref job, _state.DistrictOf(job.RunAt));
         _states.Wait(queue, slot, ref job, retry: true);
     }

@@ -73,7 +73,7 @@ internal sealed class StateChanges : JobStorePart
                 break;
             default:
                 queue.Groups.StopWaiting(Groups.GroupOf(job), job.Previous, slot);
-                job.Previous = 0L;
+                (job.Previous, job.Next) = (0L, 0L);
                 break;
         }
 
@@ -164,12 +164,12 @@ internal sealed class StateChanges : JobStorePart
 
     /// <summary>
     /// Blocks a waiting job because a dependency is unmet again. The job leaves its group, because the dependency may be waiting
-    /// in the same group. That is impossible for a dependency that a release has added.
+    /// in the same group. That is impossible if the job has held the group since its wait began.
     /// </summary>
     public void AwaitAgain(QueueState queue, long slot, ref JobRecord job)
     {
         Leave(queue, slot, ref job);
-        if (!_jobs.HasWaits(job))
+        if (!JobGroups.IsHeldForWait(_state, job))
             Groups.LeaveGroup(queue, slot, ref job);
         job.Version++;
         Await(queue, slot, ref job);

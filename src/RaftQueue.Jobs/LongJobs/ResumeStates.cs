@@ -16,12 +16,27 @@ internal sealed class ResumeStates(ShardState state) : JobStorePart(state)
             return;
         _jobs.Run.ResumeSequence = write.Sequence ?? _jobs.Run.ResumeSequence;
         Set(write.State);
+        if (ResetsFailures(job, write))
+        {
+            _jobs.Run.ForgivenAttempts = job.Attempt - 1;
+            _jobs.Run.FailureResets++;
+        }
+
         if (_jobs.Run.ExpiresAt == 0)
             return;
         // Work has been done, so the job no longer expires, even if the expiry of this lease is undone later.
         _jobs.Run.ExpiresAt = 0;
         job.Set(JobFlags.HasBegun);
     }
+
+    /// <summary>
+    /// Returns whether a write resets the job's failures. A job without failures uses none of its resets.
+    /// </summary>
+    public bool ResetsFailures(in JobRecord job, scoped in ResumeWrite write) =>
+        write is { Progressed: true, IsEmpty: false }
+        && (write.Sequence ?? long.MaxValue) >= _jobs.Run.ResumeSequence
+        && _jobs.Run.CountedAttempts(job) > 1
+        && _jobs.Run.FailureResets < JobLimits.MaxFailureResets;
 
     /// <summary>Removes the state of a job whose run has succeeded.</summary>
     public void EndRun()

@@ -7,7 +7,8 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Decides whether a released job may wait for other jobs. The rules exclude cycles without a search of the graph: the job can
-/// reach only jobs that its release creates, and external jobs, none of which can be waiting for it.
+/// reach only jobs that its release creates, and external jobs, none of which can be waiting for it. Nor may those jobs
+/// need a group that the job, or an ancestor that waits for it, holds until they have finished.
 /// </summary>
 /// <remarks>Whether a job in another shard is external is checked by the node that received the request.</remarks>
 internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs current, Dependents dependents)
@@ -31,7 +32,7 @@ internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs
     {
         RareFields rare = _jobs.Rare(job);
         int dependencies = new StoredDependencies(rare.DependsOn).Count + new DependencyList(dependsOn).Count;
-        byte[] group = job.Has(JobFlags.Grouped) ? rare.Group.ToArray() : [];
+        HashSet<(uint Queue, long Group)>? held = null;
         var isLocal = new List<bool>();
         var newKeys = new Dictionary<ulong, bool>();
         rejectedIndex = 0;
@@ -40,7 +41,7 @@ internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs
             isLocal.Add(_state.IsOwn(each.Current.Queue));
             if (CheckIds(each.Current.Job.DependsOn) is not ResultCode.Ok and var code)
                 return code;
-            if (each.Current.Queue.SequenceEqual(queue.Name) && IsInGroup(queue, each.Current.Job, group))
+            if (BusyGroupOf(each.Current) is { } group && (held ??= HeldGroups(queue, job)).Contains(group))
                 return ResultCode.WaitsForOwnGroup;
             if (isLocal[^1] && DuplicatesOrdinaryJob(each.Current, newKeys))
                 return ResultCode.WaitsForDuplicate;
@@ -71,10 +72,58 @@ internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs
         return ResultCode.Ok;
     }
 
-    /// <summary>An external job never waits for its group, so it may receive the group from its queue's defaults.</summary>
-    private static bool IsInGroup(QueueState queue, scoped in JobSpec spec, byte[] group) =>
-        group.Length > 0
-        && (spec.Group.IsEmpty && !spec.IsExternal ? queue.Settings.Defaults.Group : spec.Group).SequenceEqual(group);
+    /// <summary>Returns the group of a follow-up job if that group runs one job at a time, and some job holds it.</summary>
+    private (uint Queue, long Group)? BusyGroupOf(scoped in FollowUp followUp)
+    {
+        if (_queues.Find(followUp.Queue) is not { Settings.GroupConcurrency: 1 } queue)
+            return null;
+        // An external job never waits for its group, so it may receive the group from its queue's defaults.
+        ReadOnlySpan<byte> name =
+            followUp.Job.Group.IsEmpty && !followUp.Job.IsExternal ? queue.Settings.Defaults.Group : followUp.Job.Group;
+        if (name.IsEmpty)
+            return null;
+        long group = _state.NumberOf(name);
+        return queue.Groups.HasCapacity(group, 1) ? null : (queue.Page.Value, group);
+    }
+
+    /// <summary>
+    /// Returns the groups of the job and of the ancestors that hold theirs while they wait for it. These are all in this shard,
+    /// because a job cannot wait for a child in another one.
+    /// </summary>
+    /// <remarks>
+    /// The search also passes through dead and cancelled jobs, which a retry makes wait again. It is depth-first and begins with
+    /// the oldest dependent, so the ancestors come before any number of jobs that were enqueued later.
+    /// </remarks>
+    private HashSet<(uint Queue, long Group)> HeldGroups(QueueState queue, in JobRecord job)
+    {
+        var held = new HashSet<(uint, long)>();
+        if (job.Has(JobFlags.Grouped))
+            held.Add((queue.Page.Value, _state.NumberOf(_jobs.Rare(job).Group)));
+        var visited = new HashSet<ulong>();
+        var path = new Stack<(long Record, DependencyLink Link)>();
+        Visit(job.Sequence);
+        for (int links = 0; links < JobLimits.MaxAncestorLinks && path.TryPop(out (long Record, DependencyLink Link) at); )
+        {
+            if (!_state.Dependencies.TryNextLink(at.Record, ref at.Link) || at.Link.IsRemote)
+                continue;
+            links++;
+            path.Push(at);
+            JobRecord dependent = _jobs.Load(at.Link.DependentSlot);
+            if (dependents.IsSettled(dependent, at.Link, at.Record) || !visited.Add(dependent.Sequence))
+                continue;
+            if (JobGroups.IsHeldForWait(_state, dependent))
+                held.Add((dependent.Queue, _state.NumberOf(_jobs.Rare(dependent).Group)));
+            Visit(dependent.Sequence);
+        }
+
+        return held;
+
+        void Visit(ulong sequence)
+        {
+            if (_state.Dependencies.TryFindCurrent(sequence, out long record) && !_state.Dependencies[record].IsFinal)
+                path.Push((record, default));
+        }
+    }
 
     /// <param name="followUp">A follow-up job for this shard.</param>
     /// <param name="newKeys">The hashes of the keys that earlier follow-ups take, and whether those jobs are external.</param>

@@ -85,7 +85,7 @@ public enum ResultCode : byte
     /// <summary>A release with dependencies, or one of its follow-up jobs, names the id of a job that is not external.</summary>
     WaitsForOrdinaryJob = 52,
 
-    /// <summary>A follow-up job of a release with dependencies is in the group of the released job.</summary>
+    /// <summary>A follow-up job of a waiting release is in a group that the released job or an ancestor holds.</summary>
     WaitsForOwnGroup = 53,
 
     /// <summary>A follow-up job of a release with dependencies has the unique key of a job that is not external.</summary>

@@ -26,6 +26,9 @@ public ref struct JobView
     public int Priority;
     public long Attempt;
     public long MaxAttempts;
+
+    /// <summary>The attempts that have failed since the job last progressed. The job dies at <see cref="MaxAttempts"/>.</summary>
+    public long Failures;
     public long Runs;
     public long Version;
     public long CreatedAtMs;
@@ -143,6 +146,7 @@ public ref struct JobView
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out read.ExpiresAtMs))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out read.Revision))
             && (reader.TryReadAbsent(ref rest) || reader.TryReadString(out read.CompletedBy))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64(out read.Failures))
             && reader.TryEndRecord(rest);
         view = read;
         return isValid;

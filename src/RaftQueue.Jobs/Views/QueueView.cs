@@ -4,8 +4,8 @@ namespace RaftQueue.Jobs.Views;
 
 /// <summary>
 /// A queue: <c>[ name, settings map, paused, counts[7], oldestReadyAtMs|nil, enqueuedTotal, succeededTotal, failedTotal,
-/// retrying, heldBy ]</c>. The settings map contains only values that were set explicitly. <see cref="FailedTotal"/> counts
-/// failed attempts.
+/// retrying, heldBy ; groupBlockedSinceMs ]</c>. The settings map contains only values that were set explicitly.
+/// <see cref="FailedTotal"/> counts failed attempts.
 /// </summary>
 public ref struct QueueView
 {
@@ -19,6 +19,9 @@ public ref struct QueueView
 
     /// <summary>When the oldest ready job became due, in Unix ms, or null if no job is ready.</summary>
     public long? OldestReadyAtMs;
+
+    /// <summary>When the longest current wait for a group slot began, in Unix ms, or null if no job waits for one.</summary>
+    public long? GroupBlockedSinceMs;
     public long EnqueuedTotal;
     public long SucceededTotal;
     public long FailedTotal;
@@ -64,6 +67,8 @@ public ref struct QueueView
         view.HeldBy = reader;
         for (int i = 0; isRead && i < view.HeldByCount; i++)
             isRead = HeldByRow.TryRead(ref reader, out _);
-        return isRead && reader.TryEndRecord(rest);
+        return isRead
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt64OrNil(out view.GroupBlockedSinceMs))
+            && reader.TryEndRecord(rest);
     }
 }

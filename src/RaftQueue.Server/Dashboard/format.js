@@ -84,3 +84,9 @@ const idsAndNumbers = new RegExp(
 
 /** Replaces the IDs and numbers in an error, except status codes, with #, as the cluster does for failure reasons. */
 export const withoutIds = (error) => error.replace(idsAndNumbers, (_, statusCode) => statusCode ?? '#');
+
+/** Returns a text such as "3 of 25". The attempts that failed before a job last progressed do not count, and raise the limit. */
+export function attemptOfLimit({ state, attempt, maxAttempts, failures }) {
+  const counted = failures < maxAttempts && ['leased', 'succeeded', 'cancelled'].includes(state) ? failures + 1 : failures;
+  return `${attempt} of ${maxAttempts + Math.max(0, attempt - counted)}`;
+}

@@ -1,7 +1,7 @@
 // The table that lists jobs.
 import { html, useReducer, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
-import { headline, withShortId } from './format.js';
+import { attemptOfLimit, headline, withShortId } from './format.js';
 import { isRejected, retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time } from './parts.js';
 import { SelectJob, SelectionBar, useSelection } from './search/selection.js';
@@ -10,7 +10,7 @@ import { WhyWaiting } from './waiting.js';
 
 /** The job fields that the table requests from the cluster. */
 export const shownFields =
-  'type,source,queue,state,reason,limit,attempt,maxAttempts,version,' +
+  'type,source,queue,state,reason,limit,attempt,maxAttempts,failures,version,' +
   'createdAt,runAt,startedAt,finishedAt,error,payloadPreview,contentType';
 
 /**
@@ -79,7 +79,7 @@ function Row({ job, refresh, selection }) {
         job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`
       }${job.state === 'blocked' && job.reason === 'external' && html`<small>awaits an event</small>`}</td>
       <td data-label="When"><span>${label} <${Time} at=${job[field]} /></span></td>
-      <td data-label="Attempts" class="number">${job.attempt} of ${job.maxAttempts}</td>
+      <td data-label="Attempts" class="number">${attemptOfLimit(job)}</td>
       <td class="actions">${
         retried.version === job.version
           ? html`<span role="status">${retried.text}</span>`

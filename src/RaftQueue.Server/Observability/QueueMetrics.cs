@@ -75,6 +75,12 @@ internal sealed class QueueMetrics : IDisposable
             "Time since the oldest ready job became due."
         );
         meter.CreateObservableGauge(
+            "raftqueue.queue.oldest_group_blocked",
+            () => Each(row => row.OldestGroupBlockedSeconds),
+            "s",
+            "Longest time for which a job has been blocked by its group."
+        );
+        meter.CreateObservableGauge(
             "raftqueue.queue.paused",
             () => Each(row => row.IsPaused ? 1 : 0),
             null,
@@ -205,13 +211,13 @@ internal sealed class QueueMetrics : IDisposable
             long[] counts = new long[JobStates.Count];
             for (int state = 0; state < counts.Length; state++)
                 counts[state] = queue.CountOf((JobState)state);
-            double? oldest = queue.OldestReadyAtMs is { } due ? Math.Max(0, _server.Clock.WallUnixMs - due) / 1000.0 : null;
             string name = Encoding.UTF8.GetString(queue.Name);
             rows.Add(
                 new Row(
                     name,
                     counts,
-                    oldest,
+                    SecondsSince(queue.OldestReadyAtMs),
+                    SecondsSince(queue.GroupBlockedSinceMs),
                     queue.EnqueuedTotal,
                     queue.SucceededTotal,
                     queue.FailedTotal,
@@ -225,10 +231,13 @@ internal sealed class QueueMetrics : IDisposable
         return rows.Count - before;
     }
 
+    private double? SecondsSince(long? unixMs) => unixMs is { } at ? Math.Max(0, _server.Clock.WallUnixMs - at) / 1000.0 : null;
+
     private sealed record Row(
         string Queue,
         long[] Counts,
         double? OldestReadySeconds,
+        double? OldestGroupBlockedSeconds,
         long Enqueued,
         long Succeeded,
         long Failed,

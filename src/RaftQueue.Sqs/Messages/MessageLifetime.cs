@@ -13,8 +13,8 @@ namespace RaftQueue.Sqs.Messages;
 /// </summary>
 /// <param name="RetainedSinceMs">The start of the original retention period, in Unix milliseconds.</param>
 /// <param name="ExpiredEarlier">Whether the job store has already expired the message, in this queue or the previous one.</param>
-/// <param name="Receives">The number of receives from this queue, including the current one.</param>
-internal sealed record MessageLifetime(long RetainedSinceMs, bool ExpiredEarlier, long Receives)
+/// <param name="Failures">The number of earlier receives from this queue that count toward its redrive policy.</param>
+internal sealed record MessageLifetime(long RetainedSinceMs, bool ExpiredEarlier, long Failures)
 {
     /// <summary>
     /// The job header with the time at which a delayed message first becomes due. The job's own due time changes with each retry.
@@ -67,7 +67,7 @@ internal sealed record MessageLifetime(long RetainedSinceMs, bool ExpiredEarlier
         // The period continues in a standard dead-letter queue. A dead letter does not record when its original was sent, so the
         // first recorded attempt in the previous queue is used, which never deletes it too early.
         long retainedSinceMs = (QueueState.IsFifoName(job.Queue) ? null : inheritedMs) ?? FirstDueOf(job, headers);
-        return new MessageLifetime(retainedSinceMs, job.Reason == JobReason.Expired, job.Attempt)
+        return new MessageLifetime(retainedSinceMs, job.Reason == JobReason.Expired, job.Failures)
         {
             RestartedAtMs = restartedAtMs,
             FirstReceivedAtMs = firstReceivedAtMs,
@@ -89,7 +89,7 @@ internal sealed record MessageLifetime(long RetainedSinceMs, bool ExpiredEarlier
         ExpiredEarlier || nowMs - RetainedSinceMs >= queue.Settings.Defaults.ExpireAfterMs;
 
     public bool ExceedsRedrivePolicy(QueueState queue) =>
-        queue.Settings.DeadLetterQueue is not null && Receives > queue.Settings.Defaults.MaxAttempts;
+        queue.Settings.DeadLetterQueue is not null && Failures >= queue.Settings.Defaults.MaxAttempts;
 
     private static long FirstDueOf(scoped in JobView job, IReadOnlyDictionary<string, string> headers)
     {

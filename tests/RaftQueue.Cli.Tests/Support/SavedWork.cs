@@ -96,6 +96,7 @@ internal sealed class SavedWork
         using JsonDocument response = await client.GetJsonAsync(path);
         JsonObject shown = JsonObject.Create(response.RootElement)!;
         shown.Remove("oldestReadyAgeMs");
+        shown.Remove("oldestGroupBlockedAgeMs");
         foreach (JsonNode? job in shown["jobs"]?.AsArray() ?? [])
             job!.AsObject().Remove("version");
         return shown.ToJsonString();

@@ -15,6 +15,7 @@ internal sealed partial class ClusterWorkload
     {
         CopyLongJobs();
         InterruptWaits();
+        ResetFailures();
         (string queue, string other) = (QueueOf(0, "importing"), QueueOf(1, "importing"));
         List<JobId> events = cluster.Enqueue(other, Jobs(2, i => new()
                 {
@@ -48,6 +49,25 @@ internal sealed partial class ClusterWorkload
         void Release(ModelItem item)
         {
             cluster.Run(queue, CommandType.Release, ItemBodies.Of(CommandType.Release, [item]));
+            cluster.Settle();
+        }
+    }
+
+    /// <summary>Leaves a job that has survived its last attempt by progressing, and one that waits for its group.</summary>
+    private void ResetFailures()
+    {
+        string queue = QueueOf(0, "progressing");
+        cluster.Enqueue(queue, Jobs(2, _ => new() { MaxAttempts = 2, Group = "g" }));
+        for (int row = 1; row <= 2; row++)
+        {
+            var nack = new ModelItem(cluster.Lease(queue, 1)[0])
+            {
+                DelayMs = 0,
+                Resume = new($"{row}", Progressed: true),
+                FollowUps = [new(queue, new())],
+                ThenOnlyIfDead = true,
+            };
+            cluster.Run(queue, CommandType.Nack, ItemBodies.Of(CommandType.Nack, [nack]));
             cluster.Settle();
         }
     }

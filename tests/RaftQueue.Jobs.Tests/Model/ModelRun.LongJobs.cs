@@ -20,7 +20,11 @@ public sealed partial class ModelRun
     private ModelResume? AnyResume(Choices choices) => choices.OneIn(2) ? Resume(choices) : null;
 
     private static ModelResume Resume(Choices choices) =>
-        new(choices.OneIn(30) ? LargeState : choices.Of("null", "0", "[1]", "{\"step\":2}"), choices.Of<long?>(null, 0, 1, 300));
+        new(
+            choices.OneIn(30) ? LargeState : choices.Of("null", "0", "[1]", "{\"step\":2}"),
+            choices.Of<long?>(null, 0, 1, 300),
+            choices.OneIn(2)
+        );
 
     /// <summary>Applies the pending commands, and picks a job that satisfies a condition, if there is one.</summary>
     private ModelJob? JobWhere(Choices choices, Func<ModelJob, bool> condition)
@@ -71,6 +75,8 @@ public sealed partial class ModelRun
                 Add(CommandType.Ack, Bodies.Ack([item.Token], "2"), () => _model.Ack([item with { Text = "2" }]));
                 break;
             case 2 or 3 or 4:
+                if (choices.OneIn(3))
+                    item = item with { FollowUps = FollowUps(choices), ThenOnlyIfDead = true };
                 Call(CommandType.Nack, [item with { Resume = AnyResume(choices), Dead = choices.OneIn(2), DelayMs = 0 }]);
                 break;
             case 5:
@@ -87,6 +93,8 @@ public sealed partial class ModelRun
     /// <summary>Releases a job that waits for its follow-ups and for existing jobs, which are usually external.</summary>
     private void Wait(Choices choices)
     {
+        if (choices.OneIn(12))
+            WaitInGroups(choices);
         LeaseToken token = WorkerToken(choices);
         var followUps = new List<ModelFollowUp>();
         for (int i = choices.Below(4); i > 0; i--)
@@ -145,6 +153,29 @@ public sealed partial class ModelRun
     {
         PlainJob job = Job(choices) with { Key = "event", IsExternal = true, Parent = new JobId(1, OtherShard, 0) };
         EnqueueBatch(OwnQueue, job with { ParentRevision = choices.Below(4) }, job with { ParentRevision = choices.Below(8) });
+    }
+
+    /// <summary>Makes a job and its descendants wait for children, in so few groups that they often need each other's.</summary>
+    private void WaitInGroups(Choices choices)
+    {
+        Put(OwnQueue, new SettingsPatch { Limits = [("groupConcurrency", choices.Of<object?>(null, 2L))] });
+        EnqueueBatch(OwnQueue, Grouped());
+        for (int depth = 0; depth < 3; depth++)
+        {
+            byte[] body = Bodies.Lease([OwnQueue], 1, 2_000, "w1", 0);
+            Add(CommandType.Lease, body, () => _model.Lease([OwnQueue], 1, 2_000, "w1", 0, null));
+            if (JobWhere(choices, job => job is { State: JobState.Leased, Group: not null }) is not { } parent)
+                return;
+            var item = new ModelItem(new LeaseToken(_ids[parent.Sequence], parent.Fence))
+            {
+                FollowUps = [new(OwnQueue, Grouped())],
+                DependsOn = [new Dependency { EarlierJob = 0 }],
+                RunsAfterFailure = choices.OneIn(2),
+            };
+            Call(CommandType.Release, [item]);
+        }
+
+        PlainJob Grouped() => new() { Group = choices.Of("x", "y", "z"), Priority = JobLimits.MaxPriority };
     }
 
     private Dependency AnyEvent(Choices choices) =>

@@ -74,6 +74,7 @@ public static class ItemBodies
             Error = Utf8(item.Text),
             DelayMs = item.DelayMs,
             Dead = item.Dead,
+            ThenOnlyIfDead = item.ThenOnlyIfDead,
             FollowUps = ModelFollowUp.Encode(item.FollowUps),
             Logs = ModelLog.Encode(item.Logs),
             AllowsAck = item.AllowsAck,

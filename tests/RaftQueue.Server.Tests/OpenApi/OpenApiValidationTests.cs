@@ -13,7 +13,8 @@ public sealed class OpenApiValidationTests
     private const string Json = "application/json";
 
     private const string Leased = """
-        {"jobs":[{"id":"a","queue":"q","state":"leased","priority":0,"attempt":1,"maxAttempts":25,"runs":0,"version":2,
+        {"jobs":[{"id":"a","queue":"q","state":"leased","priority":0,"attempt":1,"maxAttempts":25,"failures":0,
+        "runs":0,"version":2,
         "createdAt":"2026-01-01T00:00:00.000Z","runAt":"2026-01-01T00:00:00.000Z","tags":[],"headers":{"any":"name"},
         "payload":{"any":{"field":1}},"group":"g",
         "attempts":[{"attempt":1,"worker":"w","startedAt":"2026-01-01T00:00:01.000Z","outcome":"running"}],

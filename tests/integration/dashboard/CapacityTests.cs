@@ -35,6 +35,10 @@ public sealed class CapacityTests(Chromium chromium) : IAsyncLifetime
             await page.GotoAsync(new Uri(_cluster.Http(1), "#/queues/q0").AbsoluteUri);
             await Expect(page.GetByText("This queue is full: it has 1 unfinished job, and its limit is 1.")).ToBeVisibleAsync();
             await Expect(page.GetByText("The cluster has reached its limit on queues. View details")).ToBeVisibleAsync();
+
+            await _cluster.PostAsync("v1/queues/last/jobs", """{"jobs":[{"group":"ada"},{"group":"ada"}]}""");
+            await page.GotoAsync(new Uri(_cluster.Http(1), "#/queues/last").AbsoluteUri);
+            await Expect(page.GetByText("longest wait for a group")).ToBeVisibleAsync();
         });
     }
 }

@@ -32,6 +32,31 @@ tests:
               runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
       - { alertname: RaftQueueQueueDelayed, eval_time: 7m, exp_alerts: [] }
 
+  - name: blocked groups
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x10 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a2"}', values: 0x10 }
+      - { series: 'raftqueue_queue_paused{raftqueue_cluster="a", instance="a1", queue="paused"}', values: 1x10 }
+      - series: 'raftqueue_queue_oldest_group_blocked_seconds{raftqueue_cluster="a", instance="a1", queue="orders"}'
+        values: 3660x6 stale
+      - series: 'raftqueue_queue_oldest_group_blocked_seconds{raftqueue_cluster="a", instance="a2", queue="orders"}'
+        values: 9000x10
+      - series: 'raftqueue_queue_oldest_group_blocked_seconds{raftqueue_cluster="a", instance="a1", queue="mail"}'
+        values: 3590x10
+      - series: 'raftqueue_queue_oldest_group_blocked_seconds{raftqueue_cluster="a", instance="a1", queue="paused"}'
+        values: 9000x10
+    alert_rule_test:
+      - { alertname: RaftQueueGroupBlocked, eval_time: 4m, exp_alerts: [] }
+      - alertname: RaftQueueGroupBlocked
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a, queue: orders }
+            exp_annotations:
+              summary: A job in queue orders of cluster a has waited for its group for 1h 1m 0s.
+              runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
+      - { alertname: RaftQueueGroupBlocked, eval_time: 7m, exp_alerts: [] }
+
   - name: dead jobs
     interval: 1m
     input_series:

@@ -81,6 +81,7 @@ create_token() { raftqueue tokens create prometheus --role metrics >"$scratch/ra
 # MaxQueues allows, a full quota, and a backup.
 create_data() {
   raftqueue enqueue waiting '{}' &&
+    printf '1\n2\n' | raftqueue enqueue ordered - --group ada &&
     raftqueue queues set waiting --max-jobs 2 &&
     raftqueue schedules set blocked --every 1s --overlap skip --queue waiting &&
     post /v1/queues/failing/jobs '{"state":"dead","error":"invalid"}' &&
@@ -138,7 +139,8 @@ check "every alert links to its runbook" holds runbooks
 check "every metric in a rule or a dashboard query exists" eventually metrics
 check "every dashboard query returns data" eventually dashboard
 check "every rule is evaluated without an error" eventually evaluated
-for alert in QueueDelayed QueueNearlyFull DeadJobs ScheduleStopped CapacityLow CapacityReached QuotaNearlyFull QuotaFull; do
+for alert in QueueDelayed GroupBlocked QueueNearlyFull DeadJobs ScheduleStopped \
+  CapacityLow CapacityReached QuotaNearlyFull QuotaFull; do
   check "RaftQueue$alert fires" eventually returns "$(firing "$alert")"
 done
 check "every bound is in the runbook" holds bounds

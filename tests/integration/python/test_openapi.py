@@ -125,9 +125,10 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             "LeaseResult": "jobs results retryAfterMs",
             "LeasedJob.lease": "token fence expiresAt remainingMs",
             "Ack": "token result logs then",
-            "Nack": "token error delayMs dead logs then resumeState resumeSequence",
-            "Extends.extends": "token leaseMs progress logs resumeState resumeSequence",
-            "Releases.releases": "token reason started delayMs resumeState resumeSequence then dependsOn onDependencyFailure",
+            "Nack": "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed",
+            "Extends.extends": "token leaseMs progress logs resumeState resumeSequence progressed",
+            "Releases.releases": "token reason started delayMs resumeState resumeSequence progressed "
+            "then dependsOn onDependencyFailure",
             "Reschedule": "token delayMs runAt payload payloadBase64 contentType priority logs then",
             "NewLogLines": "at level message",
             "TokenResult": "token status code detail retryAfterMs expiresAt remainingMs cancelRequested mayFinish then",

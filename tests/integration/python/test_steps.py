@@ -42,6 +42,17 @@ class StepTests(Case):
         self.assertEqual([(pair, steps), (pair, steps | {"cursors": {"pair": 2}})], seen)
         self.assertIsNone(stored(job_id))
 
+    async def test_only_a_new_step_or_a_moved_cursor_resets_the_failures(self):
+        def handle(job):
+            job.step(f"step {min(job.attempt, 2)}", int)
+            job.cursor("row", 0).advance(0 if job.attempt < 3 else 1)
+            raise OSError
+
+        self.start(handle)
+        job = await self.death(await self.enqueue(retry=AT_ONCE, max_attempts=2))
+        self.assertEqual(4, job.attempt)
+        self.assertEqual(2, job.failures)
+
     async def test_concurrent_steps_are_all_stored_despite_failed_requests(self):
         proxy, calls = await self.proxy(first("/extend", "lose", (503, {"code": "no_leader"}))), []
 

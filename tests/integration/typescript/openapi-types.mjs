@@ -46,9 +46,13 @@ const models = [
   ["LeaseResult", "poller.LeaseResponse"],
   // The worker handles these messages without a named type, so all their fields are listed.
   ["Ack", "{}", "token result logs then"],
-  ["Nack", "{}", "token error delayMs dead logs then resumeState resumeSequence"],
-  ["Extends.extends", "{}", "token leaseMs progress logs resumeState resumeSequence"],
-  ["Releases.releases", "{}", "token reason started delayMs resumeState resumeSequence then dependsOn onDependencyFailure"],
+  ["Nack", "{}", "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed"],
+  ["Extends.extends", "{}", "token leaseMs progress logs resumeState resumeSequence progressed"],
+  [
+    "Releases.releases",
+    "{}",
+    "token reason started delayMs resumeState resumeSequence progressed then dependsOn onDependencyFailure",
+  ],
   ["NewLogLines", "{}", "at level message"],
 ];
 

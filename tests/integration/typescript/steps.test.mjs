@@ -28,6 +28,18 @@ describe("a step", { concurrency: true }, () => {
     assert.deepEqual(ran, Object.keys(values));
   });
 
+  test("resets the job's failures if it is new, as does a cursor that has moved", async (t) => {
+    const failures = [];
+    const { result } = await runJob(t, async (job) => {
+      failures.push(job.failures);
+      await job.step(`step ${Math.min(job.attempt, 2)}`, () => {});
+      await job.cursor("row", 0).advance(job.attempt < 3 ? 0 : 1);
+      if (job.attempt < 5) throw again();
+    });
+    await result();
+    assert.deepEqual(failures, [0, 1, 1, 1, 2]);
+  });
+
   test("is not undone by a delayed copy of an earlier request, and outlasts unknown outcomes", async (t) => {
     const unknown = { status: 200, text: JSON.stringify({ results: [{ status: "unknown" }] }) };
     let delayed;

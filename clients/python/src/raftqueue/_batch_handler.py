@@ -64,7 +64,7 @@ class BatchHandler:
     async def handle(self, job: RunningJob) -> Any:
         job._run = None  # Suspending one job would unwind the call for all of them.
         # Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
-        is_alone = job.attempt > 1 and job.attempt >= job.max_attempts
+        is_alone = job.failures > 0 and job.failures + 1 >= job.max_attempts
         batch = _Batch() if is_alone else self._open or self._open_batch()
         token = job.raw["lease"]["token"]
         batch.jobs[token] = job

@@ -277,9 +277,9 @@ class JobRun:
         if job.cancel_requested:
             logger.info("Job %s was cancelled while it was running.", job.id)
         else:
-            dead = "dead" in fields or job.attempt >= job.max_attempts
+            dead = "dead" in fields or job.attempt >= job._attempt_limit
             message = "Job %s in queue %s %s (attempt %d of %d)."
-            arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", job.attempt, job.max_attempts
+            arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", job.attempt, job._attempt_limit
             logger.log(logging.ERROR if dead else logging.WARNING, message, *arguments, exc_info=error)
         result = await self._lease.finish_with_state("nack", fields)
         if result["status"] == "invalid":

@@ -45,6 +45,8 @@ class Job:
         state: `scheduled`, `ready`, `blocked`, `leased`, `succeeded`, `dead` or `cancelled`.
         payload: The decoded JSON value, or `bytes` for a binary payload.
         attempt: The number of the current or last attempt, which is 0 before the first.
+        failures: The attempts that have failed since the job last finished a step or moved a cursor. The job dies when this
+            reaches `max_attempts`.
         runs: How often the job has been rescheduled.
         external: Whether the job waits for `complete_job` instead of a worker.
         completed_by: The name of the token that completed an external job.
@@ -66,6 +68,7 @@ class Job:
     priority: int
     attempt: int
     max_attempts: int
+    failures: int
     runs: int
     created_at: datetime
     run_at: datetime
@@ -133,7 +136,7 @@ def parse_dependency(data: Json) -> Dependency:
 def job_fields(data: Json) -> dict[str, Any]:
     """Returns the constructor arguments of `Job`."""
     return {
-        **{name: data[name] for name in ("id", "queue", "state", "priority", "attempt", "runs")},
+        **{name: data[name] for name in ("id", "queue", "state", "priority", "attempt", "failures", "runs")},
         **{name: data.get(name) for name in ("type", "result", "progress", "error", "reason", "group", "parent")},
         "payload": base64.b64decode(data["payloadBase64"]) if "payloadBase64" in data else data.get("payload"),
         "content_type": data.get("contentType"),

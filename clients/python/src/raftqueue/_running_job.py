@@ -214,6 +214,12 @@ class RunningJob(Job):
         """
         return self._resume().wait(name, lambda: {"dependsOn": [external_id], "onDependencyFailure": "run"})[0]
 
+    @property
+    def _attempt_limit(self) -> int:
+        """The number of the attempt whose failure makes the job dead, assuming that progress can still reset its failures."""
+        has_progressed = self._resumption is not None and self._resumption.state.has_progressed
+        return self.attempt - 1 + self.max_attempts - (0 if has_progressed else self.failures)
+
     def _deferred(self, job: Json) -> Json:
         if self._batch_context is not None:
             self._batch_context.copy().run(defer, self._middleware, job["queue"], job)

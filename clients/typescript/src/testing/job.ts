@@ -28,7 +28,7 @@ export interface TestJob<Payload = any> extends RunningJob {
  */
 export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): TestJob<NoInfer<Payload>> {
   const { fence = 1, signal = new AbortController().signal, ...fields } = options;
-  const job = asStored({ ...defaults(), ...fields, payload: fields.payload ?? null }) as LeasedJob;
+  const job = asStored({ ...defaults(fields.attempt), ...fields, payload: fields.payload ?? null }) as LeasedJob;
   const followUps: (NewJob & { queue: string })[] = [];
   const logs: { level: string; message: string }[] = [];
   let storedState = job.resumeState;
@@ -74,10 +74,10 @@ function needsNode(call: string): never {
   throw new Error(`${call} needs a real node. Test this handler with startNode and runDueJobs from raftqueue/testing.`);
 }
 
-function defaults(): Omit<Job, "payload"> {
+function defaults(attempt = 1): Omit<Job, "payload"> {
   const now = new Date().toISOString();
   const times = { createdAt: now, runAt: now, startedAt: now };
-  const counters = { attempt: 1, maxAttempts: 25, runs: 0, version: 1 };
+  const counters = { attempt, maxAttempts: 25, failures: attempt - 1, runs: 0, version: 1 };
   return { id: crypto.randomUUID(), queue: "test", state: "leased", priority: 0, tags: [], headers: {}, ...counters, ...times };
 }
 

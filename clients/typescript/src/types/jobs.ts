@@ -95,7 +95,10 @@ export interface Job<Payload = unknown> {
   priority: number;
   /** The number of the current or last attempt, which is 0 before the first. */
   attempt: number;
+  /** The number of `failures` at which the job dies. `attempt` can exceed it. */
   maxAttempts: number;
+  /** The attempts that have failed since the job last finished a step or moved a cursor. */
+  failures: number;
   /** How often the job has been rescheduled. */
   runs: number;
   version: number;

@@ -45,6 +45,8 @@ export interface Queue {
   retrying: number;
   /** How long the oldest ready job has been due, or 0. */
   oldestReadyAgeMs: number;
+  /** The longest time for which a job has been blocked by its group. Absent if no job is. */
+  oldestGroupBlockedAgeMs?: number;
   /** Up to ten named limits that hold ready jobs back. */
   heldBy: { limit: string; jobs: number }[];
   enqueuedTotal: number;

@@ -65,7 +65,7 @@ export class OpenBatch {
       // Middleware can delay a job until after its signal is aborted, or after the worker has begun to stop.
       job.signal.throwIfAborted();
       // Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
-      if (job.attempt > 1 && job.attempt >= job.maxAttempts) return void this.#run([{ job, resolve, reject }]);
+      if (job.failures > 0 && job.failures + 1 >= job.maxAttempts) return void this.#run([{ job, resolve, reject }]);
       const unsubscribe = onAbort(job.signal, () => {
         this.#members.delete(member);
         if (this.#members.size === 0) this.#cancelTimer?.();

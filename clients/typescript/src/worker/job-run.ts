@@ -200,10 +200,11 @@ export class JobRun {
   }
 
   #failure(error: unknown, text: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
-    const { attempt, maxAttempts } = this.#job;
+    const { attempt, maxAttempts, failures } = this.#job;
     if (!this.#keeper.isLost) {
-      const isLast = fields.dead || attempt >= maxAttempts;
-      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt} of ${maxAttempts}: ${text}`;
+      const limit = attempt - 1 + maxAttempts - (this.#resumable?.hasProgressed ? 0 : failures);
+      const isLast = fields.dead || attempt >= limit;
+      const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt} of ${limit}: ${text}`;
       this.#worker.logger[isLast ? "error" : "warn"](message, { ...about(this.#job), error });
     }
     return { verb: "nack", fields: { error: truncate(text, MAX_ERROR_BYTES), ...fields } };

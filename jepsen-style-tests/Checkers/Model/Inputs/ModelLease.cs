@@ -13,14 +13,14 @@ internal sealed record ModelLease(int MaxJobs, int Prefetch, long? LeaseMs, stri
     public bool TryAdd(ModelJob job)
     {
         _hasEnded =
-            Granted.Count >= MaxJobs && (MustStartAtOnce(job) || Granted.Exists(each => each.Attempt >= each.MaxAttempts));
+            Granted.Count >= MaxJobs && (MustStartAtOnce(job) || Granted.Exists(each => each.Failures + 1 >= each.MaxAttempts));
         if (!_hasEnded)
             Granted.Add(job);
         return !_hasEnded;
     }
 
     private static bool MustStartAtOnce(ModelJob job) =>
-        job.Attempt + 1 >= job.MaxAttempts
+        job.Failures + 1 >= job.MaxAttempts
         || job.WasRequeued
         || job.DiesAt is not null
         || job.Spec.TimeoutMs is not null

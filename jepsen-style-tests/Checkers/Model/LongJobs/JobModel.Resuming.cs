@@ -3,6 +3,8 @@ namespace RaftQueue.Checkers.Model;
 /// <summary>Resume states, which a lease stores and every later lease of the job receives.</summary>
 public sealed partial class JobModel
 {
+    private const int MaxFailureResets = 1_000;
+
     private void StoreResumeState(ModelJob job, ModelResume? write)
     {
         if (write is null)
@@ -16,10 +18,27 @@ public sealed partial class JobModel
         job.ResumeSequence = write.Sequence ?? job.ResumeSequence;
         job.ResumeState = write.State;
         Coverage.Add("resume states");
+        if (write.Progressed && job is { Failures: > 0, FailureResets: < MaxFailureResets })
+        {
+            (job.Failures, job.FailureResets) = (0, job.FailureResets + 1);
+            Coverage.Add("resume states that reset failures");
+        }
+
         if (job.DiesAtIfReleased is null)
             return;
         (job.DiesAtIfReleased, job.HasBegun) = (null, true);
         Coverage.Add("resume states that ended an expiry");
+    }
+
+    /// <summary>Returns whether a nack will make its job dead.</summary>
+    private bool IsFatal(ModelItem nack)
+    {
+        if (!IsTokenValid(nack.Token, "nack", out ModelJob? job, out bool isLate) || job!.CancelRequested)
+            return false;
+        bool isOvertaken = nack.Resume?.Sequence < job.ResumeSequence;
+        bool resets = nack.Resume is { Progressed: true } && !isOvertaken && job.FailureResets < MaxFailureResets;
+        // A late nack takes the place of the expiry, which has been counted already.
+        return nack.Dead || (resets ? 1 : job.Failures + (isLate ? 0 : 1)) >= job.MaxAttempts;
     }
 
     private void ClearResumeState(ModelJob job, string by)

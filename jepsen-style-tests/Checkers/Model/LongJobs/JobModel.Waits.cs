@@ -22,8 +22,13 @@ public sealed partial class JobModel
         {
             if (RefusalOfIds(followUp.Job.DependsOn) is { } code)
                 return (code, position);
-            if (IsInGroupOf(job, followUp))
+            if (JobsWaitingFor(job).Where(HoldsGroupForWait).Append(job).Any(holder => IsInGroupOf(holder, followUp)))
+            {
+                if (!IsInGroupOf(job, followUp))
+                    Coverage.Add("waits for the group of an ancestor");
                 return (ResultCode.WaitsForOwnGroup, position);
+            }
+
             if (IsOwn(followUp.Queue) && Original(followUp, newKeys) is { IsExternal: false })
                 return (ResultCode.WaitsForDuplicate, position);
         }
@@ -48,9 +53,40 @@ public sealed partial class JobModel
         return ids.Exists(one => Find(one.Sequence) is { IsExternal: false }) ? ResultCode.WaitsForOrdinaryJob : null;
     }
 
+    private static bool HoldsGroupForWait(ModelJob job) =>
+        job is { HasKeptSlotForWait: true, Waits.Count: > 0, Queue.Settings.GroupConcurrency: 1 };
+
+    /// <summary>Returns the jobs that wait for a job, directly or through others, or that would do so after a retry.</summary>
+    private static HashSet<ModelJob> JobsWaitingFor(ModelJob job)
+    {
+        var found = new HashSet<ModelJob>();
+        for (var open = new Stack<ModelJob>([job]); open.TryPop(out ModelJob? next); )
+        {
+            if (next.AsDependency is not { IsFinal: false } dependency)
+                continue;
+            foreach (
+                ModelJob dependent in dependency.Dependents.Where(one => one.Unsettled.Contains(dependency)).Where(found.Add)
+            )
+                open.Push(dependent);
+        }
+
+        return found;
+    }
+
+    private void KeepOrYieldSlot(ModelJob job)
+    {
+        job.HasKeptSlotForWait = job.HasGroupSlot;
+        if (!job.HasGroupSlot || job.Queue.Settings.GroupConcurrency == 1)
+            return;
+        LeaveGroup(job);
+        job.HasYieldedSlot = true;
+        Coverage.Add("waits that gave up a group slot");
+    }
+
     /// <summary>An external job never waits for its group, so a group from its queue's defaults is harmless.</summary>
     private static bool IsInGroupOf(ModelJob job, ModelFollowUp followUp) =>
         job.Group is not null
+        && job.Queue.Settings.GroupConcurrency == 1
         && followUp.Queue == job.Queue.Name
         && job.Group == (followUp.Job.Group ?? (followUp.Job.IsExternal ? null : job.Queue.Settings.DefaultText("group")));
 
@@ -107,6 +143,8 @@ public sealed partial class JobModel
             Coverage.Add("waits after an earlier wait");
         if (job.HasGroupSlot)
             Coverage.Add("waits in a group");
+        if (job.Group is not null && job.Unsettled.Any(child => child.Job?.Queue == job.Queue && child.Job.Group == job.Group))
+            Coverage.Add("waits for a child in the same group");
         if (job.AllLimits.Count > 0)
             Coverage.Add("waits that freed permits");
         if (ids.Exists(id => id.Shard != Shard))

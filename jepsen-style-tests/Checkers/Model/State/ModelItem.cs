@@ -28,6 +28,9 @@ public sealed record ModelItem(LeaseToken Token)
     /// <summary>For nacks: whether the token can still ack the job afterwards.</summary>
     public bool AllowsAck { get; init; }
 
+    /// <summary>For nacks: whether <see cref="FollowUps"/> is ignored unless the job dies.</summary>
+    public bool ThenOnlyIfDead { get; init; }
+
     /// <summary>For releases: whether the handler had begun.</summary>
     public bool Started { get; init; }
 

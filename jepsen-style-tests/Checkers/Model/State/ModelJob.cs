@@ -74,6 +74,15 @@ public sealed class ModelJob
     /// </summary>
     public bool IsReleasedHead { get; set; }
 
+    /// <summary>Whether the job has held its group slot since its last wait began, and has not been leased since.</summary>
+    public bool HasKeptSlotForWait { get; set; }
+
+    /// <summary>Whether the job gave up its group slot for its last wait, and has not been leased since.</summary>
+    public bool HasYieldedSlot { get; set; }
+
+    /// <summary>When the job last joined the wait list of its group.</summary>
+    public long GroupBlockedSince { get; set; }
+
     /// <summary>
     /// Whether the job is the copy of a postponed head of a group, and joined its group when it was moved instead of at its due
     /// time. Setting a new due time clears this.
@@ -244,6 +253,11 @@ public sealed class ModelJob
 
     public long Attempt { get; set; }
 
+    /// <summary>The attempts that have failed since the job last progressed.</summary>
+    public long Failures { get; set; }
+
+    public int FailureResets { get; set; }
+
     public long Runs { get; set; }
 
     public long Version { get; set; } = 1;
@@ -392,6 +406,7 @@ public sealed class ModelJob
             Reason = HeldBackBy is null ? Reason : JobReason.Limit,
             Priority = Priority,
             Attempt = Attempt,
+            Failures = Failures,
             MaxAttempts = MaxAttempts,
             Runs = Runs,
             Version = Version,

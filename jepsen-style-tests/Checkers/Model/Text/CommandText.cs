@@ -468,6 +468,7 @@ internal static class CommandText
                     DelayMs = nack.DelayMs,
                     Dead = nack.Dead,
                     AllowsAck = nack.AllowsAck,
+                    ThenOnlyIfDead = nack.ThenOnlyIfDead,
                     FollowUps = Plain(nack.FollowUps),
                     Logs = ModelLog.DecodeLines(nack.Logs),
                     Resume = ModelResume.Of(nack.Resume),

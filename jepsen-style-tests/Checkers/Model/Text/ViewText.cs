@@ -42,6 +42,7 @@ public static class ViewText
             Reason = view.Reason,
             Priority = view.Priority,
             Attempt = view.Attempt,
+            Failures = view.Failures,
             MaxAttempts = view.MaxAttempts,
             Runs = view.Runs,
             Version = view.Version,
@@ -124,8 +125,11 @@ public static class ViewText
                 view.Paused
             )
             + HeldBy(heldBy)
-            + ModelSettings.Text(ModelMap.Read(view.Settings));
+            + ModelSettings.Text(ModelMap.Read(view.Settings))
+            + GroupBlocked(view.GroupBlockedSinceMs);
     }
+
+    internal static string GroupBlocked(long? sinceMs) => sinceMs is null ? "" : $" blocked by a group since {sinceMs}";
 
     internal static string HeldBy(IEnumerable<(string Limit, long Jobs)> rows) =>
         string.Join(',', rows.Select(row => $"{row.Limit}={row.Jobs}")) is { Length: > 0 } text ? $" held by {text}" : "";

@@ -19,7 +19,7 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
         cancellationToken.ThrowIfCancellationRequested();
 
         // Jobs that failed together tend to be retried together, so one bad job could otherwise make the others dead.
-        if (run.Job.Attempt > 1 && run.Job.Attempt >= run.Job.MaxAttempts)
+        if (run.Job.Failures > 0 && run.Job.Failures + 1 >= run.Job.MaxAttempts)
         {
             await handle([item], cancellationToken).ConfigureAwait(false);
             return;

@@ -7,7 +7,7 @@ internal static class OutcomeItems
     public static object Of(JobRun run, JobOutcome outcome)
     {
         IReadOnlyList<NewLogLine>? logs = run.Logs?.FinalBatch();
-        (JsonText State, long Sequence)? unsent = outcome.IsSuccess ? null : run.State?.Next();
+        (JsonText State, long Sequence, bool? Progressed)? unsent = outcome.IsSuccess ? null : run.State?.Next();
         return outcome switch
         {
             JobOutcome.Success success => new Ack(run.Token, success.Result) { Then = outcome.FollowUps, Logs = logs },
@@ -17,8 +17,10 @@ internal static class OutcomeItems
                 Dead = failure.Final ? true : null,
                 Logs = logs,
                 Then = outcome.FollowUps,
+                ThenOnlyIfDead = outcome.FollowUps is null ? null : true,
                 ResumeState = unsent?.State,
                 ResumeSequence = unsent?.Sequence,
+                Progressed = unsent?.Progressed,
             },
 
             // Without a sequence number, the state is stored whatever was sent before.
@@ -30,6 +32,7 @@ internal static class OutcomeItems
                 DependsOn = wait.DependsOn,
                 OnDependencyFailure = wait.OnFailure,
                 ResumeState = run.Resumable!.StateWith(wait),
+                Progressed = unsent?.Progressed,
             },
             JobOutcome.Return back => new Release(run.Token)
             {
@@ -38,6 +41,7 @@ internal static class OutcomeItems
                 Started = back.Started,
                 ResumeState = unsent?.State,
                 ResumeSequence = unsent?.Sequence,
+                Progressed = unsent?.Progressed,
             },
             JobOutcome.Repeat again => new Reschedule(run.Token)
             {

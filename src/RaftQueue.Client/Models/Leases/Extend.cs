@@ -19,4 +19,7 @@ public sealed record Extend(string Token, [property: JsonPropertyName("leaseMs")
     /// lower than an earlier one, but applies the rest of the operation. A state without a number is always stored.
     /// </summary>
     public long? ResumeSequence { get; init; }
+
+    /// <summary>Whether <c>ResumeState</c> contains new work. It resets <see cref="Job.Failures"/>, up to 1,000 times.</summary>
+    public bool? Progressed { get; init; }
 }

@@ -15,6 +15,9 @@ public sealed record Nack(string Token, string? Error = null)
     /// <inheritdoc cref="Ack.Then"/>
     public IReadOnlyList<NewJob>? Then { get; init; }
 
+    /// <summary>If true, <see cref="Then"/> is enqueued only if this nack makes the job dead.</summary>
+    public bool? ThenOnlyIfDead { get; init; }
+
     /// <inheritdoc cref="Ack.Logs"/>
     public IReadOnlyList<NewLogLine>? Logs { get; init; }
 
@@ -23,4 +26,7 @@ public sealed record Nack(string Token, string? Error = null)
 
     /// <inheritdoc cref="Extend.ResumeSequence"/>
     public long? ResumeSequence { get; init; }
+
+    /// <inheritdoc cref="Extend.Progressed"/>
+    public bool? Progressed { get; init; }
 }

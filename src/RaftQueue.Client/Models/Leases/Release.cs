@@ -23,6 +23,9 @@ public sealed record Release(string Token)
     /// <inheritdoc cref="Extend.ResumeSequence"/>
     public long? ResumeSequence { get; init; }
 
+    /// <inheritdoc cref="Extend.Progressed"/>
+    public bool? Progressed { get; init; }
+
     /// <inheritdoc cref="Ack.Then"/>
     public IReadOnlyList<NewJob>? Then { get; init; }
 

@@ -33,6 +33,10 @@ public sealed record QueueInfo
     [JsonPropertyName("oldestReadyAgeMs")]
     public TimeSpan? OldestReadyAge { get; init; }
 
+    /// <summary>The longest time for which a job has been blocked by its group, or null if no job is.</summary>
+    [JsonPropertyName("oldestGroupBlockedAgeMs")]
+    public TimeSpan? OldestGroupBlockedAge { get; init; }
+
     /// <summary>
     /// Up to ten named limits that are holding ready jobs back. Limits in the queue's own settings come first, followed by those
     /// that hold back the most jobs.

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// One lease in a nack command:
-/// <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ; logs, allowsAck, resume ]</c>.
+/// <c>[ slot, sequence, fence, error|nil, delayMs|nil, dead, followUps|nil ; logs, allowsAck, resume, thenOnlyIfDead ]</c>.
 /// </summary>
 public ref struct NackItem : ILeaseVerbItem<NackItem>
 {
@@ -36,6 +36,9 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
     /// <summary>The job's new resume state, if any.</summary>
     public ResumeWrite Resume;
 
+    /// <summary>Whether <see cref="FollowUps"/> is ignored unless this nack makes the job dead.</summary>
+    public bool ThenOnlyIfDead;
+
     public readonly bool HasValidOptionalFields => LogLines.IsValid(Logs);
 
     readonly LeaseReference ILeaseVerbItem<NackItem>.Lease => Lease;
@@ -54,6 +57,8 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
             writer.WriteBool(true);
         if (record.BeginOptional(!Resume.IsEmpty))
             Resume.Write(writer);
+        if (record.BeginOptional(ThenOnlyIfDead))
+            writer.WriteBool(true);
     }
 
     public static bool TryRead(scoped ref MessagePackReader reader, out NackItem item)
@@ -68,6 +73,7 @@ public ref struct NackItem : ILeaseVerbItem<NackItem>
             && (reader.TryReadAbsent(ref rest) || reader.TryReadRaw(out item.Logs))
             && reader.TryReadOptionalFlag(ref rest, out item.AllowsAck)
             && (reader.TryReadAbsent(ref rest) || ResumeWrite.TryRead(ref reader, out item.Resume))
+            && reader.TryReadOptionalFlag(ref rest, out item.ThenOnlyIfDead)
             && reader.TryEndRecord(rest);
     }
 }

@@ -61,7 +61,8 @@ internal struct JobRecord
 
     /// <summary>
     /// The slot of the next job in the linked list, or 0 at the tail. For a subqueue's head that has named limits, the field
-    /// instead holds the time at which the job joined their wait list, or 0 if it joined when it became due.
+    /// instead holds the time at which the job joined their wait list, or 0 if it joined when it became due. For a job in
+    /// the wait list of a group, it holds the time at which the job joined that list.
     /// </summary>
     public UInt48 Next;
     public LeaseEnd LastEnd;

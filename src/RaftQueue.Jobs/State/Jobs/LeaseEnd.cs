@@ -18,4 +18,7 @@ internal enum LeaseEnd : byte
 
     /// <summary>A nack after which the token can still ack the job (see <see cref="Commands.NackItem.AllowsAck"/>).</summary>
     NackAllowingAck = 8,
+
+    /// <summary>A release with dependencies, since which the job has held its group slot without interruption.</summary>
+    WaitHoldingGroup = 9,
 }

@@ -15,7 +15,7 @@ namespace RaftQueue.Jobs.State;
 internal sealed class RunData(BlobStore blobs)
 {
     private const int ReferenceBytes = 1 + (2 * sizeof(ulong));
-    private const int HeaderBytes = ReferenceBytes + 1 + (6 * VarInt.MaxBytes);
+    private const int HeaderBytes = ReferenceBytes + 1 + (8 * VarInt.MaxBytes);
 
     // The first byte holds the attempt count and flags for whether Log, ExpiresAt, StartedAt and LeaseKey are set.
     private const byte CountMask = 0x0f;
@@ -66,6 +66,12 @@ internal sealed class RunData(BlobStore blobs)
     /// <summary>The highest <see cref="Commands.ResumeWrite.Sequence"/> of the last lease, or 0 if there was none.</summary>
     public long ResumeSequence { get; set; }
 
+    /// <summary>The attempts that failed before the job last progressed. They no longer count as its failures.</summary>
+    public uint ForgivenAttempts { get; set; }
+
+    /// <summary>How often <see cref="ForgivenAttempts"/> has increased.</summary>
+    public int FailureResets { get; set; }
+
     /// <summary>The bytes that the data, its log and its resume state took up when the data was last loaded or saved.</summary>
     public int StoredBytes { get; private set; }
 
@@ -100,6 +106,24 @@ internal sealed class RunData(BlobStore blobs)
 
     public ReadOnlySpan<byte> Bytes(ByteRange range) => _bytes.AsSpan(range.Start, range.Length);
 
+    /// <summary>Returns the number by which <c>maxAttempts</c> and the backoff count the job's latest attempt.</summary>
+    public uint CountedAttempts(in JobRecord job) => job.Attempt - ForgivenAttempts;
+
+    /// <summary>Returns how many attempts have failed since the job last progressed.</summary>
+    public uint Failures(in JobRecord job)
+    {
+        // A removed job that still holds its unique key has no run data.
+        if (job.Attempt == 0 || AttemptCount == 0)
+            return 0;
+        // A release takes its attempt back, so the job's latest attempt is then an earlier one, which failed.
+        ref readonly RunAttempt last = ref _attempts[AttemptCount - 1];
+        bool hasFailed = last.Number != job.Attempt || last.Outcome is AttemptOutcome.Failed or AttemptOutcome.Expired;
+        return CountedAttempts(job) - (hasFailed ? 0U : 1U);
+    }
+
+    /// <summary>Must be called whenever <see cref="JobRecord.Attempt"/> returns to 0.</summary>
+    public void ClearFailureResets() => (ForgivenAttempts, FailureResets) = (0, 0);
+
     /// <summary>Loads run data from a blob. Without a blob, the data is reset to empty.</summary>
     public void Load(BlobRef blob)
     {
@@ -111,6 +135,7 @@ internal sealed class RunData(BlobStore blobs)
         Log = default;
         ResumeState = default;
         ResumeSequence = 0;
+        ClearFailureResets();
         AttemptCount = 0;
         _progress = default;
         _result = default;
@@ -304,6 +329,8 @@ internal sealed class RunData(BlobStore blobs)
         if (AttemptCount == HasResumeFields)
         {
             ResumeSequence = (long)VarInt.Read(bytes, ref offset);
+            ForgivenAttempts = (uint)VarInt.Read(bytes, ref offset);
+            FailureResets = (int)VarInt.Read(bytes, ref offset);
             AttemptCount = bytes[offset++];
         }
 
@@ -353,11 +380,13 @@ internal sealed class RunData(BlobStore blobs)
             WriteBlob(bytes, ref offset, Log);
         }
 
-        if (!ResumeState.IsNone || ResumeSequence != 0)
+        if (!ResumeState.IsNone || ResumeSequence != 0 || FailureResets != 0)
         {
             bytes[0] |= HasResumeFields;
             WriteBlob(bytes, ref offset, ResumeState);
             VarInt.Write(bytes, ref offset, (ulong)ResumeSequence);
+            VarInt.Write(bytes, ref offset, ForgivenAttempts);
+            VarInt.Write(bytes, ref offset, (ulong)FailureResets);
             bytes[offset++] = (byte)AttemptCount;
         }
 

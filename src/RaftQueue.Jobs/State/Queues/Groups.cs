@@ -13,7 +13,7 @@ namespace RaftQueue.Jobs.State;
 /// </remarks>
 internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset, int sizesOffset)
 {
-    public const int HeaderSize = 2 * OrderedTree.HeaderSize;
+    public const int HeaderSize = 3 * OrderedTree.HeaderSize;
 
     // Up to this many holders of a group are counted by reading their entries, which span a few pages. A larger group stores its
     // size.
@@ -25,8 +25,14 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     // The jobs that are waiting for a group slot, keyed by (group, arrival number in the wait list).
     private readonly OrderedTree _waiting = new(pages, queue, headerOffset + OrderedTree.HeaderSize);
 
+    // The waiting jobs of all groups, as (0, arrival number, slot).
+    private readonly OrderedTree _byArrival = new(pages, queue, headerOffset + (2 * OrderedTree.HeaderSize));
+
     // The number of holders of each group that has more than `MaxCountedHolders`, as (group, 0, number).
     private readonly OrderedTree _sizes = new(pages, queue, sizesOffset);
+
+    /// <summary>The record slot of the job that has waited longest for any group, or 0 if none is waiting.</summary>
+    public long LongestWaiting => _byArrival.TryFirst(out TreeEntry first) ? first.Value : 0;
 
     /// <summary>Returns whether fewer than <paramref name="concurrency"/> jobs hold a slot of the group.</summary>
     public bool HasCapacity(long group, int concurrency) =>
@@ -56,11 +62,17 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
             Resize(size, size.Value - 1);
     }
 
-    public void Wait(long group, long turn, long slot) =>
+    public void Wait(long group, long turn, long slot)
+    {
         Invariant.That(_waiting.Insert(new TreeEntry(group, turn, slot)), "turns in a group's wait list are unique");
+        _byArrival.Insert(new TreeEntry(0, turn, slot));
+    }
 
-    public void StopWaiting(long group, long turn, long slot) =>
+    public void StopWaiting(long group, long turn, long slot)
+    {
         Invariant.That(_waiting.Remove(new TreeEntry(group, turn, slot)), "a blocked job is in its group's wait list");
+        _byArrival.Remove(new TreeEntry(0, turn, slot));
+    }
 
     /// <summary>Returns the record slot of the first job in the group's wait list, or 0 if the list is empty.</summary>
     public long FirstWaiting(long group) =>

@@ -187,6 +187,7 @@ public static class JobReplies
         Number(reply, JsonNames.Priority, job.Priority, fields);
         Number(reply, JsonNames.Attempt, job.Attempt, fields);
         Number(reply, JsonNames.MaxAttempts, job.MaxAttempts, fields);
+        Number(reply, JsonNames.Failures, job.Failures, fields);
         Number(reply, JsonNames.Runs, job.Runs, fields);
         Number(reply, JsonNames.Version, job.Version, fields);
         if (job.Revision != 0)

@@ -94,7 +94,8 @@ internal static class LeaseVerbReplies
             ),
             ResultCode.WaitsForOwnGroup => Invalid(
                 $"{at}/group",
-                "The job could not start while the released job holds their group. Give it another group."
+                "The job could not start while the released job, or an ancestor that waits for it, holds its "
+                    + "group. Give it another group or queue, or raise the queue's groupConcurrency above 1."
             ),
             ResultCode.WaitsForDuplicate => Invalid(
                 $"{at}/unique",

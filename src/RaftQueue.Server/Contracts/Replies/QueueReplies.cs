@@ -34,6 +34,8 @@ public static class QueueReplies
         reply.EndObject();
         reply.Member("retrying"u8, queue.Retrying);
         reply.Member("oldestReadyAgeMs"u8, queue.OldestReadyAtMs is { } since ? Math.Max(0, nowMs - since) : 0);
+        if (queue.GroupBlockedSinceMs is { } blockedSince)
+            reply.Member("oldestGroupBlockedAgeMs"u8, Math.Max(0, nowMs - blockedSince));
         reply.BeginArray("heldBy"u8);
         for (int i = 0; i < queue.HeldByCount; i++)
         {

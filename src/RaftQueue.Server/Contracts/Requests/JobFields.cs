@@ -28,6 +28,7 @@ public sealed class JobFields
         JsonNames.Priority,
         JsonNames.Attempt,
         JsonNames.MaxAttempts,
+        JsonNames.Failures,
         JsonNames.Runs,
         JsonNames.Version,
         JsonNames.Revision,

@@ -3,7 +3,7 @@ import { html, useMemo, useState } from '../lib/preact.js';
 import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
 import { FlowSummary, JobLinks, relativesOf, useFlowOfJob } from '../flow/parts.js';
-import { count, dateTime, duration, headline, plural, shortId, withShortId } from '../format.js';
+import { attemptOfLimit, count, dateTime, duration, headline, plural, shortId, withShortId } from '../format.js';
 import { JobLog, ReleaseNotice } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
@@ -76,7 +76,7 @@ function LastFailure({ job }) {
   const next = job.state === 'scheduled' && html`, next attempt <${Time} at=${job.runAt} />`;
   return html`
     <section class="card">
-      <h2>${title} ${!isDead && html`<small>attempt ${job.attempt} of ${job.maxAttempts}${next}</small>`}</h2>
+      <h2>${title} ${!isDead && html`<small>attempt ${attemptOfLimit(job)}${next}</small>`}</h2>
       <strong class="error">${withShortId(headline(job.error))}</strong>
       ${job.error.trim().includes('\n') && html`<${ErrorText} error=${job.error} label=${title} />`}
     </section>`;
@@ -172,7 +172,7 @@ function Facts({ job, flow }) {
     Worker: lease && jobs('worker', lease.worker),
     'Lease expires': at(lease?.expiresAt),
     [job.attempt > 0 ? 'Next attempt' : 'Run at']: job.state === 'scheduled' && at(job.runAt),
-    Attempts: !job.external && `${job.attempt} of ${job.maxAttempts}`,
+    Attempts: !job.external && attemptOfLimit(job),
     'Previous runs': job.runs > 0 && job.runs,
     Priority: job.priority > 0 && job.priority,
     Enqueued: at(job.createdAt),

@@ -15,7 +15,7 @@ export function Queue({ name }) {
   const [operation, setOperation] = useState(null);
   const isHeld = useWhyWaiting(name) !== null;
   if (!queue) return html`<${Heading} title=${name} /><${Failure} error=${error} />`;
-  const { counts, settings, paused, oldestReadyAgeMs, heldBy } = queue;
+  const { counts, settings, paused, oldestReadyAgeMs, oldestGroupBlockedAgeMs, heldBy } = queue;
   const limits = describeLimits(settings);
   const unfinished = counts.scheduled + counts.ready + counts.leased + counts.blocked;
   return html`
@@ -44,6 +44,11 @@ export function Queue({ name }) {
         ${
           state === 'ready' &&
           html`<small>${counts.ready > 0 ? `longest wait ${duration(oldestReadyAgeMs)}` : 'none waiting'}</small>`
+        }
+        ${
+          state === 'blocked' &&
+          oldestGroupBlockedAgeMs !== undefined &&
+          html`<small>longest wait for a group ${duration(oldestGroupBlockedAgeMs)}</small>`
         }
         ${state === 'retrying' && html`<small>included in scheduled</small>`}</a>
       </li>`,

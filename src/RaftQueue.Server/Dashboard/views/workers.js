@@ -2,14 +2,14 @@
 import { html } from '../lib/preact.js';
 import { to } from '../address.js';
 import { get, useLive } from '../api.js';
-import { count, plural } from '../format.js';
+import { attemptOfLimit, count, plural } from '../format.js';
 import { readJobs } from '../job-lists.js';
 import { Empty, Failure, Heading, JobName, Time } from '../parts.js';
 import { now } from '../samples.js';
 import { isRestricted } from '../session.js';
 
 const maxJobs = 1000;
-const shownFields = 'type,queue,attempt,maxAttempts,startedAt,cancelRequested,lease,payloadPreview,contentType';
+const shownFields = 'type,queue,state,attempt,maxAttempts,failures,startedAt,cancelRequested,lease,payloadPreview,contentType';
 const betweenRequestsMs = 10_000;
 const evictAfterMs = 600_000;
 const noName = 'Unnamed worker';
@@ -96,7 +96,7 @@ function Worker({ name, jobs }) {
             job.cancelRequested && html` <span class="state paused">cancel requested</span>`
           }</span></td>
           <td data-label="Queue"><a href=${to('queues', job.queue)}>${job.queue}</a></td>
-          <td data-label="Attempt" class="number">${job.attempt} of ${job.maxAttempts}</td>
+          <td data-label="Attempt" class="number">${attemptOfLimit(job)}</td>
           <td data-label="Started"><${Time} at=${job.startedAt} /></td>
           <td data-label="Lease expires"><${Time} at=${job.lease.expiresAt} /></td>
         </tr>`,

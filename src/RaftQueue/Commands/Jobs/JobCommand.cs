@@ -189,7 +189,7 @@ internal static class JobCommand
                     + (job.CancelRequested ? ", cancellation requested" : "")
             ),
             ("priority", $"{job.Priority}"),
-            ("attempt", $"{job.Attempt} of {job.MaxAttempts}"),
+            ("attempt", $"{job.Attempt} of {job.AttemptLimit}"),
             ("created", Times.Text(job.CreatedAt)),
             ("source", job.Source),
             ("due", Times.Text(job.RunAt)),

@@ -9,7 +9,7 @@ namespace RaftQueue.Commands;
 /// <summary>Lists the jobs that match a filter, and changes them in bulk.</summary>
 internal sealed class JobsCommand
 {
-    private const string ShownFields = "queue,type,group,state,limit,attempt,maxAttempts,createdAt,movedTo,error";
+    private const string ShownFields = "queue,type,group,state,limit,attempt,maxAttempts,failures,createdAt,movedTo,error";
 
     private readonly Argument<string?> _queue = new("QUEUE")
     {
@@ -191,7 +191,7 @@ internal sealed class JobsCommand
                     ),
                 JobCommand.Color(job.State)
             ),
-            $"{job.Attempt} of {job.MaxAttempts}",
+            $"{job.Attempt} of {job.AttemptLimit}",
             Durations.Approximate(DateTimeOffset.UtcNow - job.CreatedAt) + " ago",
             WorkRun.Headline(job.Error ?? "")
         );

@@ -15,7 +15,7 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task MetricsUseThePrometheusTextFormat()
     {
-        await node.Http.PostAsync("/v1/queues/measured/jobs", """{"jobs":[{},{},{"delayMs":600000}]}""");
+        await node.Http.PostAsync("/v1/queues/measured/jobs", """{"jobs":[{},{"group":"g"},{"group":"g"},{"delayMs":600000}]}""");
         // Poll, because a request is counted only after its response is sent.
         await node.Http.GetContainingAsync("/metrics", "/v1/queues/{queue}/jobs");
         Reply reply = await node.Http.GetContainingAsync("/metrics", "raftqueue_queue_jobs{queue=\"measured\"");
@@ -45,7 +45,8 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
         Assert.Contains("raftqueue_ready{} 1", lines);
         Assert.Contains("raftqueue_queue_jobs{queue=\"measured\",state=\"ready\"} 2", lines);
         Assert.Contains("raftqueue_queue_jobs{queue=\"measured\",state=\"scheduled\"} 1", lines);
-        Assert.Contains("raftqueue_queue_enqueued_total{queue=\"measured\"} 3", lines);
+        Assert.Contains("raftqueue_queue_enqueued_total{queue=\"measured\"} 4", lines);
+        Assert.Contains("raftqueue_queue_oldest_group_blocked_seconds{queue=\"measured\"} ", page, StringComparison.Ordinal);
         Assert.Contains(lines, line =>
             line.StartsWith("raftqueue_queue_oldest_ready_seconds{queue=\"measured\"} ", StringComparison.Ordinal)
         );

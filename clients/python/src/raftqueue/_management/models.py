@@ -35,6 +35,7 @@ class Queue:
         counts: The number of jobs in each state, such as `counts["ready"]`.
         retrying: How many of the scheduled jobs wait for another attempt.
         oldest_ready_age: How long the oldest ready job has been due.
+        oldest_group_blocked_age: The longest time for which a job has been blocked by its group.
         held_by: The names of the exhausted limits, each with the number of ready jobs that need it.
         raw: The queue as the HTTP API returned it, including its `settings`.
     """
@@ -44,6 +45,7 @@ class Queue:
     counts: dict[str, int]
     retrying: int
     oldest_ready_age: timedelta
+    oldest_group_blocked_age: timedelta
     held_by: dict[str, int]
     raw: Json = field(repr=False)
 
@@ -66,6 +68,7 @@ def parse_queue(data: Json) -> Queue:
         counts=data["counts"],
         retrying=data["retrying"],
         oldest_ready_age=timedelta(milliseconds=data["oldestReadyAgeMs"]),
+        oldest_group_blocked_age=timedelta(milliseconds=data.get("oldestGroupBlockedAgeMs", 0)),
         held_by={held["limit"]: held["jobs"] for held in data["heldBy"]},
         raw=data,
     )

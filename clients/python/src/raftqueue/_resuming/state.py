@@ -1,7 +1,7 @@
 """The form in which all clients store steps, cursors and waits in a job's `resumeState`."""
 
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from .._models import Json
@@ -24,11 +24,17 @@ class State:
 
     members: Json
     sequence: int = 0
+    leased: Json = field(default_factory=dict)
+
+    @property
+    def has_progressed(self) -> bool:
+        """Whether this version has a step that the state in the lease lacks, or a different cursor."""
+        return any(self.members.get(section) != self.leased.get(section) for section in ("steps", "cursors"))
 
     @property
     def fields(self) -> Json:
         """The fields of the extend, nack or release that stores this version."""
-        return {"resumeState": self.members, "resumeSequence": self.sequence}
+        return {"resumeState": self.members, "resumeSequence": self.sequence, "progressed": self.has_progressed}
 
     def has(self, kind: Kind, name: str) -> bool:
         return name in self.members.get(kind + "s", ())
@@ -51,7 +57,7 @@ class State:
                 f"With the {kind} {name!r}, the job's resume state would have {size} bytes, but the limit is {MAX_BYTES}. "
                 "Store large values elsewhere and keep their keys, and use a cursor instead of one step for each item."
             )
-        return State(members, self.sequence + 1)
+        return State(members, self.sequence + 1, self.leased)
 
 
 def parse_state(stored: object) -> State:
@@ -65,7 +71,8 @@ def parse_state(stored: object) -> State:
         and all(_is_wait(wait) for wait in members.get("waits", {}).values())
     ):
         raise StateError("The job's resume state was not written by steps, cursors or waits. Clear it, and retry the job.")
-    return State({name: entries for name, entries in members.items() if entries})
+    members = {name: entries for name, entries in members.items() if entries}
+    return State(members, leased=members)
 
 
 def _is_wait(wait: object) -> bool:

@@ -107,7 +107,7 @@ class _Attempt:
 
     def failed(self, error: Exception) -> TaskResult | None:
         """Returns None if the task will be retried."""
-        if not isinstance(error, PermanentError) and self._job.attempt < self._job.max_attempts:
+        if not isinstance(error, PermanentError) and self._job.attempt < self._job._attempt_limit:
             return None
         path = f"{type(error).__module__}.{type(error).__qualname__}"
         if "<locals>" in path:  # A class that a function defines cannot be imported.

@@ -55,6 +55,10 @@ export class ResumableRun {
     return this.#ending === this.#thrown ? undefined : this.#ending;
   }
 
+  get hasProgressed(): boolean {
+    return this.#opened?.state.hasProgressed ?? false;
+  }
+
   get unsaved(): StateWriter["unsaved"] {
     return this.#opened?.writer.unsaved;
   }
@@ -66,7 +70,7 @@ export class ResumableRun {
     const { state, writer } = this.#opened!;
     const resumeState = new ResumeState(state.toJSON());
     resumeState.set("waits", name, { first: this.#job.dependencies?.length ?? 0, count: fields.dependsOn.length });
-    return { ...fields, resumeState, resumeSequence: writer.nextSequence };
+    return { ...fields, resumeState, resumeSequence: writer.nextSequence, progressed: state.hasProgressed };
   }
 
   /**

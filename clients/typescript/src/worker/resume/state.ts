@@ -22,6 +22,7 @@ export class ResumeState {
   readonly #sections = { steps: new Map<string, string>(), cursors: new Map<string, string>(), waits: new Map<string, string>() };
   /** The size of the state's JSON, which is tracked so that advancing a cursor does not serialize everything. */
   #bytes = 1;
+  readonly #stored: { stepCount: number; cursors: Map<string, string> };
 
   /** Throws a `PermanentError` if `stored` has another shape. */
   constructor(stored: unknown) {
@@ -31,6 +32,13 @@ export class ResumeState {
     for (const section of SECTIONS) {
       for (const [name, value] of Object.entries(stored[section] ?? {})) this.set(section, name, value);
     }
+    this.#stored = { stepCount: this.#sections.steps.size, cursors: new Map(this.#sections.cursors) };
+  }
+
+  /** Whether a step has been added to the stored state, or a cursor differs from it. */
+  get hasProgressed(): boolean {
+    const { steps, cursors } = this.#sections;
+    return steps.size > this.#stored.stepCount || [...cursors].some(([name, json]) => this.#stored.cursors.get(name) !== json);
   }
 
   /** Returns a copy of a value, or `undefined` if there is none. */

@@ -11,7 +11,7 @@ export interface StateKeeper {
   readonly isLost: boolean;
   /** Replaces `SAVE_DELAY_MS`. */
   readonly saveDelayMs?: number;
-  store(fields: { resumeState: object; resumeSequence: number }): Promise<LeaseResult | undefined>;
+  store(fields: { resumeState: object; resumeSequence: number; progressed: boolean }): Promise<LeaseResult | undefined>;
 }
 
 /** Sends the changes of a resume state, one request at a time. Their sequence lets the cluster ignore a delayed request. */
@@ -32,9 +32,9 @@ export class StateWriter {
   }
 
   /** The fields that add the unconfirmed changes, if there are any, to an extension, a nack or a release. */
-  get unsaved(): { resumeState: object; resumeSequence: number } | undefined {
+  get unsaved(): { resumeState: object; resumeSequence: number; progressed: boolean } | undefined {
     if (this.#savedSequence === this.#sequence) return undefined;
-    return { resumeState: this.#state.toJSON(), resumeSequence: this.#sequence };
+    return { resumeState: this.#state.toJSON(), resumeSequence: this.#sequence, progressed: this.#state.hasProgressed };
   }
 
   /** A sequence above that of every write so far. */

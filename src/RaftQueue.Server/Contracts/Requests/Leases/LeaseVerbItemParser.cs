@@ -16,8 +16,19 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     private static readonly Dictionary<LeaseVerb, Fields> Names = new()
     {
         [LeaseVerb.Ack] = new("token", "result", "then", "logs"),
-        [LeaseVerb.Nack] = new("token", "error", "delayMs", "dead", "then", "logs", "resumeState", "resumeSequence"),
-        [LeaseVerb.Extend] = new("token", "leaseMs", "progress", "logs", "resumeState", "resumeSequence"),
+        [LeaseVerb.Nack] = new(
+            "token",
+            "error",
+            "delayMs",
+            "dead",
+            "then",
+            "thenOnlyIfDead",
+            "logs",
+            "resumeState",
+            "resumeSequence",
+            "progressed"
+        ),
+        [LeaseVerb.Extend] = new("token", "leaseMs", "progress", "logs", "resumeState", "resumeSequence", "progressed"),
         [LeaseVerb.Release] = new(
             "token",
             "delayMs",
@@ -25,6 +36,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             "started",
             "resumeState",
             "resumeSequence",
+            "progressed",
             "then",
             "dependsOn",
             "onDependencyFailure"
@@ -147,11 +159,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
                     draft.Update.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
-            case "dead":
-                draft.Update.Dead = FieldReading.Bool(ref reader, _errors, name) ?? false;
-                break;
-            case "started":
-                draft.Update.Started = FieldReading.Bool(ref reader, _errors, name) ?? false;
+            case "dead" or "started" or "progressed" or "thenOnlyIfDead":
+                SetFlag(ref draft.Update, name, FieldReading.Bool(ref reader, _errors, name) ?? false);
                 break;
             case "leaseMs":
                 draft.Update.LeaseMs = FieldReading.Integer(ref reader, _values, name, limits.MinLeaseMs, limits.MaxLeaseMs);
@@ -179,6 +188,18 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 ReadPayload(ref reader, ref draft, name);
                 break;
         }
+    }
+
+    private static void SetFlag(ref LeaseUpdate update, string name, bool value)
+    {
+        if (name == "dead")
+            update.Dead = value;
+        else if (name == "started")
+            update.Started = value;
+        else if (name == "progressed")
+            update.Resume.Progressed = value;
+        else
+            update.ThenOnlyIfDead = value;
     }
 
     /// <summary>Returns an error message if the value's type is never valid for the field, and otherwise null.</summary>
@@ -240,6 +261,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     {
         if (draft.Update.Resume is { Sequence: not null, IsEmpty: true })
             _values.Add("resumeSequence", "Is only allowed with resumeState.");
+        if (draft.Update.Resume is { Progressed: true, IsEmpty: true })
+            _values.Add("progressed", "Is only allowed with resumeState.");
         switch (verb)
         {
             case LeaseVerb.Extend when draft.Update.LeaseMs is null && !_values.Any:

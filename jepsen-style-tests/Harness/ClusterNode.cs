@@ -76,18 +76,24 @@ internal abstract class ClusterNode(int id, Uri address) : IDisposable
     /// <summary>
     /// Returns the last index, the applied index and the state hash of shard 0, or null if the node does not respond.
     /// </summary>
-    public (long Last, long Applied, string Hash)? State()
+    public (long Last, long Applied, string Hash)? State() => States()?[0];
+
+    /// <summary>Like <see cref="State"/>, but for every shard.</summary>
+    public IReadOnlyList<(long Last, long Applied, string Hash)>? States()
     {
         if (!TryGet("/v1/cluster", out byte[] body))
             return null;
         using JsonDocument document = JsonDocument.Parse(body);
-        JsonElement shard = document.RootElement.GetProperty("shards")[0];
-        JsonElement hash = shard.GetProperty("stateHash");
-        return (
-            shard.GetProperty("lastIndex").GetInt64(),
-            hash.GetProperty("index").GetInt64(),
-            hash.GetProperty("hash").GetString()!
-        );
+        return
+        [
+            .. from shard in document.RootElement.GetProperty("shards").EnumerateArray()
+            let hash = shard.GetProperty("stateHash")
+            select (
+                shard.GetProperty("lastIndex").GetInt64(),
+                hash.GetProperty("index").GetInt64(),
+                hash.GetProperty("hash").GetString()!
+            ),
+        ];
     }
 
     /// <summary>Returns the number of jobs of a queue in the given states, or null if the request fails.</summary>

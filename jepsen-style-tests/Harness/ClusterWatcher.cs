@@ -19,6 +19,7 @@ internal sealed class ClusterWatcher
     private volatile bool _stopping;
     private volatile bool _restartsExitedNodes;
     private long _index;
+    private int _polls;
 
     public ClusterWatcher(IReadOnlyList<ClusterNode> nodes)
     {
@@ -81,18 +82,18 @@ internal sealed class ClusterWatcher
             if (_restartsExitedNodes)
                 RestartExitedNodes();
             // Request the hash at an index that one of the nodes has already applied. A node that lags behind that index returns
-            // no hash.
+            // no hash. The shards take turns in providing the index.
             string path = string.Create(CultureInfo.InvariantCulture, $"/v1/cluster?hashAt={_index}");
             int reported = 0;
             foreach (ClusterNode node in _nodes)
             {
                 if (node.TryGet(path, out byte[] body))
-                    reported += Check(body);
+                    reported += Math.Min(1, Check(body));
             }
 
             Compared += Math.Max(0, reported - 1);
-            if (_nodes.Select(node => node.State()).FirstOrDefault(state => state is not null) is { } next)
-                _index = next.Applied;
+            if (_nodes.Select(node => node.States()).FirstOrDefault(state => state is not null) is { } next)
+                _index = next[_polls++ % next.Count].Applied;
             Thread.Sleep(PollInterval);
         }
     }

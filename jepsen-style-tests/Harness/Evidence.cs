@@ -27,6 +27,10 @@ internal static class Evidence
             .Where(call => call is { Kind: OperationKind.Read, Found: not null })
             .GroupBy(read => read.Job!.Value)
             .ToList();
+        List<Operation> overloaded =
+        [
+            .. calls.Where(call => call is { IsFinishing: false, End: OperationEnd.NotApplied, Refusal: "Overloaded" }),
+        ];
         return
         [
             ("P1 accepted jobs", created.Count),
@@ -58,20 +62,15 @@ internal static class Evidence
             ("P10 calls with an unknown outcome found in the log", calls.Count(call => call.FoundInLog)),
             (
                 "P11 calls that finished work while new work was rejected",
-                calls.Count(call => call is { IsFinishing: true, End: OperationEnd.Applied } && WasNodeFull(calls, call))
+                calls.Count(call => call is { IsFinishing: true, End: OperationEnd.Applied } && WasNodeFull(overloaded, call))
             ),
         ];
     }
 
-    private static bool WasNodeFull(IReadOnlyList<Operation> calls, Operation finishing)
+    private static bool WasNodeFull(IReadOnlyList<Operation> overloaded, Operation finishing)
     {
         bool Refused(long fromNs, long toNs) =>
-            calls.Any(call =>
-                call is { IsFinishing: false, End: OperationEnd.NotApplied, Refusal: "Overloaded" }
-                && call.Node == finishing.Node
-                && call.ReturnedNs >= fromNs
-                && call.ReturnedNs <= toNs
-            );
+            overloaded.Any(call => call.Node == finishing.Node && call.ReturnedNs >= fromNs && call.ReturnedNs <= toNs);
         return Refused(finishing.InvokedNs - StillFullNs, finishing.InvokedNs)
             && Refused(finishing.ReturnedNs, finishing.ReturnedNs + StillFullNs);
     }

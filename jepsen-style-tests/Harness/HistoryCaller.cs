@@ -23,6 +23,7 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
     private const int MaxTries = 750;
 
     private readonly Dictionary<int, HttpSocket> _sockets = [];
+    private TimeSpan _timeout = timeout;
     private int _calls;
 
     public Operation Enqueue(ClusterNode node, string queue, RequestedJob asked, string? key)
@@ -223,7 +224,17 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         return found;
     }
 
-    public void Dispose()
+    /// <summary>Changes the request timeout, which requires new connections.</summary>
+    public void SetTimeout(TimeSpan value)
+    {
+        if (value != _timeout)
+            Disconnect();
+        _timeout = value;
+    }
+
+    public void Dispose() => Disconnect();
+
+    private void Disconnect()
     {
         foreach (HttpSocket socket in _sockets.Values)
             socket.Dispose();
@@ -259,12 +270,13 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
         return call;
     }
 
-    private RecordedResponse Exchange(ClusterNode node, byte[] request)
+    /// <summary>Sends a request without recording it.</summary>
+    public RecordedResponse Exchange(ClusterNode node, byte[] request)
     {
         try
         {
             if (!_sockets.TryGetValue(node.Id, out HttpSocket? socket))
-                _sockets[node.Id] = socket = new HttpSocket(node.Address, timeout);
+                _sockets[node.Id] = socket = new HttpSocket(node.Address, _timeout);
             int status = socket.Exchange(request);
             return RecordedResponse.Read(status, socket.Head, socket.Body);
         }

@@ -53,7 +53,8 @@ internal sealed class HistoryClient
     /// <summary>The request timeout, which is longer than a node waits for a leader.</summary>
     public static TimeSpan RequestTimeout { get; } = TimeSpan.FromSeconds(4);
 
-    public static IReadOnlyList<string> Queues { get; } = ["first", "second", "third"];
+    /// <summary>The queues, which are in shard 0 even if there are four shards, because faults target its leader.</summary>
+    public static IReadOnlyList<string> Queues { get; } = ["first", "second", "other"];
 
     /// <summary>Stops the client after its current step, and throws if its thread failed.</summary>
     public void Stop()

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using RaftQueue.Checkers;
 using RaftQueue.Consensus;
 using RaftQueue.Jobs;
@@ -23,6 +22,7 @@ internal sealed class HistoryRun : IDisposable
     private readonly int _seed;
     private readonly ClusterWatcher _watcher;
     private readonly List<HistoryClient> _clients;
+    private readonly List<FlowClient> _flowClients = [];
 
     /// <summary>Starts the clients.</summary>
     /// <param name="cluster">A cluster whose nodes are all running.</param>
@@ -31,13 +31,15 @@ internal sealed class HistoryRun : IDisposable
     /// <param name="name">The prefix of every line that this run prints.</param>
     /// <param name="seed">The seed for the clients' random choices.</param>
     /// <param name="nodesOf">For each client, the nodes that it calls. In addition, each node gets a read-only client.</param>
+    /// <param name="flowClients">The number of clients that use groups, dependencies, follow-up jobs and waits.</param>
     public HistoryRun(
         Cluster cluster,
         Verdict verdict,
         string directory,
         string name,
         int seed,
-        IEnumerable<IReadOnlyList<ClusterNode>> nodesOf
+        IEnumerable<IReadOnlyList<ClusterNode>> nodesOf,
+        int flowClients = 0
     )
     {
         (_cluster, _verdict, _directory, _name, _seed) = (cluster, verdict, directory, name, seed);
@@ -45,13 +47,20 @@ internal sealed class HistoryRun : IDisposable
         var random = new Random(seed);
         _clients = [.. nodesOf.Select((nodes, index) => new HistoryClient(index + 1, nodes, Calls, random.Next()))];
         foreach (ClusterNode node in cluster.All)
-            _clients.Add(new HistoryClient(_clients.Count + 1, [node], Calls, random.Next(), onlyReads: true));
+            _clients.Add(new HistoryClient(NextClient, [node], Calls, random.Next(), onlyReads: true));
+        for (int i = 0; i < flowClients; i++)
+            _flowClients.Add(new FlowClient(NextClient, cluster.All, Calls, random.Next()));
     }
 
     public SharedHistory Calls { get; } = new();
 
     /// <summary>Whether the log is replayed on the reference model, which is too slow for millions of jobs.</summary>
     public bool ReplaysLog { get; set; } = true;
+
+    /// <summary>The calls and jobs of the flow clients. Null before <see cref="End"/>, and if there are none.</summary>
+    public RunRecord? Flows { get; private set; }
+
+    private int NextClient => _clients.Count + _flowClients.Count + 1;
 
     /// <summary>
     /// Stops the clients, drains the queues, kills the nodes and checks the history. Call this after the last fault.
@@ -64,29 +73,28 @@ internal sealed class HistoryRun : IDisposable
         long healedNs = Calls.NowNs();
         _watcher.EnableRestarts();
         Thread.Sleep(SettleTime);
+        _flowClients.ForEach(client => client.BeginDrain());
         foreach (HistoryClient client in _clients)
             client.Stop();
-        using var caller = new HistoryCaller(_clients.Count + 1, Calls, HistoryClient.RequestTimeout);
+        using var caller = new HistoryCaller(NextClient, Calls, HistoryClient.RequestTimeout);
         Drain(caller);
+        DrainFlows();
         WaitForConvergence();
-        IReadOnlySet<JobId> jobs = HistoryVerifier.JobsOf(Calls.Calls());
-        var finalJobs = _cluster.All.ToDictionary(
-            node => node.Id,
-            node => (IReadOnlyDictionary<JobId, JobSnapshot>)caller.ReadAll(node, jobs)
-        );
-        (long last, ulong? hash) = WaitForConvergence();
+        Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs = ReadFinalJobs(caller);
+        IReadOnlyList<(long Last, ulong Hash)> shards = WaitForConvergence();
         _watcher.Stop();
         foreach (string exit in _watcher.UnexpectedExits)
             _verdict.Check($"{_name}: {exit}", false);
         _verdict.Check($"{_name}: two nodes reported their state hash at the same index", _watcher.Compared > 0);
         _cluster.KillAll();
-        return CheckHistory(finalJobs, healedNs, last, hash);
+        return CheckHistory(finalJobs, healedNs, shards);
     }
 
     /// <summary>Stops all calls to the nodes, even if the run did not complete.</summary>
     public void Dispose()
     {
         _watcher.Stop();
+        _flowClients.ForEach(client => client.Dispose());
         foreach (HistoryClient client in _clients)
             client.Stop();
     }
@@ -110,61 +118,103 @@ internal sealed class HistoryRun : IDisposable
         }
     }
 
+    /// <summary>Waits until the flow clients have finished all their jobs. The checkers report any that remain.</summary>
+    private void DrainFlows()
+    {
+        long start = Stopwatch.GetTimestamp();
+        while (_flowClients.Count > 0 && Stopwatch.GetElapsedTime(start) < Timeout)
+        {
+            if (
+                _flowClients.TrueForAll(client => client.HasStoppedProducing)
+                && FlowQueues.AreDrained(_cluster.All[0], Calls.Calls())
+            )
+                break;
+            Thread.Sleep(100);
+        }
+
+        _flowClients.ForEach(client => client.Stop(Timeout));
+    }
+
+    private Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> ReadFinalJobs(HistoryCaller caller)
+    {
+        Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> OnEachNode(
+            Func<ClusterNode, IReadOnlyDictionary<JobId, JobSnapshot>> read
+        ) => _cluster.All.ToDictionary(node => node.Id, read);
+        IReadOnlySet<JobId> plain = HistoryVerifier.JobsOf(Calls.Calls().Where(call => !FlowQueues.Includes(call)));
+        if (_flowClients.Count == 0)
+            return OnEachNode(node => caller.ReadAll(node, plain));
+        Flows = HistoryVerifier.FlowsOf(Calls.Calls(), OnEachNode(FlowQueues.ListJobs));
+        return OnEachNode(node => caller.ReadAll(node, plain).UnionBy(Flows.FinalJobs[node.Id], job => job.Key).ToDictionary());
+    }
+
     /// <summary>
-    /// Waits for the nodes to converge and returns the last index and their common state hash. The hash is null if they did not
-    /// converge in time.
+    /// Waits for the nodes to converge, and returns the last index and the state hash of each shard. The list is empty if they
+    /// did not converge in time.
     /// </summary>
-    private (long Last, ulong? Hash) WaitForConvergence()
+    private IReadOnlyList<(long Last, ulong Hash)> WaitForConvergence()
     {
         _cluster.WaitUntilCaughtUp();
         long start = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(start) < Timeout)
         {
-            List<(long Last, long Applied, string Hash)?> states = [.. _cluster.All.Select(node => node.State())];
-            bool isConverged = states.TrueForAll(state =>
-                state is { } known && known.Applied == known.Last && known == states[0]
-            );
-            if (isConverged)
-                return (
-                    states[0]!.Value.Last,
-                    ulong.Parse(states[0]!.Value.Hash, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
-                );
+            if (
+                _cluster.All[0].States() is { } shards
+                && shards.All(shard => shard.Applied == shard.Last)
+                && _cluster.All.Skip(1).All(node => node.States()?.SequenceEqual(shards) == true)
+            )
+                return [.. shards.Select(shard => (shard.Last, Convert.ToUInt64(shard.Hash, fromBase: 16)))];
             Thread.Sleep(20);
         }
 
-        return (0, null);
+        return [];
+    }
+
+    private List<ShardLogs> ReadLogs(IReadOnlyList<(long Last, ulong Hash)> shards)
+    {
+        if (!ReplaysLog || shards.Count == 0)
+            return [];
+        var stored = _cluster.All.ToDictionary(node => node.Id, node => LogFiles.Read(node.DataDirectory, shards.Count));
+        var logs = new List<ShardLogs>();
+        foreach ((int shard, (long last, ulong hash)) in shards.Index())
+        {
+            var byNode = new Dictionary<int, IReadOnlyList<LogEntry>>();
+            foreach (int node in stored.Keys)
+            {
+                // Skip a node whose log no longer starts at index 1, because a checkpoint has replaced its beginning.
+                if (stored[node][shard] is not { } log)
+                    continue;
+                _verdict.Check($"{_name}: node {node} has every entry of shard {shard} up to {last}", log.Count >= last);
+                byNode.Add(node, [.. log.TakeWhile(entry => entry.Index.Value <= last)]);
+            }
+
+            if (byNode.Count == 0)
+                return [];
+            logs.Add(new ShardLogs(byNode, hash));
+        }
+
+        return logs;
     }
 
     private (History History, IReadOnlyList<(string Property, string? Finding)> Findings) CheckHistory(
         Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs,
         long healedNs,
-        long last,
-        ulong? hash
+        IReadOnlyList<(long Last, ulong Hash)> shards
     )
     {
+        var history = new History(Calls.Calls());
         string file = Path.Combine(_directory, "history.jsonl");
         using (var into = new StreamWriter(file))
-            HistoryFile.Write(into, Calls.Calls());
-        using var from = new StreamReader(file);
-        History history = HistoryFile.Read(from);
-        var logs = new Dictionary<int, IReadOnlyList<LogEntry>>();
-        foreach (ClusterNode node in _cluster.All)
-        {
-            // Skip a node whose log no longer starts at index 1, because a checkpoint has replaced its beginning.
-            if (!ReplaysLog || LogFiles.Read(node.DataDirectory) is not { } log)
-                continue;
-            _verdict.Check($"{_name}: the log of node {node.Id} contains every entry up to {last}", log.Count >= last);
-            logs.Add(node.Id, [.. log.TakeWhile(entry => entry.Index.Value <= last)]);
-        }
-
+            HistoryFile.Write(into, history.Operations);
+        List<ShardLogs> logs = ReadLogs(shards);
         if (logs.Count == 0)
             Console.WriteLine($"{_name}: the log is incomplete or too large to replay, so responses are checked without it");
-        PrintSummary(history.Operations, finalJobs, last);
+        PrintSummary(history.Operations, finalJobs, shards.Sum(shard => shard.Last));
         IReadOnlyList<(string Property, string? Finding)> findings =
         [
-            ("P10", hash is null ? "P10: the nodes did not converge to the same state" : null),
+            ("P10", shards.Count == 0 ? "P10: the nodes did not converge to the same state" : null),
             ("P10", _watcher.Finding),
-            .. HistoryVerifier.Verify(history, finalJobs, healedNs, logs, hash),
+            .. Flows is null ? [] : HistoryVerifier.VerifyFlows(Flows),
+            .. HistoryVerifier.Verify(history, finalJobs, healedNs, logs),
         ];
         if (findings.All(found => found.Finding is null))
             return (history, findings);

@@ -16,42 +16,34 @@ internal static class HistoryVerifier
     /// <summary>Returns each checker's finding, which is null if its property holds.</summary>
     /// <param name="finalJobs">For each node, every job that any call named, as read after the drain.</param>
     /// <param name="healedNs">The time at which the last fault ended.</param>
-    /// <param name="logs">Each node's log up to the last committed entry; empty if only the history is known.</param>
-    /// <param name="stateHash">The state hash of all nodes after that entry; null if it was not collected.</param>
+    /// <param name="shards">The logs of each shard. They are replayed only if every shard has one.</param>
     public static IReadOnlyList<(string Property, string? Finding)> Verify(
         History history,
         IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs,
         long? healedNs,
-        IReadOnlyDictionary<int, IReadOnlyList<LogEntry>> logs,
-        ulong? stateHash = null
+        params IReadOnlyList<ShardLogs> shards
     )
     {
         var found = new List<(string, string?)>();
         GroundTruth? truth = null;
-        if (logs.Count > 0)
+        if (shards.Count > 0 && shards.All(shard => shard.ByNode.Count > 0))
         {
-            IReadOnlyList<LogEntry> log = logs.Values.First();
-            found.Add(("P10", Try(() => CheckLogs(logs))));
-            string? lost = Try(() => CheckResponsesAreInLog(history, log.Count));
+            List<ReadOnlyMemory<byte>[]> logs =
+            [
+                .. shards.Select(shard => shard.ByNode.Values.First().Select(entry => entry.Bytes).ToArray()),
+            ];
+            found.AddRange(shards.Select(shard => ("P10", Try(() => CheckLogs(shard.ByNode)))));
+            string? lost = Try(() => CheckResponsesAreInLog(history, logs));
             found.Add(("P1", lost));
             // Replay the log only if it covers all responses, because a response with an index beyond its end cannot be compared
             // with the reference model.
             if (lost is null)
-                found.Add(
-                    (
-                        "P10",
-                        Try(() =>
-                            truth = GroundTruth.Replay(
-                                history,
-                                [
-                                    [.. log.Select(entry => entry.Bytes)],
-                                ]
-                            )
-                        )
-                    )
-                );
-            if (truth is not null && stateHash is { } hash)
-                found.Add(("P10", Try(() => CheckState(truth, hash))));
+                found.Add(("P10", Try(() => truth = GroundTruth.Replay(history, logs))));
+            foreach (ShardGroundTruth replayed in truth?.Shards ?? [])
+            {
+                if (shards[replayed.Shard.Value].StateHash is { } hash)
+                    found.Add(("P10", Try(() => CheckState(replayed, hash))));
+            }
         }
 
         var record = new RunRecord(history)
@@ -60,6 +52,7 @@ internal static class HistoryVerifier
             HealedNs = healedNs,
             RecoveryNs = RecoveryNs,
             Truth = truth,
+            Created = FollowUpsIn(finalJobs),
         };
         found.AddRange(Verdicts.Of(record));
         // Check that every lease that its client never received was revoked. A lease that was requested before the last fault
@@ -73,6 +66,16 @@ internal static class HistoryVerifier
             );
         return found;
     }
+
+    /// <summary>Returns the part of a run that <see cref="FlowChecker"/> checks.</summary>
+    /// <param name="flowJobs">For each node, all jobs of <see cref="FlowQueues"/> after the drain.</param>
+    public static RunRecord FlowsOf(
+        IEnumerable<Operation> calls,
+        IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> flowJobs
+    ) => new(new History(calls.Where(FlowQueues.Includes))) { FinalJobs = flowJobs, Created = FollowUpsIn(flowJobs) };
+
+    public static IEnumerable<(string Property, string? Finding)> VerifyFlows(RunRecord flows) =>
+        FlowChecker.All.Select(rule => (rule.Property, Try(() => rule.Check(flows))));
 
     /// <summary>Returns every job named in a request or a response.</summary>
     public static IReadOnlySet<JobId> JobsOf(IEnumerable<Operation> calls)
@@ -95,11 +98,26 @@ internal static class HistoryVerifier
         return ids;
     }
 
+    private static Dictionary<JobId, CreatedJob> FollowUpsIn(
+        IReadOnlyDictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>> finalJobs
+    ) =>
+        finalJobs
+            .Values.Take(1)
+            .SelectMany(jobs => jobs)
+            .Where(job => job.Value.Parent is not null)
+            .ToDictionary(
+                job => job.Key,
+                job => new CreatedJob(job.Key, job.Value.Parent!.Value with { Slot = 0 }, job.Value.Payload)
+            );
+
     /// <summary>Checks that no response refers to an index beyond the end of the log.</summary>
-    private static void CheckResponsesAreInLog(History history, long last)
+    private static void CheckResponsesAreInLog(History history, List<ReadOnlyMemory<byte>[]> logs)
     {
         foreach (Operation call in history.Operations)
+        {
+            int last = logs[call.Shard.Value].Length;
             Require.That(call.Index.Value <= last, $"P1: the log ends at {last}: {call}");
+        }
     }
 
     /// <summary>Checks that all nodes have identical logs.</summary>
@@ -118,10 +136,10 @@ internal static class HistoryVerifier
     }
 
     /// <summary>Checks that the nodes' state equals the state produced by replaying their log.</summary>
-    private static void CheckState(GroundTruth truth, ulong hash) =>
+    private static void CheckState(ShardGroundTruth replayed, ulong hash) =>
         Require.That(
-            truth.Shards[0].StateHash == hash,
-            $"P10: the nodes' state hashes to {hash:x16}, but the replayed log hashes to {truth.Shards[0].StateHash:x16}"
+            replayed.StateHash == hash,
+            $"P10: in shard {replayed.Shard}, the state hashes to {hash:x16}, but the replayed log to {replayed.StateHash:x16}"
         );
 
     private static string? Try(Action check)

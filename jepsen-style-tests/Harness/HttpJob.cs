@@ -72,7 +72,11 @@ internal static class HttpJob
                     .EnumerateArray()
                     .Select(attempt => new SeenAttempt(Text(attempt, "worker") ?? "", Outcome(attempt))),
             ]
-        );
+        )
+        {
+            Result = Json(job, "result"),
+            Parent = job.TryGetProperty("parent", out _) ? Id(job, "parent") : null,
+        };
 
     public static Grant Grant(JsonElement job, long leaseMs)
     {
@@ -87,7 +91,12 @@ internal static class HttpJob
             job.GetProperty("version").GetInt64(),
             Time(lease, "expiresAt"),
             leaseMs
-        );
+        )
+        {
+            Dependencies = job.TryGetProperty("dependencies", out JsonElement all)
+                ? [.. all.EnumerateArray().Select(Dependency)]
+                : [],
+        };
     }
 
     public static JobId Id(JsonElement of, string name = "id") =>
@@ -98,6 +107,9 @@ internal static class HttpJob
     /// <summary>Reads a timestamp as Unix ms.</summary>
     public static long Time(JsonElement of, string name) =>
         DateTimeOffset.Parse(of.GetProperty(name).GetString()!, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
+
+    private static SeenDependency Dependency(JsonElement one) =>
+        new(Id(one), one.TryGetProperty("state", out _) ? State(one) : null, Json(one, "result"));
 
     private static long? TimeIfAny(JsonElement of, string name) => of.TryGetProperty(name, out _) ? Time(of, name) : null;
 

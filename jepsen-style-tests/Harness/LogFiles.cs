@@ -9,11 +9,15 @@ internal static class LogFiles
 {
     private const long Batch = 16 * 1024 * 1024;
 
-    /// <summary>Returns all entries of shard 0, or null if the log no longer starts at index 1.</summary>
-    public static List<LogEntry>? Read(string dataDirectory)
+    /// <summary>Returns all entries of each shard, or null for a shard whose log no longer starts at index 1.</summary>
+    public static List<LogEntry>?[] Read(string dataDirectory, int shards)
     {
-        using var wal = WriteAheadLog.Open(SystemDisk.Create(), new NoClock(), dataDirectory, new WalOptions());
-        IStoredLog log = wal.Log(default);
+        using var wal = WriteAheadLog.Open(SystemDisk.Create(), new NoClock(), dataDirectory, new WalOptions { Shards = shards });
+        return [.. Enumerable.Range(0, shards).Select(shard => Read(wal.Log(new ShardId((ushort)shard)), dataDirectory))];
+    }
+
+    private static List<LogEntry>? Read(IStoredLog log, string dataDirectory)
+    {
         if (log.FirstIndex.Value != 1)
             return null;
         var entries = new List<LogEntry>();

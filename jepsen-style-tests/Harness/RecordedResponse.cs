@@ -6,7 +6,7 @@ namespace RaftQueue.Harness;
 
 /// <summary>The response to an HTTP request. It is empty if the connection failed or the request timed out.</summary>
 /// <param name="Status">The status code, or 0 if there was no response.</param>
-/// <param name="Position">The shard and index from <c>RaftQueue-Index</c>; null unless there is exactly one.</param>
+/// <param name="Position">The first shard and index in <c>RaftQueue-Index</c>, if any. A listing has one per shard.</param>
 /// <param name="Replayed">Whether the response replays the original outcome of an idempotency key.</param>
 internal sealed record RecordedResponse(
     int Status,
@@ -43,7 +43,7 @@ internal sealed record RecordedResponse(
 
     private static (ShardId, LogIndex)? ParsePosition(string text)
     {
-        string[] parts = text.Split(':');
+        string[] parts = text.Split(',')[0].Split(':');
         return
             parts.Length == 2
             && ushort.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ushort shard)

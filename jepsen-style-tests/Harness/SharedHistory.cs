@@ -17,7 +17,7 @@ internal sealed class SharedHistory
 
     private JobId? _changed;
 
-    /// <summary>The job affected by the most recently applied write, or null if there has been none.</summary>
+    /// <summary>The job affected by the last applied write outside the flow queues, or null if there has been none.</summary>
     public JobId? LastChangedJob
     {
         get
@@ -46,7 +46,7 @@ internal sealed class SharedHistory
         lock (_gate)
         {
             _history.Returned(call);
-            if (call is { Kind: OperationKind.Read } or not { End: OperationEnd.Applied })
+            if (call is { Kind: OperationKind.Read } or not { End: OperationEnd.Applied } || FlowQueues.Includes(call))
                 return;
             _changed = call.Job ?? (call.Jobs is [{ } asked, ..] ? asked.Job : null) ?? _changed;
         }

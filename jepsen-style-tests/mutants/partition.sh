@@ -12,8 +12,9 @@ run() { # run MUTANT OPTION…
     --program out/mutants/src/RaftQueue/bin/Mutants/net10.0/raftqueue "${@:2}"
 }
 
-detects() { # detects PROPERTY MUTANT
-  run "$2" --schedule "after 1s cut leader for 4s; after 6s cut leader for 2s; after 4s cut leader for 2s" >"$scratch/run" 2>&1
+detects() { # detects PROPERTY MUTANT SHARDS
+  run "$2" --shards "$3" \
+    --schedule "after 1s cut leader for 4s; after 6s cut leader for 2s; after 4s cut leader for 2s" >"$scratch/run" 2>&1
   grep -m 1 "^FAILED: $1:" "$scratch/run" | cut -c 9-400
 }
 
@@ -25,6 +26,7 @@ if [ $# -gt 0 ]; then
   run "$@"
   exit
 fi
-check "a stale read is detected when a partitioned leader keeps serving reads" detects P6 CutOffLeaderReads
-check "two concurrent leases are detected when a partitioned leader keeps granting leases" detects P2 CutOffLeaderCommits
+check "a stale read is detected when a partitioned leader keeps serving reads" detects P6 CutOffLeaderReads 1
+check "two concurrent leases are detected when a partitioned leader keeps granting leases" detects P2 CutOffLeaderCommits 1
+check "an early lease is detected when a job waits for only one of its dependencies" detects P15 DependentStartsEarly 4
 finish

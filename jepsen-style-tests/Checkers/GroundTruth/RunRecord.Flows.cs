@@ -119,6 +119,16 @@ public sealed partial class RunRecord
     /// <summary>Returns whether a call on the job has an unknown outcome that the log cannot resolve.</summary>
     internal bool HasUnknownCalls(JobId job) => Truth is null && CallsByJob[job].Any(call => call.IsOpen);
 
+    /// <summary>
+    /// Returns whether an earlier request for the same queue may have been granted a lease that no client received. This is never
+    /// the case if the log is known, because the log shows such leases.
+    /// </summary>
+    internal bool MayHaveLostLease(Operation lease) =>
+        Truth is null
+        && History.Operations.Any(call =>
+            call is { Kind: OperationKind.Lease, IsOpen: true } && call.Queue == lease.Queue && call.InvokedNs < lease.ReturnedNs
+        );
+
     private static IEnumerable<DependencyEdge> EdgesOfEnqueue(Operation call) =>
         from asked in call.Jobs
         where asked is { Created: true } or { Replaced: true }

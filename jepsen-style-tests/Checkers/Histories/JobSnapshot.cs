@@ -25,6 +25,9 @@ public sealed record JobSnapshot(
     /// <summary>The job that replaced this one in a dead letter queue.</summary>
     public JobId? MovedTo { get; init; }
 
+    /// <summary>For a follow-up job: the job whose lease created it.</summary>
+    public JobId? Parent { get; init; }
+
     public bool HasUniqueKey { get; init; }
 
     public string? Result { get; init; }
@@ -62,6 +65,7 @@ public sealed record JobSnapshot(
             seen
         )
         {
+            Parent = view.Parent,
             HasUniqueKey = !view.UniqueKey.IsEmpty,
             Result = ViewText.Text(view.Result),
             Error = ViewText.Text(view.Error),

@@ -44,9 +44,9 @@ public sealed class Operation
     /// The call's idempotency key, if any. <c>KeyBody</c> identifies the request body that was sent with the key.
     /// </summary>
     [JsonPropertyName("key")]
-    public string? IdempotencyKey { get; init; }
+    public string? IdempotencyKey { get; set; }
 
-    public string? KeyBody { get; init; }
+    public string? KeyBody { get; set; }
 
     /// <summary>The invocation time in nanoseconds on the harness's monotonic clock. All times are distinct.</summary>
     [JsonPropertyName("t_inv")]

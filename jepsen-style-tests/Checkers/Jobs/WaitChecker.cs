@@ -73,7 +73,7 @@ public static class WaitChecker
         ];
         // The client may have received the lease only as the replay of a lost response.
         released ??= record.History.Grants.First(pair => pair.Grant.Job.Key() == job && pair.Grant.Fence == release.Fence).Grant;
-        if (later is [var next, ..] && !record.WasLeasedBetween(job, released, next.Grant))
+        if (later is [var next, ..] && !record.WasLeasedBetween(job, released, next.Grant) && !record.MayHaveLostLease(next.Call))
         {
             bool mayStartOver = record.MayHaveBeenRevived(job, JobState.Dead, release.Index, next.Call.Index);
             Require.That(

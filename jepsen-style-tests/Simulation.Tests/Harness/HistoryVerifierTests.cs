@@ -122,7 +122,7 @@ public sealed class HistoryVerifierTests
             new History(builder.Calls),
             new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
             null,
-            logs
+            new ShardLogs(logs)
         );
         Assert.Contains(findings, one =>
             one.Property == "P10" && one.Finding?.Contains("is missing from the log", StringComparison.Ordinal) == true
@@ -138,7 +138,7 @@ public sealed class HistoryVerifierTests
             new History(builder.Calls),
             new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
             null,
-            logs
+            new ShardLogs(logs)
         );
         Assert.Contains(findings, one =>
             one.Property == "P1" && one.Finding?.Contains("the log ends at 1", StringComparison.Ordinal) == true
@@ -189,7 +189,7 @@ public sealed class HistoryVerifierTests
                 new History([]),
                 new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
                 null,
-                new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = one, [2] = other }
+                new ShardLogs(new Dictionary<int, IReadOnlyList<LogEntry>> { [1] = one, [2] = other })
             )[0]
             .Finding;
 

@@ -112,7 +112,7 @@ internal sealed class HttpHistoryBuilder
         return
         [
             .. HistoryVerifier
-                .Verify(history, _final, null, logs)
+                .Verify(history, _final, null, new ShardLogs(logs))
                 .Where(result => result.Finding is not null)
                 .Select(result => result.Property),
         ];

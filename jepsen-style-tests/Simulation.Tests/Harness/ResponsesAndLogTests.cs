@@ -62,10 +62,10 @@ public sealed class ResponsesAndLogTests
             .Shards[0]
             .StateHash;
         var none = new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>();
-        Assert.DoesNotContain(HistoryVerifier.Verify(new History([]), none, null, _log.Nodes, hash), one =>
+        Assert.DoesNotContain(HistoryVerifier.Verify(new History([]), none, null, new ShardLogs(_log.Nodes, hash)), one =>
             one.Finding is not null
         );
-        Assert.Contains(HistoryVerifier.Verify(new History([]), none, null, _log.Nodes, hash + 1), one =>
+        Assert.Contains(HistoryVerifier.Verify(new History([]), none, null, new ShardLogs(_log.Nodes, hash + 1)), one =>
             one.Finding?.Contains("state hashes to", StringComparison.Ordinal) == true
         );
     }
@@ -108,7 +108,12 @@ public sealed class ResponsesAndLogTests
         Operation call = _history.Enqueue(1, RecordedResponse.None, mark: Mark);
         var history = new History(_history.Calls);
         Assert.DoesNotContain(
-            HistoryVerifier.Verify(history, new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(), null, _log.Nodes),
+            HistoryVerifier.Verify(
+                history,
+                new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
+                null,
+                new ShardLogs(_log.Nodes)
+            ),
             one => one.Finding is not null
         );
         Assert.Equal((true, 2L, 1UL), (call.FoundInLog, call.Index.Value, call.Jobs[0].Job!.Value.Sequence));
@@ -133,7 +138,7 @@ public sealed class ResponsesAndLogTests
                 new History(_history.Calls),
                 new Dictionary<int, IReadOnlyDictionary<JobId, JobSnapshot>>(),
                 healedNs,
-                _log.Nodes
+                new ShardLogs(_log.Nodes)
             )
             .Where(one => one.Finding is not null && one.Property != "P11");
 

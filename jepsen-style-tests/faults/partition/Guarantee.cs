@@ -14,6 +14,10 @@ internal sealed record Guarantee(string Text, string? Finding)
         ("No job was duplicated, although requests were retried", ["P4", "P9"]),
         ("No job was delivered early", ["P5"]),
         ("No response was stale", ["P6", "P8"]),
+        ("The jobs of a group ran one at a time, in order", ["P7"]),
+        ("Every job ran after its dependencies, with their results", ["P15"]),
+        ("Follow-up jobs were created exactly once", ["P13"]),
+        ("Waiting jobs resumed after their children or event, with the results", ["P21", "P22"]),
         ("In the end all machines had the same jobs", ["P10"]),
         ("All work completed after the last fault was healed", ["P11"]),
     ];

@@ -25,7 +25,8 @@ internal static class NewCluster
                 PeerPort: 9090,
                 $"/run/netns/{options.Network}-{node}"
             ));
-        return new Cluster(options.Program, options.Directory, [.. places], "\"AllowAnonymous\": true,");
+        string settings = $"\"AllowAnonymous\": true, \"Shards\": {options.Shards},";
+        return new Cluster(options.Program, options.Directory, [.. places], settings);
     }
 
     /// <summary>

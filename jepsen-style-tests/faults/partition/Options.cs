@@ -19,6 +19,9 @@ internal sealed record Options
 
     public int Nodes { get; private init; } = 3;
 
+    /// <summary>The number of shards. By default, processes have four. The Compose cluster always has one.</summary>
+    public int Shards { get; private init; }
+
     public IReadOnlyList<FaultKind> Faults { get; private init; } = [];
 
     /// <summary>The seed for the faults and the client workload.</summary>
@@ -54,8 +57,8 @@ internal sealed record Options
 
     /// <summary>Returns the command that replays these faults.</summary>
     public string CommandFor(Schedule schedule) =>
-        $"jepsen-style-tests/faults/partition/run.sh{(Compose.Length > 0 ? " --compose" : "")} --nodes {Nodes} --seed "
-        + $"{Seed} --schedule \"{schedule}\"";
+        $"jepsen-style-tests/faults/partition/run.sh{(Compose.Length > 0 ? " --compose" : "")} --nodes {Nodes} "
+        + $"--shards {Shards} --seed {Seed} --schedule \"{schedule}\"";
 
     /// <summary>Parses the command line.</summary>
     /// <exception cref="FormatException">The arguments are invalid.</exception>
@@ -75,6 +78,8 @@ internal sealed record Options
                         ? Number(arguments[i], value, 3, 5)
                         : throw new FormatException("--nodes must be 3 or 5."),
                 },
+                "--shards" when value is "1" or "4" => options with { Shards = Number(arguments[i], value, 1, 4) },
+                "--shards" => throw new FormatException("--shards must be 1 or 4."),
                 "--faults" => options with { Faults = [.. value.Split(',').Select(KindOf).Distinct()] },
                 "--seed" => options with { Seed = Number(arguments[i], value, 0, int.MaxValue) },
                 "--schedule" => options with { Schedule = Schedule.Parse(value) },
@@ -88,6 +93,10 @@ internal sealed record Options
             };
         }
 
+        if (options.Shards == 0)
+            options = options with { Shards = options.Compose.Length > 0 ? 1 : 4 };
+        if (options is { Shards: > 1, Compose.Length: > 0 })
+            throw new FormatException("The Compose cluster has one shard.");
         if (options.Faults.Count == 0)
             options = options with { Faults = [.. Kinds.Values.Where(kind => kind != FaultKind.Ring || options.Nodes == 5)] };
         IEnumerable<FaultKind> requested = options.Faults.Concat(options.Schedule?.Faults.Select(fault => fault.Kind) ?? []);

@@ -19,19 +19,15 @@ catch (FormatException error)
 
 var verdict = new Verdict();
 Schedule schedule = options.Schedule ?? Schedule.Draw((ulong)options.Seed, options.Nodes, options.Seconds, options.Faults);
-History? history = Try(schedule, verdict);
+IReadOnlyList<(string What, int Count)> evidence = Try(schedule, verdict);
 IReadOnlyList<string> broken = FailedProperties(verdict);
-if (history is not null && options.Schedule is null)
+
+// A checker passes trivially if the history contains nothing for it to check, so require relevant calls for each property.
+// Explicit schedules are exempt because they may be too short.
+foreach ((string what, int count) in evidence)
 {
-    // A checker passes trivially if the history contains nothing for it to check, so require relevant calls for each property.
-    // Liveness (P11) is exempt because this test does not overload nodes. Raft safety (P10) is exempt if the calls' terms are
-    // unknown because the log was compacted. Explicit schedules are exempt because they may be too short.
-    bool hasLog = history.Operations.Any(call => call.Term > 0);
-    foreach (
-        (string what, int count) in Evidence
-            .Of(history)
-            .Where(one => one.What[..3] != "P11" && (hasLog || one.What[..3] != "P10"))
-    )
+    Console.WriteLine($"checked {count, 7:N0}  {what}");
+    if (options.Schedule is null)
         verdict.Check($"there are no {what}", count > 0);
 }
 
@@ -62,8 +58,8 @@ bool FailsTheSameWay(Schedule shorter)
     return isSameFailure;
 }
 
-// Runs a fault schedule on a new cluster and returns its history, or null if an I/O error aborted the run.
-History? Try(Schedule faults, Verdict into)
+// Runs a fault schedule on a new cluster and returns how much was checked, which is nothing if an I/O error aborted the run.
+IReadOnlyList<(string What, int Count)> Try(Schedule faults, Verdict into)
 {
     try
     {
@@ -72,11 +68,11 @@ History? Try(Schedule faults, Verdict into)
     catch (Exception exception) when (exception is IOException or SocketException)
     {
         into.Check(exception.Message, false);
-        return null;
+        return [];
     }
 }
 
-History Run(Schedule faults, Verdict into)
+IReadOnlyList<(string What, int Count)> Run(Schedule faults, Verdict into)
 {
     using Cluster cluster = NewCluster.Of(options);
     var network = new Network(cluster);
@@ -89,7 +85,7 @@ History Run(Schedule faults, Verdict into)
     );
     // For each node, start one client that uses only that node and one that alternates between all nodes.
     IEnumerable<IReadOnlyList<ClusterNode>> clients = cluster.All.SelectMany(node => new[] { cluster.All, [node] });
-    using var run = new HistoryRun(cluster, into, options.Directory, "partition", options.Seed, clients);
+    using var run = new HistoryRun(cluster, into, options.Directory, "partition", options.Seed, clients, flowClients: 3);
     IReadOnlyList<InjectedFault> injected = new FaultRunner(cluster, network, run.Calls).Run(faults);
     (History history, IReadOnlyList<(string Property, string? Finding)> findings) = run.End();
     foreach ((string property, string? finding) in findings)
@@ -99,11 +95,19 @@ History Run(Schedule faults, Verdict into)
 
     // The report covers the last failing run, or the first run if none failed.
     if (into != verdict && into.Failed == 0)
-        return history;
+        return [];
     var summary = new RunSummary(history.Operations, injected, Guarantee.Of(findings), options.CommandFor(faults));
     foreach (string line in summary.Summary())
         Console.WriteLine(line);
     Report.Write(options.Report, summary, options.Nodes);
     Console.WriteLine($"report: {options.Report}");
-    return history;
+
+    // Liveness (P11) is omitted because this test does not overload nodes. Raft safety (P10) is omitted if the calls' terms are
+    // unknown because the log was compacted.
+    bool hasLog = history.Operations.Any(call => call.Term > 0);
+    return
+    [
+        .. Evidence.Of(history).Where(one => one.What[..3] != "P11" && (hasLog || one.What[..3] != "P10")),
+        .. FlowEvidence.Of(run.Flows!, options.Shards),
+    ];
 }

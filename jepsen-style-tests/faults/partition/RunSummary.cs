@@ -1,4 +1,5 @@
 using RaftQueue.Checkers;
+using RaftQueue.Harness;
 
 namespace RaftQueue.Partition;
 
@@ -22,9 +23,11 @@ internal sealed class RunSummary
         _startNs = calls[0].InvokedNs;
         _hasTerms = calls.Any(call => call.Term > 0);
         Jobs = calls.Count(call => call is { Kind: OperationKind.Enqueue, IsOk: true, Replayed: false } && call.Jobs[0].Created);
+        // Flow calls would distort the times: they include retries, and other shards keep confirming while shard 0 has no leader.
+        List<Operation> plain = [.. calls.Where(call => !FlowQueues.Includes(call))];
         Writes =
         [
-            .. calls
+            .. plain
                 .Where(call => call.Kind is OperationKind.Enqueue or OperationKind.Ack && call.Type == "ok" && !call.Replayed)
                 .Select(call => new Write(call.Kind == OperationKind.Enqueue, Seconds(call.InvokedNs), Seconds(call.ReturnedNs)))
                 .OrderBy(write => write.Received),
@@ -33,7 +36,7 @@ internal sealed class RunSummary
         // The time at which each new leader took over is approximated by the first client response in its term.
         NewLeaders =
         [
-            .. calls
+            .. plain
                 .Where(call => call is { Term: > 0, Replayed: false } && call.ReturnedNs != long.MaxValue)
                 .GroupBy(call => call.Term)
                 .OrderBy(term => term.Key)
@@ -71,7 +74,7 @@ internal sealed class RunSummary
 
     public IReadOnlyList<FaultImpact> Faults { get; }
 
-    /// <summary>Returns ten lines: the totals, how long clients waited, and one line per guarantee.</summary>
+    /// <summary>Returns the totals, how long clients waited, and one line per guarantee.</summary>
     public IEnumerable<string> Summary()
     {
         string leaders = _hasTerms ? $"the leader changed {NewLeaders.Count} times" : "leader changes were not recorded";

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Partitions a real cluster (completely, in one direction, or into two halves bridged by one node), kills nodes with kill -9 and
 # pauses them, while clients enqueue, lease and finish jobs on all nodes. Then it heals all faults and checks the history of calls
-# for lost jobs, duplicated work and wrong responses. Writes the report as a single HTML page.
+# for lost jobs, duplicated work and wrong responses, and for the guarantees of groups, dependencies, follow-up jobs and waits.
+# Writes the report as a single HTML page.
 #
 #   jepsen-style-tests/faults/partition/run.sh [--seconds 60] [--nodes 3|5] [--faults cut,one-way,bridge,ring,kill,pause]
 #                                              [--seed N] [--schedule FAULTS] [--shrink 10] [--compose] [--report FILE]
+#                                              [--shards 4|1]
 #
 # FsCheck generates the faults from the seed. After a failure, the suite retries with fewer faults for up to --shrink minutes and
 # prints the shortest failing schedule as a command. --schedule injects exactly the given faults, once:
@@ -13,7 +15,7 @@
 #
 # Each delay is measured from the start of the previous fault. The faults are: cut NODE; one-way to NODE (drops its incoming
 # messages); one-way from NODE (drops its outgoing messages); bridge NODE; ring; kill NODE; pause NODE. NODE is a node id or
-# "leader". A ring of majorities needs five nodes.
+# "leader", the leader of shard 0. A ring of majorities needs five nodes. The Compose cluster has one shard.
 #
 # Needs root, iproute2 and iptables. Each node runs in its own network namespace, which is removed at the end; nothing else on the
 # machine is changed. With --compose, the nodes are those of docker-compose.cluster.yml, a node's port is RAFTQUEUE_PORTS (1880)

@@ -28,6 +28,7 @@ internal static class HttpJob
             Priority = job.GetProperty("priority").GetInt32(),
             Attempt = job.GetProperty("attempt").GetInt64(),
             MaxAttempts = job.GetProperty("maxAttempts").GetInt64(),
+            Failures = job.TryGetProperty("failures", out JsonElement failures) ? failures.GetInt64() : 0,
             Runs = job.GetProperty("runs").GetInt64(),
             Version = job.GetProperty("version").GetInt64(),
             CreatedAt = Time(job, "createdAt"),

@@ -31,6 +31,7 @@ public sealed class ResponsesAndLogTests
     [Theory]
     [InlineData("\"priority\":0", "\"priority\":1")]
     [InlineData("\"version\":1", "\"version\":2")]
+    [InlineData("\"runs\":0", "\"failures\":1,\"runs\":0")]
     [InlineData("\"state\":\"ready\"", "\"state\":\"scheduled\"")]
     [InlineData("\"runAt\":\"1970-01-01T00:00:02.000Z\"", "\"runAt\":\"1970-01-01T00:00:02.001Z\"")]
     [InlineData("\"tags\":[]", "\"tags\":[\"a\"]")]

@@ -131,7 +131,7 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
             "then dependsOn onDependencyFailure",
             "Reschedule": "token delayMs runAt payload payloadBase64 contentType priority logs then",
             "NewLogLines": "at level message",
-            "TokenResult": "token status code detail retryAfterMs expiresAt remainingMs cancelRequested mayFinish then",
+            "TokenResult": "token status code detail pointer retryAfterMs expiresAt remainingMs cancelRequested mayFinish then",
         }.items():
             with self.subTest(path):
                 self.assertEqual(set(fields.split()), fields_of(path))

@@ -124,12 +124,14 @@ public sealed partial class JobModel
             return;
         bool hadFailed = job.Unmet.GetValueOrDefault(dependency) == DependencyStatus.Failed;
         JobState? end = Track(job, dependency);
-        bool hasNotStarted = !job.State.IsFinished() && job.Attempt == 0;
+        bool isReleased = job is { EndedBy: "release", Waits.Count: > 0, State: not JobState.Leased };
+        bool hasNotStarted = !job.State.IsFinished() && (job.Attempt == 0 || isReleased);
         if (!job.AwaitsDependencies && hasNotStarted && dependency.Status == DependencyStatus.Pending)
         {
             RemoveFromLists(job);
             if (!HoldsGroupForWait(job))
                 LeaveGroup(job);
+            job.HasYieldedSlot = !job.HasGroupSlot;
             job.AwaitsDependencies = true;
             job.Reason = JobReason.Dependency;
             job.Version++;

@@ -52,7 +52,7 @@ internal sealed class DependencyChanges(
 
         // A job with `onDependencyFailure: run` waits for the new run of a retried dependency, unless its own attempts have
         // begun: such a job must keep its group slot, its backoff and its lease token.
-        if (!job.State.IsFinished() && job.Attempt == 0 && record.Status == DependencyStatus.Pending)
+        if (!job.State.IsFinished() && record.Status == DependencyStatus.Pending && CanWaitAgain(job))
         {
             states.AwaitAgain(queue, slot, ref job);
             return;
@@ -66,6 +66,10 @@ internal sealed class DependencyChanges(
         if (wasRetried && job.EndedByDependency)
             commands.TryRetry(queue, slot, job.Sequence);
     }
+
+    /// <summary>A job that has waited and was last released has no backoff or token to keep, whatever failed earlier.</summary>
+    private bool CanWaitAgain(in JobRecord job) =>
+        job.Attempt == 0 || (job.LastEnd is LeaseEnd.Release or LeaseEnd.WaitHoldingGroup && _jobs.HasWaits(job));
 
     /// <summary>
     /// Reports the status to a subscription of another shard and to those that follow it, in one message per shard. Each

@@ -136,6 +136,17 @@ public sealed class GroupWaitTests
             long? BlockedMs() => (long?)node.Ok($"GET /v1/queues/{Orders}")["oldestGroupBlockedAgeMs"];
         });
 
+    [Theory, MemberData(nameof(Shards))]
+    public Task AJobThatFailedBeforeItsWaitAlsoWaitsForARetriedChild(int shards) => LongJobNode.RunAsync(shards, node =>
+        {
+            string order = node.Enqueue(Orders, Ada);
+            node.Accepted("nack", node.Lease(Orders), "'delayMs':0");
+            string invoice = Wait(node, Orders, Invoices, Tolerant);
+            node.Accepted("nack", node.Lease(Invoices), "'dead':true");
+            node.Ok($"POST /v1/jobs/{invoice}/retry");
+            Assert.Equal("blocked/dependency", node.State(order));
+        });
+
     private static string WaitFor(string queue, string members = Ada) =>
         $"'dependsOn':['#child'],'then':[{{'queue':'{queue}','ref':'child',{members}}}]";
 

@@ -215,6 +215,16 @@ groups:
           summary: Quota {{ $labels.quota }} of cluster {{ $labels.raftqueue_cluster }} has no room for more {{ $labels.resource }}.
           runbook: docs/operations/runbooks.md#18-a-quota-is-running-out
 
+      # Workers repeat a deferred call every second, so the counter rises for as long as a job waits.
+      - alert: RaftQueueJobsCannotFinish
+        expr: sum by (raftqueue_cluster) (rate(raftqueue_deferred_outcomes_total[3m])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Jobs of cluster {{ $labels.raftqueue_cluster }} cannot finish until an operator makes room for their follow-up jobs.
+          runbook: docs/operations/runbooks.md#18-a-quota-is-running-out
+
       - alert: RaftQueueQueueNearlyFull
         expr: |
           max by (raftqueue_cluster, queue) (

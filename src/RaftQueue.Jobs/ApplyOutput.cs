@@ -61,6 +61,9 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>For every check of new work against quotas with <c>maxBytes</c>, in order, whether it exceeded one.</summary>
     public List<bool> ByteQuotaVerdicts { get; } = [];
 
+    /// <summary>The number of items with the status <see cref="LeaseVerbStatus.Deferred"/>.</summary>
+    public int DeferredItems { get; internal set; }
+
     /// <summary>The encoded results, except for large ones.</summary>
     public PooledBuffer Buffer { get; } = new(64 * 1024, MaxResultBytes);
 
@@ -167,6 +170,7 @@ public sealed class ApplyOutput : IDisposable
         FireCodes.Clear();
         MoveCodes.Clear();
         ByteQuotaVerdicts.Clear();
+        DeferredItems = 0;
         Buffer.Clear(MaxRetainedBytes);
         Grants.Clear();
         QueueWakes.Clear();

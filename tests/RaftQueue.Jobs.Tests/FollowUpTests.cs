@@ -70,7 +70,7 @@ public sealed class FollowUpTests : IDisposable
         );
         _shard.Enqueue("third", new PlainJob());
         Assert.EndsWith(
-            "Refused TooManyQueues 0",
+            "Deferred TooManyQueues 0",
             Finish(CommandType.Ack, lease, To(QueueOf(0, "fourth"))),
             StringComparison.Ordinal
         );

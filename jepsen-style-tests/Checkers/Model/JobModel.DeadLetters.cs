@@ -96,7 +96,7 @@ public sealed partial class JobModel
         ModelQueue? queue = Queue(letter.Queue);
         if (isFull || (queue is null ? _queues.Count >= Settings.MaxQueues : queue.Unfinished >= queue.Settings.MaxJobs))
             return null;
-        if (ExceededQuota([letter.Queue]) is not null)
+        if (ExceededQuota([letter.Queue]) is (ResultCode.QueueQuotaExceeded, _))
             return null;
         (ModelSchedule? firing, _firing) = (_firing, null);
         queue ??= AddQueue(letter.Queue);

@@ -65,8 +65,6 @@ public sealed partial class JobModel
                 job.Key is not null && followUps.Take(i).Any(earlier => earlier.Queue == name && earlier.Job.Key == job.Key);
             if (isTaken && job.OnConflict == ConflictChoice.Reject)
                 return (ResultCode.UniqueConflict, i);
-            if (queue is null && _queues.Count >= Settings.MaxQueues)
-                return (ResultCode.TooManyQueues, i);
             if (queue is null || job.Key is null || job.OnConflict != ConflictChoice.Reject)
                 continue;
             if (Holder(queue, job.Key) is { } holder && holder != succeeding)

@@ -138,7 +138,7 @@ public sealed partial class JobModel
                     is { } refusal
             )
             {
-                Last.Statuses.Add(refusal.Code.IsQuotaExceeded() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused);
+                Last.Statuses.Add(refusal.Code.DefersItem() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused);
                 rows.Add($"{Last.Statuses[^1]} {refusal.Code} {refusal.Position}");
                 Coverage.Add($"{(item.DependsOn.Count > 0 ? "waits" : "follow-up jobs")} rejected with {refusal.Code}");
                 continue;

@@ -98,7 +98,6 @@ internal sealed class RestoredCluster : IDisposable
         LogIndex[] start = [.. Node.Shards.Select(shard => StoreOf(shard).AppliedIndex)];
         Dictionary<JobId, LogIndex> receipts = WatchReceipts(pending);
         _cluster.RunUntil(() => Node.IsReady, "the restored cluster is ready");
-        QuotaClient.DeleteAll(_cluster);
         LiftLimits();
         AwaitQuiet();
         _cluster.AfterSlice = null;
@@ -124,6 +123,7 @@ internal sealed class RestoredCluster : IDisposable
             Require.That(!Blocked(JobReason.Dependency).Intersect(waiting).Any(), $"P17: {name}: a job cannot be cancelled");
         }
 
+        QuotaClient.DeleteAll(_cluster);
         return new RestoreRecord
         {
             Name = name,

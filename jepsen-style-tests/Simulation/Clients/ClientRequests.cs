@@ -363,7 +363,7 @@ internal sealed partial class ClientRequests(
         if (operation.IdempotencyKey is not null)
             shared.Remember(new Prepared(operation, type, body));
         Node node = _node.Node!;
-        if (workload.UsesQuotas)
+        if (workload.UsesQuotas || workload.Settings.MaxQueues < workload.QueueNames.Count())
             body = node.WithRemoteUsage(operation.Shard, body, [.. workload.QueueNames.Select(Encoding.UTF8.GetBytes)]).ToArray();
         var disconnect = new CancellationTokenSource();
         ulong before = node.Parts.Shared.LastRequestNumber;

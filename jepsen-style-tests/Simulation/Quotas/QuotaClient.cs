@@ -40,7 +40,7 @@ internal sealed class QuotaClient(SimulatedCluster cluster, SplitMix64 random, R
         _calls.Add((node, process, Put(process, quota).AsTask()));
     }
 
-    /// <summary>Deletes all quotas after the faults have healed, so that the remaining checks can add work.</summary>
+    /// <summary>Leaves the quotas in place for the drain. In half of the runs, one of them is far exceeded.</summary>
     public void Finish()
     {
         cluster.RunUntil(
@@ -49,17 +49,19 @@ internal sealed class QuotaClient(SimulatedCluster cluster, SplitMix64 random, R
             ResponseMs,
             20
         );
-        RunTally.Count(tally.Healed, "quotas that reached every shard", DeleteAll(cluster));
+        Node first = cluster.Nodes[0].Node!;
+        if (random.NextBelow(2) == 0)
+            cluster.Await(Put(first, new Quota("*", MaxQueues: null, MaxBytes: 100)), "a quota is set");
+        cluster.RunUntil(() => AreInSync(cluster), "every shard has the first shard's quotas", SyncMs, 20);
+        RunTally.Count(tally.Healed, "quotas that reached every shard", first.QuotasOf(default).Rows.Count);
     }
 
     /// <summary>
     /// Requires that every shard on every node gets the first shard's quotas (property P11), before and after deleting them.
-    /// Returns their number.
     /// </summary>
-    public static int DeleteAll(SimulatedCluster cluster)
+    public static void DeleteAll(SimulatedCluster cluster)
     {
         Node first = cluster.Nodes[0].Node!;
-        int deleted = 0;
         while (true)
         {
             ReadOutcome read = cluster.Await(
@@ -68,18 +70,9 @@ internal sealed class QuotaClient(SimulatedCluster cluster, SplitMix64 random, R
             );
             cluster.RunUntil(() => AreInSync(cluster), "every shard has the first shard's quotas", SyncMs, 20);
             if (first.QuotasOf(default).Rows is [var row, ..])
-            {
-                CommandOutcome outcome = cluster.Await(
-                    Put(first, new Quota(row.Quota.Pattern, null, null)),
-                    "a quota is deleted"
-                );
-                deleted += outcome is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok } ? 1 : 0;
-            }
+                cluster.Await(Put(first, new Quota(row.Quota.Pattern, null, null)), "a quota is deleted");
             else if (read.Decided)
-            {
-                return deleted;
-            }
-
+                return;
             cluster.RunFor(20);
         }
     }

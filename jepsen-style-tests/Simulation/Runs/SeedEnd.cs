@@ -68,7 +68,10 @@ internal sealed partial class SeedEnd(
             for (int queue = 0; queue < workload.Queues; queue++)
             {
                 Operation enqueue = EnqueueWithRetry(node, $"q{queue}");
-                Require.That(enqueue.IsOk || IsFull(enqueue), $"P11: {enqueue} through node {node.Id}");
+                Require.That(
+                    enqueue.IsOk || IsFull(enqueue) || enqueue.Code.IsQuotaExceeded(),
+                    $"P11: {enqueue} through node {node.Id}"
+                );
                 RunTally.Count(tally.Healed, enqueue.IsOk ? "jobs accepted" : $"jobs rejected: {enqueue.Code}");
                 if (enqueue.Code == ResultCode.StateFull)
                     _rejected.Add($"q{queue}");
@@ -399,7 +402,7 @@ internal sealed partial class SeedEnd(
 
         Operation enqueue = EnqueueWithRetry(cluster.Nodes[history.NextId % cluster.Nodes.Count], queue);
         Require.That(
-            enqueue.IsOk || enqueue.Code == ResultCode.TooManyQueues,
+            enqueue.IsOk || enqueue.Code == ResultCode.TooManyQueues || enqueue.Code.IsQuotaExceeded(),
             $"P11: a state that has space again accepts jobs: {enqueue}"
         );
         RunTally.Count(tally.Healed, "queues that accepted jobs again after a full state");
@@ -436,20 +439,6 @@ internal sealed partial class SeedEnd(
         if (isFull)
             RunTally.Count(tally.Healed, "jobs finished while the state was full", lease.Grants.Count);
         return lease;
-    }
-
-    /// <summary>Builds one batch ack with a row per lease.</summary>
-    private (Operation Call, byte[] Body) AckAll(SimulatedNode node, string queue, IReadOnlyList<Grant> grants)
-    {
-        List<Operation> rows =
-        [
-            .. grants.Select((grant, row) => New(node, OperationKind.Ack, queue, grant.Job, grant.Fence, row: row + 1)),
-        ];
-        Operation call = New(node, OperationKind.Ack, queue, rows: rows);
-        return (
-            call,
-            ClientCommands.Tokens(call, [.. grants.Select(grant => new ModelItem(new LeaseToken(grant.Job, grant.Fence)))])
-        );
     }
 
     /// <summary>
@@ -560,7 +549,8 @@ internal sealed partial class SeedEnd(
         int row = 0,
         IReadOnlyList<Operation>? rows = null,
         string? schedule = null,
-        string? mark = null
+        string? mark = null,
+        IReadOnlyList<ModelFollowUp>? followUps = null
     ) =>
         new()
         {
@@ -585,5 +575,6 @@ internal sealed partial class SeedEnd(
             Rows = rows ?? [],
             Schedule = schedule,
             Mark = mark,
+            FollowUps = followUps ?? [],
         };
 }

@@ -31,7 +31,7 @@ public ref struct CommandEnvelope
     /// </summary>
     public NameClaim Claim;
 
-    /// <summary>The encoded <see cref="Commands.RemoteUsage"/>, or empty. A shard without quotas ignores this field.</summary>
+    /// <summary>The encoded <see cref="Commands.RemoteUsage"/>, or empty.</summary>
     public ReadOnlySpan<byte> RemoteUsage;
 
     public readonly bool HasKey => !ScopedKey.IsEmpty;

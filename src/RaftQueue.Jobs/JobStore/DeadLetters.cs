@@ -104,7 +104,7 @@ internal sealed class DeadLetters(ShardState state, JobLifecycle lifecycle, Enqu
             queue is null && _queues.Count >= _state.Settings.MaxQueues ? ResultCode.TooManyQueues
             : _state.IsFull ? ResultCode.StateFull
             : queue is { Settings.MaxJobs: { } maxJobs } && queue.Unfinished >= maxJobs ? ResultCode.QueueFull
-            : _state.Admission.Check(letter.Queue, QueueBytes.Estimate(letter.Job, queue) + letter.Log.Length);
+            : _state.Admission.Check(letter.Queue, bytes: 0); // A dead letter is accepted work, so only maxQueues applies.
         _entry.MixOutcome((ulong)code);
         _entry.Output.MoveCodes.Add(code);
         if (code != ResultCode.Ok)

@@ -21,17 +21,19 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
 
     /// <summary>
     /// Checks whether any follow-up would be rejected as an enqueue. A full queue or shard is no reason to reject one, because
-    /// work that has started must be able to finish. Follow-ups for other shards are checked only against quotas.
+    /// work that has started must be able to finish. Follow-ups for other shards are checked only for capacity.
     /// </summary>
     /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
+    /// <param name="parent">The job whose lease ends.</param>
     /// <param name="succeeding">The slot of a job whose unique key will be free by then, or 0.</param>
     /// <param name="rejectedIndex">The index of the rejected follow-up, if any.</param>
-    public ResultCode Check(ReadOnlySpan<byte> followUps, long succeeding, out int rejectedIndex)
+    public ResultCode Check(ReadOnlySpan<byte> followUps, in JobRecord parent, long succeeding, out int rejectedIndex)
     {
         if (HasUnresolvableReference(followUps, out rejectedIndex))
             return ResultCode.ReferencesOtherShard;
         rejectedIndex = 0;
         HashSet<ulong>? keys = null;
+        bool createsQueue = _state.Admission.CreatesRemoteQueue;
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); rejectedIndex++)
         {
             if (!_state.IsOwn(each.Current.Queue))
@@ -47,8 +49,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
                 return ResultCode.UniqueConflict;
             if (_queues.Find(each.Current.Queue) is not { } queue)
             {
-                if (_queues.Count >= _state.Settings.MaxQueues)
-                    return ResultCode.TooManyQueues;
+                createsQueue = true;
                 continue;
             }
 
@@ -59,7 +60,9 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
                 return ResultCode.UniqueConflict;
         }
 
-        return _state.Admission.HasQuotas ? AdmitToQuotas(followUps, succeeding, out rejectedIndex) : ResultCode.Ok;
+        return createsQueue || _state.Admission.HasQuotas
+            ? Admit(followUps, parent, succeeding, out rejectedIndex)
+            : ResultCode.Ok;
     }
 
     /// <summary>
@@ -86,22 +89,40 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     }
 
     /// <summary>Includes the follow-ups for other shards, which cannot be refused when they arrive.</summary>
-    private ResultCode AdmitToQuotas(ReadOnlySpan<byte> followUps, long succeeding, out int rejectedIndex)
+    private ResultCode Admit(ReadOnlySpan<byte> followUps, in JobRecord parent, long succeeding, out int rejectedIndex)
     {
         rejectedIndex = 0;
+        bool limitsBytes = GrowsWhileSpaceIsShort(followUps, parent, succeeding);
         _state.Admission.Begin();
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); rejectedIndex++)
         {
             long bytes = enqueues.GrowthOf(_queues.Find(each.Current.Queue), each.Current.Job, succeeding);
-            ResultCode code = _state.Admission.Add(each.Current.Queue, bytes, _state.IsOwn(each.Current.Queue));
+            ResultCode code = _state.Admission.AddFollowUp(each.Current.Queue, bytes, limitsBytes);
             if (code == ResultCode.Ok)
                 continue;
             _state.Admission.HasDeferredItem = true;
+            _entry.Output.DeferredItems++;
             return code;
         }
 
         _state.Admission.Accept();
         return ResultCode.Ok;
+    }
+
+    /// <summary>
+    /// A full quota has room again only after its jobs have finished, so <c>maxBytes</c> must not stop them. The exception is
+    /// work that multiplies while it threatens the space that all queues share.
+    /// </summary>
+    private bool GrowsWhileSpaceIsShort(ReadOnlySpan<byte> followUps, in JobRecord parent, long succeeding)
+    {
+        (long bytes, bool isShort) = (0, false);
+        for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
+        {
+            bytes += enqueues.GrowthOf(_queues.Find(each.Current.Queue), each.Current.Job, succeeding);
+            isShort |= _state.Admission.IsSpaceShortFor(each.Current.Queue);
+        }
+
+        return isShort && _state.Bytes.Exceeds(bytes, parent);
     }
 
     /// <summary>

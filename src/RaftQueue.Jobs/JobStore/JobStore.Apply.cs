@@ -389,7 +389,7 @@ public sealed partial class JobStore
     /// </summary>
     private void StoreResult(in CommandEnvelope envelope, CommandType type)
     {
-        // The worker must repeat an item that a quota has deferred, and a stored result would defer it again.
+        // The worker must repeat a deferred item, and a stored result would defer it again.
         if (_state.Admission.HasDeferredItem)
             return;
         // Commands that finish jobs are safe to repeat even without an idempotency key, so their keys are stored only while the

@@ -356,14 +356,14 @@ internal sealed class LeaseVerbs(
         int rejectedIndex = 0;
         ResultCode code = awaited.IsEmpty ? ResultCode.Ok : waitRules.Check(queue, job, jobs, awaited, out rejectedIndex);
         if (code == ResultCode.Ok)
-            code = followUps.Check(jobs, succeeding: freesItsKey ? lease.Slot : 0, out rejectedIndex);
+            code = followUps.Check(jobs, job, succeeding: freesItsKey ? lease.Slot : 0, out rejectedIndex);
         if (code == ResultCode.Ok)
             return false;
         _entry.MixOutcome((ulong)code << 8);
         if (!_entry.NeedsResult)
             return true;
         RecordWriter row = writer.WriteRecordHeader(LeaseVerbRow.RequiredFields);
-        writer.WriteInt64((byte)(code.IsQuotaExceeded() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused));
+        writer.WriteInt64((byte)(code.DefersItem() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused));
         row.BeginOptional(isPresent: false); // No follow-up job has an id.
         row.BeginOptional(isPresent: true);
         writer.WriteInt64((byte)code);

@@ -48,6 +48,16 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
     /// <summary>Called before each entry, because the previous one may have removed the cached queue.</summary>
     public void BeginEntry() => _last = null;
 
+    /// <summary>Returns what a job counts as, apart from its dependencies.</summary>
+    public long Of(in JobRecord job)
+    {
+        (BlobRef log, BlobRef resumeState) = state.Jobs.Run.BlobsOf(job.Run);
+        return PerJob + job.Payload.Length + job.Rare.Length + job.Run.Length + log.Length + resumeState.Length;
+    }
+
+    /// <summary>Returns whether new jobs with this <see cref="Estimate"/> are larger than a stored job.</summary>
+    public bool Exceeds(long estimatedBytes, in JobRecord job) => estimatedBytes - RareFieldsAllowance > Of(job);
+
     public void Add(in JobRecord job, long bytes)
     {
         if (bytes == 0)

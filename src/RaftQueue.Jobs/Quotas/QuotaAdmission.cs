@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using RaftQueue.Jobs.Commands;
+using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
 
@@ -10,6 +11,9 @@ namespace RaftQueue.Jobs;
 /// </summary>
 internal sealed class QuotaAdmission(ShardState state)
 {
+    /// <summary>While space is short, follow-up jobs may take a quota to this multiple of its <c>maxBytes</c>.</summary>
+    private const int OverdraftFactor = 2;
+
     private readonly Demand _wanted = new();
     private readonly Demand _wantedRemotely = new();
 
@@ -17,14 +21,17 @@ internal sealed class QuotaAdmission(ShardState state)
     private readonly Demand _sent = new();
     private RemoteUsage? _remote;
 
-    /// <summary>Whether the current command has an item that must be repeated once its quota has room.</summary>
+    /// <summary>Whether the current command has an item that must be repeated once there is room.</summary>
     public bool HasDeferredItem { get; set; }
 
     public bool HasQuotas => !state.Quotas.Table.IsEmpty;
 
+    /// <summary>Whether the current command would create a queue in another shard.</summary>
+    public bool CreatesRemoteQueue => _remote is { MissingQueues.Count: > 0 };
+
     /// <summary>Takes the envelope's <see cref="RemoteUsage"/>, if any. Returns false if it is malformed.</summary>
     public bool TryBeginCommand(ReadOnlySpan<byte> remoteUsage) =>
-        remoteUsage.IsEmpty || !HasQuotas || (_remote = RemoteUsage.Read(remoteUsage)) is not null;
+        remoteUsage.IsEmpty || (_remote = RemoteUsage.Read(remoteUsage)) is not null;
 
     public void EndCommand()
     {
@@ -60,11 +67,50 @@ internal sealed class QuotaAdmission(ShardState state)
     /// <param name="bytes">The estimated growth, which may be negative.</param>
     /// <param name="isLocal">Whether the queue belongs to this shard.</param>
     /// <param name="roomBytes">A further bound on the bytes, which applies as long as a quota with <c>maxBytes</c> does.</param>
-    public ResultCode Add(ReadOnlySpan<byte> queue, long bytes, bool isLocal = true, long? roomBytes = null)
+    public ResultCode Add(ReadOnlySpan<byte> queue, long bytes, bool isLocal = true, long? roomBytes = null) =>
+        HasQuotas
+            ? AddToQuotas(queue, bytes, isLocal, CreatedQueue(queue, isLocal), maxBytesFactor: 1, roomBytes)
+            : ResultCode.Ok;
+
+    /// <summary>Demands a follow-up job. If its queue does not exist, the queue must also fit into its shard.</summary>
+    /// <param name="limitsBytes">Whether the job may exceed a quota's <c>maxBytes</c> only up to the overdraft.</param>
+    public ResultCode AddFollowUp(ReadOnlySpan<byte> queue, long bytes, bool limitsBytes)
     {
-        if (!HasQuotas || state.Quotas.Table.Matching(queue) is not { Length: > 0 } rows)
-            return ResultCode.Ok;
+        bool isLocal = state.IsOwn(queue);
         string? created = CreatedQueue(queue, isLocal);
+        if (created is not null)
+        {
+            ShardId shard = state.ShardOf(queue);
+            _wanted.AddQueues(shard, 1);
+            if (!isLocal)
+                _wantedRemotely.AddQueues(shard, 1);
+            long? free = isLocal ? state.Room.FreeQueues : RoomInShardOf(queue)?.FreeQueues;
+            if (_wanted.QueuesByShard[shard] + _sent.QueuesByShard.GetValueOrDefault(shard) > free)
+                return ResultCode.TooManyQueues;
+        }
+
+        return AddToQuotas(queue, bytes, isLocal, created, limitsBytes ? OverdraftFactor : null, roomBytes: null);
+    }
+
+    /// <summary>Returns whether the leader's disk, this shard or the shard of a queue is nearly full.</summary>
+    public bool IsSpaceShortFor(ReadOnlySpan<byte> queue) =>
+        state.Quotas.Table.IsDiskLow || state.Room.IsNearlyFull || RoomInShardOf(queue) is { IsNearlyFull: true };
+
+    private ShardRoom? RoomInShardOf(ReadOnlySpan<byte> queue) =>
+        _remote is { ByShard.Count: > 0 } && _remote.ByShard.TryGetValue(state.ShardOf(queue).Value, out ShardRoom room)
+            ? room
+            : null;
+
+    private ResultCode AddToQuotas(
+        ReadOnlySpan<byte> queue,
+        long bytes,
+        bool isLocal,
+        string? created,
+        int? maxBytesFactor,
+        long? roomBytes
+    )
+    {
+        QuotaRow[] rows = state.Quotas.Table.Matching(queue);
         var demand = new QuotaUsage(created is null ? 0 : 1, Math.Max(0, bytes));
         _wanted.Add(rows, demand, created);
         if (!isLocal)
@@ -76,7 +122,7 @@ internal sealed class QuotaAdmission(ShardState state)
             if (demand.Queues > 0 && total.Queues > row.Quota.MaxQueues)
                 return ResultCode.QueueQuotaExceeded;
             hasByteBound |= row.Quota.MaxBytes is not null;
-            exceedsBytes |= demand.Bytes > 0 && total.Bytes > row.Quota.MaxBytes;
+            exceedsBytes |= demand.Bytes > 0 && total.Bytes > row.Quota.MaxBytes * maxBytesFactor;
         }
 
         exceedsBytes |= hasByteBound && demand.Bytes > roomBytes;
@@ -91,12 +137,14 @@ internal sealed class QuotaAdmission(ShardState state)
         foreach ((QuotaRow row, QuotaUsage demand) in _wantedRemotely.ByQuota)
             _sent.Add([row], demand, created: null);
         _sent.Queues.UnionWith(_wantedRemotely.Queues);
+        foreach ((ShardId shard, int count) in _wantedRemotely.QueuesByShard)
+            _sent.AddQueues(shard, count);
     }
 
     /// <summary>Returns the queue's name if this demand is the first that would create the queue, or else null.</summary>
     private string? CreatedQueue(ReadOnlySpan<byte> queue, bool isLocal)
     {
-        if (isLocal ? state.Queues.Find(queue) is not null : _remote is not { MissingQueues.Count: > 0 })
+        if (isLocal ? state.Queues.Find(queue) is not null : !CreatesRemoteQueue)
             return null;
         string name = Encoding.ASCII.GetString(queue);
         bool isMissing = isLocal || _remote!.MissingQueues.Contains(name);
@@ -106,12 +154,16 @@ internal sealed class QuotaAdmission(ShardState state)
     private QuotaUsage RemoteUsageOf(QuotaRow row) =>
         _remote is not null && _remote.ByPattern.TryGetValue(row.Quota.Pattern, out QuotaUsage usage) ? usage : row.Remote;
 
-    /// <summary>Sums by quota, and the queues to be created. No result depends on the order of either collection.</summary>
+    /// <summary>Sums by quota, and the queues to be created. No result depends on the order of a collection.</summary>
     private sealed class Demand
     {
         public Dictionary<QuotaRow, QuotaUsage> ByQuota { get; } = [];
 
         public HashSet<string> Queues { get; } = [];
+
+        public Dictionary<ShardId, int> QueuesByShard { get; } = [];
+
+        public void AddQueues(ShardId shard, int count) => QueuesByShard[shard] = QueuesByShard.GetValueOrDefault(shard) + count;
 
         public QuotaUsage Of(QuotaRow row) => ByQuota.GetValueOrDefault(row);
 
@@ -127,6 +179,7 @@ internal sealed class QuotaAdmission(ShardState state)
         {
             ByQuota.Clear();
             Queues.Clear();
+            QueuesByShard.Clear();
         }
     }
 }

@@ -26,6 +26,9 @@ public sealed class QuotaTable
     /// <summary>The quotas in the ordinal order of their patterns.</summary>
     public IReadOnlyList<QuotaRow> Rows { get; }
 
+    /// <inheritdoc cref="Commands.SyncQuotasCommand.IsDiskLow"/>
+    public bool IsDiskLow { get; internal init; }
+
     public bool IsEmpty => _byPattern.Count == 0;
 
     public QuotaRow? Find(string pattern) => _byPattern.GetValueOrDefault(pattern);

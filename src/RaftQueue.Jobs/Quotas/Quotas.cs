@@ -53,7 +53,7 @@ internal sealed class Quotas(ShardState state, int header, BlobStore blobs)
         if (!deletes)
             rows.Add((quota, existing?.Remote ?? default));
         rows.Sort(static (left, right) => string.CompareOrdinal(left.Quota.Pattern, right.Quota.Pattern));
-        Store(new SyncQuotasCommand(_table.Version + 1, rows));
+        Store(new SyncQuotasCommand(_table.Version + 1, rows) { IsDiskLow = _table.IsDiskLow });
         if (!state.Entry.NeedsResult)
             return ResultCode.Ok;
         var writer = new MessagePackWriter(state.Entry.Reply);
@@ -100,7 +100,10 @@ internal sealed class Quotas(ShardState state, int header, BlobStore blobs)
         var table = new QuotaTable(
             quotas.Version,
             quotas.Rows.Select(row => new QuotaRow(row.Quota, _table.Find(row.Quota.Pattern)?.Local ?? default, row.Remote))
-        );
+        )
+        {
+            IsDiskLow = quotas.IsDiskLow,
+        };
         Measure(new QuotaTable(0, table.Rows.Where(row => _table.Find(row.Quota.Pattern) is null)));
         _lastMatch = default;
         _table = table;

@@ -4,9 +4,9 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// What the node that received a request knows about the other shards, for the quotas that apply to the request:
-/// <c>[ [ [ pattern, queues, bytes ], … ], [ queue, … ] ]</c>. It travels in the <see cref="CommandEnvelope"/>, and is more
-/// recent than the last <see cref="SyncQuotasCommand"/>.
+/// What the node that received a request knows about the other shards, as far as it concerns the request:
+/// <c>[ [ [ pattern, queues, bytes ], … ], [ queue, … ] ; [ [ shard, freeQueues, isNearlyFull ], … ] ]</c>. It travels in the
+/// <see cref="CommandEnvelope"/>, and is more recent than the last <see cref="SyncQuotasCommand"/>.
 /// </summary>
 public sealed class RemoteUsage
 {
@@ -19,9 +19,12 @@ public sealed class RemoteUsage
     /// <summary>The queues of other shards that the request would create.</summary>
     public SortedSet<string> MissingQueues { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The room in the other shards to which the request adds work. A shard that is not listed has enough.</summary>
+    public SortedDictionary<int, ShardRoom> ByShard { get; } = [];
+
     public void Write(in MessagePackWriter writer)
     {
-        writer.WriteRecordHeader(RequiredFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredFields);
         writer.WriteArrayHeader(ByPattern.Count);
         foreach ((string pattern, QuotaUsage usage) in ByPattern)
         {
@@ -33,6 +36,16 @@ public sealed class RemoteUsage
         writer.WriteArrayHeader(MissingQueues.Count);
         foreach (string queue in MissingQueues)
             writer.WriteString(Encoding.ASCII.GetBytes(queue));
+        if (!record.BeginOptional(ByShard.Count > 0))
+            return;
+        writer.WriteArrayHeader(ByShard.Count);
+        foreach ((int shard, ShardRoom room) in ByShard)
+        {
+            writer.WriteRecordHeader(RequiredRowFields);
+            writer.WriteInt64(shard);
+            writer.WriteInt64(room.FreeQueues);
+            writer.WriteBool(room.IsNearlyFull);
+        }
     }
 
     /// <summary>Returns null if the encoding is malformed.</summary>
@@ -60,6 +73,22 @@ public sealed class RemoteUsage
             read.MissingQueues.Add(queue!);
         }
 
-        return reader.TryEndRecord(rest) ? read : null;
+        return (reader.TryReadAbsent(ref rest) || read.TryReadShards(ref reader)) && reader.TryEndRecord(rest) ? read : null;
+    }
+
+    private bool TryReadShards(ref MessagePackReader reader)
+    {
+        if (!reader.TryReadArrayHeader(out int shards))
+            return false;
+        for (int i = 0; i < shards; i++)
+        {
+            if (!reader.TryReadRecordHeader(RequiredRowFields, out int rest) || !reader.TryReadInt32(out int shard))
+                return false;
+            if (!reader.TryReadInt64(out long queues) || !reader.TryReadBool(out bool isNearlyFull) || !reader.TryEndRecord(rest))
+                return false;
+            ByShard[shard] = new ShardRoom(queues, isNearlyFull);
+        }
+
+        return true;
     }
 }

@@ -5,8 +5,8 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// Gives a shard the first shard's quotas, each with its usage in all other shards:
-/// <c>[ envelope, version, [ [ quota, queues, bytes ], … ] ]</c>. The patterns are in ordinal order. A shard that has a higher
-/// <see cref="QuotaTable.Version"/> ignores the command.
+/// <c>[ envelope, version, [ [ quota, queues, bytes ], … ] ; isDiskLow ]</c>. The patterns are in ordinal order. A shard that has
+/// a higher <see cref="QuotaTable.Version"/> ignores the command.
 /// </summary>
 public sealed record SyncQuotasCommand(ulong Version, IReadOnlyList<(Quota Quota, QuotaUsage Remote)> Rows)
 {
@@ -16,11 +16,17 @@ public sealed record SyncQuotasCommand(ulong Version, IReadOnlyList<(Quota Quota
     /// <summary>A change in usage is sent once it exceeds the room that is left, divided by this number.</summary>
     private const int Precision = 8;
 
+    /// <summary>Whether the shard's leader rejects new work for lack of disk space.</summary>
+    public bool IsDiskLow { get; init; }
+
     /// <summary>Returns the command for a shard, given one node's tables of all shards.</summary>
     public static SyncQuotasCommand For(ShardId shard, IReadOnlyList<QuotaTable> tables)
     {
         QuotaTable[] others = [.. tables.Where((_, index) => index != shard.Value)];
-        return new(tables[0].Version, [.. tables[0].Rows.Select(row => (row.Quota, QuotaTable.Sum(others, row.Quota.Pattern)))]);
+        return new(tables[0].Version, [.. tables[0].Rows.Select(row => (row.Quota, QuotaTable.Sum(others, row.Quota.Pattern)))])
+        {
+            IsDiskLow = tables[shard.Value].IsDiskLow,
+        };
     }
 
     /// <summary>
@@ -29,7 +35,7 @@ public sealed record SyncQuotasCommand(ulong Version, IReadOnlyList<(Quota Quota
     /// </summary>
     public bool IsNeededBy(QuotaTable table)
     {
-        if (Version != table.Version || Rows.Count != table.Rows.Count)
+        if (Version != table.Version || Rows.Count != table.Rows.Count || (Rows.Count > 0 && IsDiskLow != table.IsDiskLow))
             return Version >= table.Version;
         foreach (((Quota quota, QuotaUsage remote), QuotaRow row) in Rows.Zip(table.Rows))
         {
@@ -49,7 +55,7 @@ public sealed record SyncQuotasCommand(ulong Version, IReadOnlyList<(Quota Quota
     {
         using var body = new PooledBuffer();
         var writer = new MessagePackWriter(body);
-        default(CommandEnvelope).WriteStart(writer, RequiredFields);
+        RecordWriter record = default(CommandEnvelope).WriteStart(writer, RequiredFields);
         writer.WriteUInt64(Version);
         writer.WriteArrayHeader(Rows.Count);
         foreach ((Quota quota, QuotaUsage remote) in Rows)
@@ -59,6 +65,8 @@ public sealed record SyncQuotasCommand(ulong Version, IReadOnlyList<(Quota Quota
             remote.Write(writer);
         }
 
+        if (record.BeginOptional(IsDiskLow))
+            writer.WriteBool(true);
         return body.WrittenSpan.ToArray();
     }
 
@@ -81,6 +89,9 @@ public sealed record SyncQuotasCommand(ulong Version, IReadOnlyList<(Quota Quota
             rows[i] = (quota, remote);
         }
 
-        return reader.TryEndRecord(rest) ? new SyncQuotasCommand(version, rows) : null;
+        bool isDiskLow = false;
+        return (reader.TryReadAbsent(ref rest) || reader.TryReadBool(out isDiskLow)) && reader.TryEndRecord(rest)
+            ? new SyncQuotasCommand(version, rows) { IsDiskLow = isDiskLow }
+            : null;
     }
 }

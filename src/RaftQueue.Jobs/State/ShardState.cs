@@ -146,6 +146,8 @@ internal sealed class ShardState
 
     public bool HasRoomForQueue => Queues.Count < Settings.MaxQueues;
 
+    public ShardRoom Room => ShardRoom.Of(Settings, Queues.Count, Pages.AllocatedPages);
+
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 
     /// <summary>

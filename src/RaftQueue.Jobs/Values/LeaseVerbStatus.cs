@@ -13,7 +13,7 @@ public enum LeaseVerbStatus : byte
     Refused = 2,
 
     /// <summary>
-    /// Like <see cref="Refused"/>, but only until a quota has room. The command's idempotency key is not stored, so that the
+    /// Like <see cref="Refused"/>, but only until there is room. The command's idempotency key is not stored, so that the
     /// worker can repeat the call.
     /// </summary>
     Deferred = 3,

@@ -300,13 +300,19 @@ internal sealed class ShardApply
         // Every node applies the entry, but only the leader of its term records metrics, so a replay after a restart does not
         // count twice.
         if (Link.View is { Role: Role.Leader } view && view.Term == entry.Term)
-            JobTimes.Record(_output);
+            RecordMetrics();
         Leases.Applied(_output);
         Watches.Applied(_output);
         if (_output.CheckpointStarted)
             BeginCheckpoint(entry);
         _output.Clear();
         TrimBuffers();
+    }
+
+    private void RecordMetrics()
+    {
+        JobTimes.Record(_output);
+        Link.DeferredOutcomes += _output.DeferredItems;
     }
 
     private void UpdatePace(long beginMicroseconds)

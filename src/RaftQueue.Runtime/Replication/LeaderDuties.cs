@@ -35,7 +35,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
 
     private readonly ScheduleDuty _schedules = new(replica, node);
     private readonly OutboxDuty _outbox = new(replica);
-    private readonly QuotaDuty _quotas = new(replica);
+    private readonly QuotaDuty _quotas = new(replica, node);
     private LogIndex _tickIndex;
     private LogIndex _settingsIndex;
     private LogIndex _checkpointIndex;

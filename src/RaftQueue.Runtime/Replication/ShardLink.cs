@@ -47,6 +47,13 @@ internal sealed class ShardLink
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>See <see cref="ShardStatus.DeferredOutcomes"/>. Written by the apply loop.</summary>
+    public long DeferredOutcomes
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The shard's consensus status. Written by the replica loop.</summary>
     public ShardView View
     {

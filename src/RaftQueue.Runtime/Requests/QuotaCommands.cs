@@ -6,11 +6,11 @@ using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Makes quotas count across shards, by the state that this node has applied.</summary>
+/// <summary>Makes quotas and the limit on queues count across shards, by the state that this node has applied.</summary>
 public static class QuotaCommands
 {
     /// <summary>
-    /// Adds the <see cref="RemoteUsage"/> to a command that adds work to <paramref name="queues"/>, if a quota applies. The shard
+    /// Adds the <see cref="RemoteUsage"/> to a command that adds work to <paramref name="queues"/>, if it matters. The shard
     /// makes the decision, because only it can recognize a repeated request or a duplicate job, neither of which is new work.
     /// </summary>
     public static ReadOnlyMemory<byte> WithRemoteUsage(
@@ -20,7 +20,8 @@ public static class QuotaCommands
         params ReadOnlySpan<byte[]> queues
     )
     {
-        if (node.Shards.Count == 1 || node.QuotasOf(shard) is not { IsEmpty: false } table)
+        QuotaTable table = node.QuotasOf(shard);
+        if (node.Shards.Count == 1 || (table.IsEmpty && !IsAnyMissingElsewhere(node, shard, queues)))
             return body;
         var usage = new RemoteUsage();
         QuotaTable[] others = [.. node.Shards.Where(other => other != shard).Select(node.QuotasOf)];
@@ -29,12 +30,15 @@ public static class QuotaCommands
             QuotaRow[] rows = table.Matching(queue);
             foreach (QuotaRow row in rows.Where(row => !usage.ByPattern.ContainsKey(row.Quota.Pattern)))
                 usage.ByPattern.Add(row.Quota.Pattern, QuotaTable.Sum(others, row.Quota.Pattern));
-            bool countsQueues = Array.Exists(rows, static row => row.Quota.MaxQueues is not null);
-            if (countsQueues && QueueName.ShardOf(queue, node.Shards.Count) != shard && !node.HasQueue(queue))
+            ShardId target = QueueName.ShardOf(queue, node.Shards.Count);
+            bool isMissing = target != shard && !node.HasQueue(queue);
+            if (isMissing || (target != shard && rows.Length > 0))
+                usage.ByShard[target.Value] = node.RoomIn(target);
+            if (isMissing)
                 usage.MissingQueues.Add(Encoding.ASCII.GetString(queue));
         }
 
-        if (usage.ByPattern.Count == 0)
+        if (usage.ByPattern.Count == 0 && usage.ByShard.Count == 0)
             return body;
         using var encoded = new PooledBuffer(256);
         usage.Write(new MessagePackWriter(encoded));
@@ -60,5 +64,16 @@ public static class QuotaCommands
         }
 
         return ResultCode.Ok;
+    }
+
+    private static bool IsAnyMissingElsewhere(Node node, ShardId shard, ReadOnlySpan<byte[]> queues)
+    {
+        foreach (byte[] queue in queues)
+        {
+            if (QueueName.ShardOf(queue, node.Shards.Count) != shard && !node.HasQueue(queue))
+                return true;
+        }
+
+        return false;
     }
 }

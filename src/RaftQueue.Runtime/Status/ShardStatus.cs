@@ -31,6 +31,9 @@ public sealed record ShardStatus(
     /// <summary>The number of new leaders that this node has seen since its first one, including re-elected leaders.</summary>
     public long LeaderChanges { get; init; }
 
+    /// <summary>How often an outcome's follow-up jobs did not fit while this process led the shard.</summary>
+    public long DeferredOutcomes { get; init; }
+
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Max) IdempotencyKeys { get; init; }
 

@@ -68,6 +68,7 @@ internal static class StatusReader
         )
         {
             LeaderChanges = view.LeaderChanges,
+            DeferredOutcomes = link.DeferredOutcomes,
             IdempotencyKeys = applied.IdempotencyKeys,
             TimerOverdueMs = nowMs - Math.Min(nowMs, applied.NextDueMs),
             ScheduleOverdueMs = nowMs - Math.Min(nowMs, applied.ScheduleOverdueSinceMs),

@@ -63,6 +63,17 @@ internal static class NodeMetrics
         AddTimerMetrics(shards);
         AddRepairAndTransferMetrics(shards);
         AddStorageMetrics(shards);
+        AddCapacityMetrics(shards);
+    }
+
+    private static void AddCapacityMetrics(ShardInstruments shards)
+    {
+        shards.Counter(
+            "raftqueue.deferred_outcomes",
+            "{outcome}",
+            shard => shard.DeferredOutcomes,
+            "Acks and similar calls that were not applied because their follow-up jobs did not fit. Counted by the leader."
+        );
     }
 
     private static void AddReplicationMetrics(ShardInstruments shards)

@@ -30,9 +30,11 @@ public sealed class QuotaTests
     {
         using var cluster = new TwoShards();
         (string source, string target) = (BulkShard.QueueOf(0, "source"), BulkShard.QueueOf(1, "team"));
-        cluster.PutQuota(target, maxBytes: 3_000);
+        cluster.PutQuota(target, maxBytes: 1_500);
         JobId[] jobs = [.. Enumerable.Range(0, 5).Select(_ => cluster.Enqueue(source, new()))];
-        cluster.Run(source, CommandType.Ack, Bodies.Ack(cluster.Lease(source), followUps: [new(target, Kilobyte)]));
+        byte[] acks = Bodies.Ack(cluster.Lease(source), followUps: [new(target, Kilobyte)]);
+        var usage = new RemoteUsage { ByShard = { [1] = new ShardRoom(FreeQueues: 1, IsNearlyFull: true) } };
+        cluster.Run(source, CommandType.Ack, QuotaBodies.WithUsage(acks, usage));
         Assert.Equal(2, jobs.Count(job => cluster.Read(job).State == JobState.Succeeded));
         Assert.InRange(cluster.UsageOf(target).Bytes, 2_000, 3_000);
     }

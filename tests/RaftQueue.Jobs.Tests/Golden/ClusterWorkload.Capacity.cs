@@ -1,3 +1,4 @@
+using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
@@ -41,6 +42,24 @@ internal sealed partial class ClusterWorkload
                 string queue in new[] { QueueOf(shard, "bounded"), QueueOf(shard, "bounded"), QueueOf(shard, "bounded-too") }
             )
                 cluster.Run(queue, CommandType.Enqueue, Bodies.Enqueue(queue, true, [new() { Payload = new string('1', 300) }]));
+        }
+
+        DeferFollowUps();
+    }
+
+    /// <summary>Acks a job of a full quota while another shard has no room, while the disk is low, and with room.</summary>
+    private void DeferFollowUps()
+    {
+        (string queue, string next) = (QueueOf(0, "overdraft"), QueueOf(1, "bounded"));
+        cluster.Enqueue(queue, new PlainJob());
+        byte[] ack = Bodies.Ack(cluster.Lease(queue, 1), followUps: [new(next, new() { Payload = new string('1', 3_000) })]);
+        var usage = new RemoteUsage { MissingQueues = { next }, ByShard = { [1] = new ShardRoom(0, IsNearlyFull: true) } };
+        cluster.Run(queue, CommandType.Ack, QuotaBodies.WithUsage(ack, usage));
+        SyncQuotasCommand sync = SyncQuotasCommand.For(default, [cluster.StoreOf(0).Quotas, cluster.StoreOf(1).Quotas]);
+        foreach (bool isDiskLow in new[] { true, false })
+        {
+            cluster.Run(0, CommandType.SyncQuotas, (sync with { IsDiskLow = isDiskLow }).Encode());
+            cluster.Run(queue, CommandType.Ack, ack);
         }
     }
 }

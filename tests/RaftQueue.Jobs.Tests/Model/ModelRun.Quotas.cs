@@ -22,7 +22,10 @@ public sealed partial class ModelRun
             var sync = new SyncQuotasCommand(
                 _model.QuotaVersion - (choices.OneIn(4) ? 1UL : 0),
                 [.. _model.Quotas.Select(each => (each.Quota, AnyUsage(choices)))]
-            );
+            )
+            {
+                IsDiskLow = choices.OneIn(2),
+            };
             Add(CommandType.SyncQuotas, sync.Encode(), () => _model.SyncQuotas(sync));
             return;
         }
@@ -43,6 +46,8 @@ public sealed partial class ModelRun
         var usage = new RemoteUsage();
         usage.ByPattern.Add(choices.Of(QuotaPatterns), AnyUsage(choices));
         usage.MissingQueues.UnionWith(QueueNames.Where(_ => choices.OneIn(2)));
+        for (int shard = choices.Below(3); shard < 2; shard++)
+            usage.ByShard.Add(shard, new ShardRoom(choices.Of(0, 1, 9), IsNearlyFull: choices.OneIn(2)));
         return usage;
     }
 

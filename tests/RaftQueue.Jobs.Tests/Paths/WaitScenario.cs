@@ -87,18 +87,10 @@ internal sealed class WaitScenario(int otherShard, bool forEvent) : LongJobScena
         return Outcome() == "continues" ? "waits" : "changed";
     }
 
-    /// <summary>Only the <c>then</c> jobs of a release are new work.</summary>
     protected override string? WithFullQuota()
     {
         byte[] release = Prepare(new PlainJob());
         Cluster.PutQuota("*", maxBytes: 0);
-        if (!forEvent)
-        {
-            Assert.Contains("ByteQuotaExceeded", Cluster.Run(Queue, CommandType.Release, release), StringComparison.Ordinal);
-            Assert.Equal((JobState.Leased, "", null), (Details.State, Details.Dependencies, Details.ResumeState));
-            Cluster.PutQuota("*", maxBytes: 1 << 20);
-        }
-
         Wait(release);
         return null;
     }

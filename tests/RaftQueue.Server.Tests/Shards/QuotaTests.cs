@@ -155,7 +155,6 @@ public sealed class QuotaTests(QuotaTests.FourShards cluster) : IClassFixture<Qu
     [Theory]
     [InlineData(0, """{"maxQueues":0}""")]
     [InlineData(1, """{"maxQueues":0}""")]
-    [InlineData(2, """{"maxBytes":10}""")]
     public async Task AnAckWithFollowUpsIsRepeatedUntilTheQuotaHasRoom(int shard, string bounds)
     {
         (string source, string target) = (QueueIn(0, $"source{shard}"), QueueIn(shard, $"then{shard}"));
@@ -173,8 +172,7 @@ public sealed class QuotaTests(QuotaTests.FourShards cluster) : IClassFixture<Qu
             ($"{results[0]!["status"]}", (int)results[0]!["retryAfterMs"]!, $"{results[0]!["code"]}", $"{results[1]!["status"]}")
         );
 
-        await Admin.OkAsync($"PUT /v1/quotas/{target}", """{"maxQueues":1,"maxBytes":200}""");
-        // The last repeat would not fit any more, but it is no new work.
+        await Admin.OkAsync($"PUT /v1/quotas/{target}", """{"maxQueues":1}""");
         foreach (string key in new[] { source, $"{source}-again" })
         {
             results = (await Admin.OkAsync("POST /v1/leases/ack", acks, ("Idempotency-Key", key)))["results"]!;

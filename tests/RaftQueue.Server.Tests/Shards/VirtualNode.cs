@@ -30,7 +30,7 @@ internal sealed class VirtualNode : IDisposable
     private ServiceProvider _services = null!;
     private RequestDelegate _pipeline = null!;
 
-    public VirtualNode(int shards, ulong seed = 1)
+    public VirtualNode(int shards, ulong seed = 1, Func<ServerOptions, ServerOptions>? configure = null)
     {
         var settings = new Dictionary<string, string?>
         {
@@ -50,11 +50,18 @@ internal sealed class VirtualNode : IDisposable
         {
             Shards = shards,
         };
+        _options = configure?.Invoke(_options) ?? _options;
         _seed = seed;
         Start(StartMs);
     }
 
     public VirtualTime Time { get; private set; } = null!;
+
+    public RecordedLog Log { get; } = new();
+
+    public FakeDisk Disk => _disk;
+
+    public NodeStatus Status => _server.Node.Status();
 
     /// <summary>The number of times that the node has synced a file.</summary>
     public long Syncs => _disk.CountOf(DiskOperation.DataSync);
@@ -176,7 +183,7 @@ internal sealed class VirtualNode : IDisposable
             Time,
             Time,
             new SplitMix64(_seed + (ulong)_disk.Operations),
-            new NodeLog(NullLogger.Instance),
+            new NodeLog(Log),
             _ => new NodePeers(peers, peers),
             InlineCompletions: true,
             TrustsWallClock: true

@@ -36,3 +36,19 @@ tests:
               runbook: docs/operations/runbooks.md#18-a-quota-is-running-out
       - { alertname: RaftQueueQuotaNearlyFull, eval_time: 10m, exp_alerts: [] }
       - { alertname: RaftQueueQuotaFull, eval_time: 10m, exp_alerts: [] }
+
+  - name: follow-up jobs that wait for ten minutes, and others that wait briefly
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_deferred_outcomes_total{raftqueue_cluster="a", instance="a1", shard="0"}', values: 0+60x10 600x5 }
+      - { series: 'raftqueue_deferred_outcomes_total{raftqueue_cluster="b", instance="b1", shard="0"}', values: 0 30x15 }
+    alert_rule_test:
+      - { alertname: RaftQueueJobsCannotFinish, eval_time: 5m, exp_alerts: [] }
+      - alertname: RaftQueueJobsCannotFinish
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, raftqueue_cluster: a }
+            exp_annotations:
+              summary: Jobs of cluster a cannot finish until an operator makes room for their follow-up jobs.
+              runbook: docs/operations/runbooks.md#18-a-quota-is-running-out
+      - { alertname: RaftQueueJobsCannotFinish, eval_time: 14m, exp_alerts: [] }

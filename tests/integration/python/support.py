@@ -38,6 +38,16 @@ def new_name():
     return "python-" + uuid.uuid4().hex
 
 
+def new_name_in_shard_of(queue):
+    def shard_of(name):
+        headers = {"Authorization": f"Bearer {os.environ['RAFTQUEUE_TOKEN']}"}
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", PORT, timeout=PATIENCE_SECONDS)) as connection:
+            connection.request("GET", f"/v1/queues/{name}", headers=headers)
+            return connection.getresponse().headers["RaftQueue-Index"].split(":")[0]
+
+    return next(name for name in iter(new_name, None) if shard_of(name) == shard_of(queue))
+
+
 async def until(condition):
     deadline = time.monotonic() + PATIENCE_SECONDS
     while not (value := condition()):

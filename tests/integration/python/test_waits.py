@@ -4,20 +4,20 @@ import asyncio
 import contextlib
 from datetime import timedelta
 
-from support import NEVER_AGAIN, SERVER, Case, api, first, new_name, until
+from support import NEVER_AGAIN, SERVER, Case, api, first, new_name, new_name_in_shard_of, until
 
 import raftqueue
 from raftqueue import NewJob
 
 
 class FanOutTests(Case):
-    def start_parent(self, parent, **options):
+    def start_parent(self, parent, other_queues=(), **options):
         def child(job):
             if job.payload == "die":
                 raise raftqueue.PermanentError("Broken.")
             return "x" * job.payload if isinstance(job.payload, int) else job.payload
 
-        worker = raftqueue.Worker(self.queue, lease=600, **options)
+        worker = raftqueue.Worker([self.queue, *other_queues], lease=600, **options)
         worker.handler("parent")(parent)
         worker.handler("child")(child)
         return self.run_worker(worker)
@@ -72,18 +72,19 @@ class FanOutTests(Case):
     async def test_a_wait_is_repeated_while_a_quota_is_full_and_is_not_stored_if_the_worker_stops(self):
         def parent(job):
             job.cursor("row", 0).advance(1)
-            return job.wait_for_jobs("all", self.children("a"))[0].result
+            return job.wait_for_jobs("all", self.children("a"), queue=full)[0].result
 
         proxy, job_id = await self.proxy(), await self.enqueue(type="parent", max_attempts=1)
-        api("PUT", f"quotas/{self.queue}", {"maxBytes": 0})
+        full = new_name_in_shard_of(self.queue)
+        api("PUT", f"quotas/{full}", {"maxQueues": 0})
         worker = self.start_parent(parent, servers=proxy.url, grace_period=0)
         await until(lambda: len(proxy.sent_to("/release")) > 1)
         worker.stop()
         await self.running
         job = await self.client.get_job(job_id)
         self.assertEqual(("ready", {"cursors": {"row": 1}}), (job.state, job.resume_state))
-        api("DELETE", f"quotas/{self.queue}")
-        self.start_parent(parent)
+        api("DELETE", f"quotas/{full}")
+        self.start_parent(parent, other_queues=[full])
         self.assertEqual("a", await self.result(job_id))
 
     async def test_a_stored_wait_without_its_dependencies_makes_the_job_dead(self):

@@ -22,6 +22,19 @@ export async function api(method, path, body) {
   return text ? JSON.parse(text) : undefined;
 }
 
+export async function uniqueNameInShardOf(queue) {
+  const shardOf = async (name) => {
+    const headers = { Authorization: `Bearer ${process.env.RAFTQUEUE_TOKEN}` };
+    const response = await fetch(`${server}/v1/queues/${name}`, { headers });
+    await response.text();
+    return response.headers.get("RaftQueue-Index").split(":")[0];
+  };
+  for (;;) {
+    const name = uniqueName();
+    if ((await shardOf(name)) === (await shardOf(queue))) return name;
+  }
+}
+
 export const jobsIn = async (queue) => (await api("GET", `jobs?queue=${queue}&limit=1000`)).jobs;
 
 export async function createToken(roles, queues) {

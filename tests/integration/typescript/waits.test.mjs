@@ -2,7 +2,18 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { batchHandler, PermanentError } from "raftqueue";
-import { api, client, jobsIn, jobWhere, runJob, startProxy, startWorker, uniqueName, until } from "./support.mjs";
+import {
+  api,
+  client,
+  jobsIn,
+  jobWhere,
+  runJob,
+  startProxy,
+  startWorker,
+  uniqueName,
+  uniqueNameInShardOf,
+  until,
+} from "./support.mjs";
 
 const child = (payload) => ({ type: "child", payload });
 const handlers = { child: ({ payload }) => (payload === "bad" ? Promise.reject(new PermanentError("bad")) : payload) };
@@ -73,15 +84,18 @@ describe("waitForJobs", { concurrency: true }, () => {
   });
 
   test("keeps the lease until a quota has room", async (t) => {
+    let full;
     const run = async ({ queue, dependencies, waitForJobs }) => {
-      if (!dependencies) await api("PUT", `quotas/${queue}`, { maxBytes: 1 });
-      return resultsOf(await waitForJobs("parts", [child(1)]));
+      full ??= await uniqueNameInShardOf(queue);
+      if (!dependencies) await api("PUT", `quotas/${full}`, { maxQueues: 0 });
+      return resultsOf(await waitForJobs("parts", [{ ...child(1), queue: full }]));
     };
-    const { id, queue, worker, result } = await runJob(t, run, { handlers });
+    const { id, worker, result } = await runJob(t, run, { handlers });
     await until(() => worker.messages.length > 0);
     const job = await client.getJob(id);
     assert.deepEqual([job.state, job.resumeState], ["leased", undefined]);
-    await api("DELETE", `quotas/${queue}`);
+    await api("DELETE", `quotas/${full}`);
+    startWorker(t, { queues: [full], handlers });
     assert.deepEqual(await result(), [1]);
   });
 

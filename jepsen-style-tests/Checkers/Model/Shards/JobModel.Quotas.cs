@@ -17,6 +17,7 @@ public sealed partial class JobModel
     private readonly HashSet<string> _sentQueues = [];
     private ulong _quotaVersion;
     private bool _hasDeferredItem;
+    private bool _isDiskLow;
 
     /// <summary>The store's <see cref="ApplyOutput.ByteQuotaVerdicts"/> for the current entry. The caller sets them.</summary>
     public Queue<bool> ByteQuotaVerdicts { get; } = [];
@@ -47,6 +48,7 @@ public sealed partial class JobModel
         if (command.Version < _quotaVersion)
             return Head(ResultCode.Ok);
         _quotaVersion = command.Version;
+        _isDiskLow = command.IsDiskLow;
         _quotas.Clear();
         foreach ((Quota quota, QuotaUsage remote) in command.Rows)
             _quotas.Add(quota.Pattern, (quota, remote.Queues));
@@ -59,7 +61,12 @@ public sealed partial class JobModel
     /// <summary>Checks work that adds to these queues, and returns the first refusal with the position of its queue.</summary>
     /// <param name="queues">The queues, in the order of the work's parts.</param>
     /// <param name="anyShard">Whether the queues may belong to other shards.</param>
-    private (ResultCode Code, int Position)? ExceededQuota(IEnumerable<string> queues, bool anyShard = false)
+    /// <param name="checksShards">Whether a new queue must also fit into its shard.</param>
+    private (ResultCode Code, int Position)? ExceededQuota(
+        IEnumerable<string> queues,
+        bool anyShard = false,
+        bool checksShards = false
+    )
     {
         _wantedQueues.Clear();
         foreach ((int position, string queue) in queues.Index())
@@ -67,6 +74,8 @@ public sealed partial class JobModel
             bool isMissing =
                 anyShard && !IsOwn(queue) ? RemoteUsage?.MissingQueues.Contains(queue) == true : Queue(queue) is null;
             bool creates = isMissing && !_sentQueues.Contains(queue) && _wantedQueues.Add(queue);
+            if (creates && checksShards && IsShardOverfull(queue))
+                return (ResultCode.TooManyQueues, position);
             Quota[] quotas = [.. _quotas.Values.Select(each => each.Quota).Where(quota => Applies(quota, queue))];
             ResultCode code =
                 creates && quotas.Any(quota => QueuesWithWanted(quota) > quota.MaxQueues) ? ResultCode.QueueQuotaExceeded
@@ -83,19 +92,35 @@ public sealed partial class JobModel
         return null;
     }
 
-    /// <summary>Returns the refusal of the first follow-up job that exceeds a quota, or null if all are admitted.</summary>
+    /// <summary>Returns the refusal of the first follow-up job that does not fit, or null if all are admitted.</summary>
     private (ResultCode Code, int Position)? AdmitFollowUps(IReadOnlyList<ModelFollowUp> followUps)
     {
-        if (ExceededQuota(followUps.Select(each => each.Queue), anyShard: true) is var (code, position))
+        if (ExceededQuota(followUps.Select(each => each.Queue), anyShard: true, checksShards: true) is var (code, position))
         {
+            // The model does not know the size of its own state, only whether it has a limit.
+            bool maySpaceBeShort =
+                _isDiskLow
+                || Settings.StateHighWaterPages > 0
+                || followUps.Any(each => RoomFor(each.Queue)?.IsNearlyFull == true);
+            Require.That(
+                code != ResultCode.ByteQuotaExceeded || maySpaceBeShort,
+                $"P11: maxBytes deferred follow-up job {position} although space was not short"
+            );
             _hasDeferredItem = true;
-            Coverage.Add("follow-up jobs deferred by a quota");
+            Coverage.Add("follow-up jobs deferred for lack of room");
             return (code, position);
         }
 
         _sentQueues.UnionWith(_wantedQueues.Where(queue => !IsOwn(queue)));
         return null;
     }
+
+    private ShardRoom? RoomFor(string queue) =>
+        RemoteUsage?.ByShard.TryGetValue(ShardOf(queue).Value, out ShardRoom room) == true ? room : null;
+
+    private bool IsShardOverfull(string queue) =>
+        _sentQueues.Concat(_wantedQueues).Count(other => ShardOf(other) == ShardOf(queue))
+        > (IsOwn(queue) ? Settings.MaxQueues - _queues.Count : RoomFor(queue)?.FreeQueues);
 
     private long QueuesWithWanted(Quota quota) =>
         _queues.Keys.Concat(_sentQueues).Concat(_wantedQueues).Count(queue => Applies(quota, queue))

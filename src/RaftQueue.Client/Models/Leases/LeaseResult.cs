@@ -33,7 +33,7 @@ public sealed record LeaseResult
     }
 
     /// <summary>
-    /// How long to wait before repeating an operation that was not applied because its follow-up jobs would exceed a quota. The
+    /// How long to wait before repeating an operation that was not applied because its follow-up jobs do not fit. The
     /// lease is still held, and must be extended until the operation succeeds.
     /// </summary>
     [JsonPropertyName("retryAfterMs")]

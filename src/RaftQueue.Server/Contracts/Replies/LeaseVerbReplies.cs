@@ -50,7 +50,7 @@ internal static class LeaseVerbReplies
                 _ => "unknown",
             }
         );
-        if (result.Refusal.IsQuotaExceeded())
+        if (result.Refusal.DefersItem())
             WriteDeferral(reply, Outcomes.Refused(result.Refusal)!, result.Refused);
         if (result.FollowUps is { } ids)
             WriteIds(reply, ids);

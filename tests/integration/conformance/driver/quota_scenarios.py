@@ -10,9 +10,10 @@ WARNING = "cannot finish until there is room for its follow-up jobs"
 
 
 def full_queue(t):
-    """Returns a queue in the shard of the trial's queue whose quota admits no job."""
+    """Returns a queue in the shard of the trial's queue that a quota keeps from being created."""
     queue = t.new_queue("full", shard=0)
-    t.cluster.call("PUT", f"/v1/quotas/{queue}", {"maxBytes": 0})
+    t.cluster.call("DELETE", f"/v1/queues/{queue}")
+    t.cluster.call("PUT", f"/v1/quotas/{queue}", {"maxQueues": 0})
     return queue
 
 
@@ -48,7 +49,7 @@ def follow_up_waits_for_quota(t):
     pauses = [after.requested_at - before.answered_at for before, after in itertools.pairwise(refusals(proxy))]
     require(f"the ack is repeated after the delay that the node asks for: {pauses}", min(pauses) > 0.9)
 
-    t.cluster.call("PUT", f"/v1/quotas/{full}", {"maxBytes": 1 << 20})
+    t.cluster.call("PUT", f"/v1/quotas/{full}", {"maxQueues": 1})
     t.expect_one_attempt(waiting)
     t.expect_one_attempt(behind)
     worker.stop()

@@ -52,7 +52,11 @@ public sealed class JobsService(Node node)
         CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, aborted).ConfigureAwait(false);
         if (held is not null)
             await _dependencies.EndHoldsAsync(WithoutSubscription(held, shard, outcome)).ConfigureAwait(false);
-        return new EnqueueOutcome(caller.ThrowIfDenied(outcome), jobs.IsSingle) { Missing = missing };
+        return new EnqueueOutcome(caller.ThrowIfDenied(outcome), jobs.IsSingle)
+        {
+            Missing = missing,
+            HistoryShare = HistoryShare.Describe(node, jobs.Queue, outcome),
+        };
     }
 
     /// <summary>

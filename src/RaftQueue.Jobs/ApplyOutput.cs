@@ -64,6 +64,9 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The number of items with the status <see cref="LeaseVerbStatus.Deferred"/>.</summary>
     public int DeferredItems { get; internal set; }
 
+    /// <summary>The queue name of each succeeded job that was removed early. The arrays must not be modified.</summary>
+    public List<byte[]> RemovedHistory { get; } = [];
+
     /// <summary>The encoded results, except for large ones.</summary>
     public PooledBuffer Buffer { get; } = new(64 * 1024, MaxResultBytes);
 
@@ -171,6 +174,7 @@ public sealed class ApplyOutput : IDisposable
         MoveCodes.Clear();
         ByteQuotaVerdicts.Clear();
         DeferredItems = 0;
+        RemovedHistory.Clear();
         Buffer.Clear(MaxRetainedBytes);
         Grants.Clear();
         QueueWakes.Clear();

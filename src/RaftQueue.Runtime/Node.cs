@@ -55,7 +55,8 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Returns a shard's quotas and their usage there, according to the entries that this node has applied.</summary>
     public QuotaTable QuotasOf(ShardId shard) => _parts.Applies[shard.Value].Store.Quotas;
 
-    internal ShardRoom RoomIn(ShardId shard) => _parts.Applies[shard.Value].Store.Room;
+    /// <inheritdoc cref="NodeShared.StoreOf"/>
+    internal JobStore StoreOf(ShardId shard) => _shared.StoreOf(shard);
 
     /// <summary>Returns whether a queue exists according to the entries that this node has applied.</summary>
     public bool HasQueue(ReadOnlySpan<byte> queue) =>

@@ -278,6 +278,7 @@ public sealed class ShardGroundTruth
                 or CommandType.TestOnly
                 or CommandType.ScheduleTimes
                 or CommandType.SyncQuotas
+                or CommandType.RemoveHistory
                 or CommandType.Delivered;
 
     private void Run(in CommandFrame frame, int position)

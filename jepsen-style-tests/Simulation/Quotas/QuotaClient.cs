@@ -15,6 +15,7 @@ internal sealed class QuotaClient(SimulatedCluster cluster, SplitMix64 random, R
     private const long MaxGapMs = 3_000;
     private const long SyncMs = 10_000;
     private const long ResponseMs = 25_000;
+    private const long HistoryAgeMs = 60_000;
 
     private static readonly string[] Patterns = ["*", "q*", "q1", "passing*", "sched*"];
 
@@ -54,6 +55,14 @@ internal sealed class QuotaClient(SimulatedCluster cluster, SplitMix64 random, R
             cluster.Await(Put(first, new Quota("*", MaxQueues: null, MaxBytes: 100)), "a quota is set");
         cluster.RunUntil(() => AreInSync(cluster), "every shard has the first shard's quotas", SyncMs, 20);
         RunTally.Count(tally.Healed, "quotas that reached every shard", first.QuotasOf(default).Rows.Count);
+    }
+
+    /// <summary>Deletes the quotas. Some runs first wait until the leaders may remove the succeeded jobs early.</summary>
+    public void AfterDrain()
+    {
+        if (random.NextBelow(4) == 0)
+            cluster.RunFor(HistoryAgeMs);
+        DeleteAll(cluster);
     }
 
     /// <summary>

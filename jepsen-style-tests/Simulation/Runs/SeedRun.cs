@@ -237,8 +237,7 @@ internal sealed partial class SeedRun : IDisposable
         _end.DeleteSchedules();
         _end.Drain();
         // Every accepted job has ended. The remaining checks need room for new ones.
-        if (_quotas is not null)
-            QuotaClient.DeleteAll(_cluster);
+        _quotas?.AfterDrain();
         _end.LiftLimits();
         new IdleWorkers(_cluster, _end, History, Tally, _streams.Open("idle workers")).Verify(Workload);
         new FullQueue(_cluster, _end, History, Tally, _streams.Open("full queue")).Verify("q0");

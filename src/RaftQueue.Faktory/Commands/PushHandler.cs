@@ -75,7 +75,8 @@ internal static class PushHandler
             JobsOf(queue, jobs, key),
             CancellationToken.None
         );
-        return FaktoryException.ErrorOf(result.Outcome);
+        string? error = FaktoryException.ErrorOf(result.Outcome);
+        return result.HistoryShare is { } share ? $"{error}. {share}" : error;
     }
 
     private static NewJobs JobsOf(byte[] queue, PushedJob[] pushed, IdempotencyKey key)

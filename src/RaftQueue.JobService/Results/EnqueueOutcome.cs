@@ -10,6 +10,9 @@ namespace RaftQueue.JobService;
 /// <param name="IsSingle">Whether the request was a single job instead of a batch.</param>
 public readonly record struct EnqueueOutcome(CommandOutcome Outcome, bool IsSingle) : ICommandResult
 {
+    /// <summary>If the state or a quota was full, the sentences that say how much of it is history.</summary>
+    public string? HistoryShare { get; init; }
+
     /// <summary>The dependencies that other shards reported as missing, each with the index of the dependent job.</summary>
     internal List<(int Job, JobId Id)>? Missing { get; init; }
 

@@ -139,6 +139,7 @@ internal sealed class JobCommands(
         if (_state.Admission.Check(queue.Name, GrowthOf(job, command)) is not ResultCode.Ok and var exceeded)
             return exceeded;
 
+        long historyBytes = _state.History.BytesOf(job);
         JobSpec spec = command.Job;
         using var content = new PooledBuffer();
         queue.Settings.Defaults.ApplyTo(ref spec, content);
@@ -150,6 +151,7 @@ internal sealed class JobCommands(
         // Otherwise a job could never start again once a child that failed has been removed.
         if (command.Fields.HasFlag(ChangedFields.ResumeState) && job.State.IsFinished())
             dependents.DropWaits(command.Slot, ref job);
+        _state.History.Resize(queue, job, historyBytes);
         job.Version++;
         if (command.Fields.HasFlag(ChangedFields.Priority))
             job.SetPrioritySource(spec.ProducerSettings);

@@ -125,6 +125,7 @@ public sealed partial class JobStore
                 or CommandType.TestOnly
                 or CommandType.ScheduleTimes
                 or CommandType.SyncQuotas
+                or CommandType.RemoveHistory
                 or CommandType.Delivered;
         // Duplicate commands are detected by request number. Lease requests are exempt, because they may wait for longer than
         // those numbers are remembered. If a duplicate lease request is granted jobs, the node that proposed it revokes those
@@ -198,6 +199,7 @@ public sealed partial class JobStore
             CommandType.TestOnly => ResultCode.Ok,
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.SyncQuotas => _state.Quotas.Sync(body),
+            CommandType.RemoveHistory => RemoveHistory(body),
             CommandType.Delivered => _shardMessages.ApplyDelivered(body),
             CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim)
                 ? _state.Claims.Claim(claim)

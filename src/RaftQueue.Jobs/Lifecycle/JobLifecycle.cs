@@ -139,6 +139,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), isPacked: false);
         job.State = state;
         job.Reason = reason;
+        if (state == JobState.Succeeded)
+            _state.History.Add(queue, job);
         AddToFinished(queue, slot, ref job);
         _states.Enter(queue, slot, job);
         _jobs.Save(slot, job);

@@ -121,8 +121,12 @@ internal sealed class QuotaAdmission(ShardState state)
             QuotaUsage total = row.Local + RemoteUsageOf(row) + _sent.Of(row) + _wanted.Of(row);
             if (demand.Queues > 0 && total.Queues > row.Quota.MaxQueues)
                 return ResultCode.QueueQuotaExceeded;
-            hasByteBound |= row.Quota.MaxBytes is not null;
-            exceedsBytes |= demand.Bytes > 0 && total.Bytes > row.Quota.MaxBytes * maxBytesFactor;
+            if (row.Quota.MaxBytes is not { } maxBytes)
+                continue;
+            bool exceeds = demand.Bytes > 0 && total.Bytes > maxBytes * maxBytesFactor;
+            (hasByteBound, exceedsBytes) = (true, exceedsBytes || exceeds);
+            if (HistoryPlan.NeedsExtraRoom(demand.Bytes, maxBytes))
+                row.Rejected = exceeds ? new(demand.Bytes, state.Entry.Now) : null;
         }
 
         exceedsBytes |= hasByteBound && demand.Bytes > roomBytes;

@@ -31,14 +31,14 @@ internal sealed class Quotas(ShardState state, int header, BlobStore blobs)
     }
 
     /// <summary>Records a change in what a queue uses. A deleted queue has no name, and no longer counts.</summary>
-    public void Count(byte[] queue, QuotaUsage change)
+    public void Count(byte[] queue, QuotaUsage change, long historyBytes = 0)
     {
         if (_table.IsEmpty || queue.Length == 0)
             return;
         if (_lastMatch.Queue != queue)
             _lastMatch = (queue, _table.Matching(queue));
         foreach (QuotaRow row in _lastMatch.Rows)
-            row.Add(change);
+            row.Add(change, historyBytes);
     }
 
     public ResultCode Put(ReadOnlySpan<byte> body)
@@ -99,7 +99,7 @@ internal sealed class Quotas(ShardState state, int header, BlobStore blobs)
     {
         var table = new QuotaTable(
             quotas.Version,
-            quotas.Rows.Select(row => new QuotaRow(row.Quota, _table.Find(row.Quota.Pattern)?.Local ?? default, row.Remote))
+            quotas.Rows.Select(row => new QuotaRow(row.Quota, _table.Find(row.Quota.Pattern), row.Remote))
         )
         {
             IsDiskLow = quotas.IsDiskLow,
@@ -117,7 +117,7 @@ internal sealed class Quotas(ShardState state, int header, BlobStore blobs)
         for (int i = 0; i < state.Queues.Count; i++)
         {
             foreach (QuotaRow row in added.Matching(state.Queues.NameAt(i)))
-                row.Add(state.Queues[i].Usage);
+                row.Add(state.Queues[i].Usage, state.Queues[i].Record.HistoryBytes);
         }
 
         foreach ((byte[] queue, _, long bytes) in state.Schedules.ByQueue)

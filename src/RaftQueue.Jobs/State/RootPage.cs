@@ -89,6 +89,9 @@ internal struct RootPage
     /// <summary>How long a commit takes according to the last tick, or 0 if commits are fast.</summary>
     public int CommitMs;
 
+    /// <summary>The sum of <see cref="QueueRecord.HistoryBytes"/> over all queues.</summary>
+    public long HistoryBytes;
+
     public static RootPage Create(PageStore pages, ShardId shard)
     {
         Invariant.That(Marshal.SizeOf<RootPage>() <= SettingsField, "the root fields do not overlap the settings");

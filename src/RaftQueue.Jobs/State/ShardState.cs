@@ -21,6 +21,7 @@ internal sealed class ShardState
         Timers = new Timers(new OrderedTree(pages, PageNumber.Root, RootPage.TimersHeader));
         Quotas = new Quotas(this, RootPage.QuotasHeader, blobs);
         Admission = new QuotaAdmission(this);
+        History = new JobHistory(this);
         Bytes = new QueueBytes(this, new OrderedTree(pages, PageNumber.Root, RootPage.KeptResultsHeader));
         Jobs = new JobTable(
             pages,
@@ -114,6 +115,8 @@ internal sealed class ShardState
     public QuotaAdmission Admission { get; }
 
     public QueueBytes Bytes { get; }
+
+    public JobHistory History { get; }
 
     public AccessTokens Tokens { get; }
 

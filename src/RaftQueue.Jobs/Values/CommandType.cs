@@ -120,6 +120,9 @@ public enum CommandType : ushort
     /// <summary>Finishes an external job.</summary>
     Complete = 92,
 
+    /// <summary>Removes succeeded jobs early to make room for new work.</summary>
+    RemoveHistory = 93,
+
     /// <summary>Has no effect. It exists only in <see cref="Primitives.ClusterVersions.TestOnly"/>.</summary>
     TestOnly = 255,
 }

@@ -11,7 +11,7 @@ public static class CommandTypes
     public static bool ExistsIn(this CommandType type, byte clusterVersion) =>
         (ushort)type switch
         {
-            (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 or (>= 80 and <= 85) or (>= 87 and <= 92) =>
+            (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 or (>= 80 and <= 85) or (>= 87 and <= 93) =>
                 clusterVersion >= ClusterVersions.Oldest,
             (ushort)CommandType.TestOnly => clusterVersion == ClusterVersions.TestOnly,
             _ => false,

@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Consensus;
 using RaftQueue.Jobs;
 using RaftQueue.MessagePack;
@@ -15,6 +16,7 @@ internal sealed class ShardApply
     private const long SliceMicroseconds = 5_000;
     private const int MinLoggedReplayEntries = 100;
     private const long FullDiskMicroseconds = 1_000_000;
+    private const long HistoryLogMicroseconds = 3_600_000_000;
     private const long FarBehindEntries = 256;
     private const long NotKnown = -1;
 
@@ -38,6 +40,7 @@ internal sealed class ShardApply
     private LogIndex _checkpointIndex;
     private LogIndex _startedCheckpointIndex;
     private long _longestPause;
+    private long _historyLogNotBefore;
     private StepPace _pace = StepPace.Initial;
 
     public ShardApply(NodeShared node, ApplyLoop loop, PageLoops loops, ShardId shard, OpenShard state)
@@ -313,6 +316,15 @@ internal sealed class ShardApply
     {
         JobTimes.Record(_output);
         Link.DeferredOutcomes += _output.DeferredItems;
+        Link.JobsRemovedEarly += _output.RemovedHistory.Count;
+        if (_output.RemovedHistory is not [var queue, ..] || _node.Clock.MonotonicMicroseconds < _historyLogNotBefore)
+            return;
+        _historyLogNotBefore = _node.Clock.MonotonicMicroseconds + HistoryLogMicroseconds;
+        _node.Log.Warning(
+            $"shard {Shard}: removed {Link.JobsRemovedEarly} succeeded jobs early, most recently from queue "
+                + $"{Encoding.UTF8.GetString(queue)}, to make room for new work. To keep more history, raise MaxStateMiB or "
+                + "the queue's quota, or set keepMs."
+        );
     }
 
     private void UpdatePace(long beginMicroseconds)

@@ -35,6 +35,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
 
     private readonly ScheduleDuty _schedules = new(replica, node);
     private readonly OutboxDuty _outbox = new(replica);
+    private readonly HistoryDuty _history = new(replica);
     private readonly QuotaDuty _quotas = new(replica, node);
     private LogIndex _tickIndex;
     private LogIndex _settingsIndex;
@@ -51,6 +52,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     public void TermStarted(long nowMicroseconds)
     {
         _tickIndex = _settingsIndex = _checkpointIndex = LogIndex.Zero;
+        _history.TermStarted();
         _schedules.TermStarted();
         _outbox.TermStarted();
         _quotas.TermStarted();
@@ -84,6 +86,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         _schedules.Run(nowMicroseconds);
         _outbox.Run(nowMicroseconds);
         _quotas.Run(nowMicroseconds);
+        _history.Run(nowMicroseconds);
         if (link.Applied.SettingsDiffer && _settingsIndex <= link.AppliedIndex)
         {
             _settingsIndex = replica.Raft.LastIndex.Next;

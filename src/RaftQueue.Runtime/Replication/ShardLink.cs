@@ -54,6 +54,13 @@ internal sealed class ShardLink
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>See <see cref="ShardStatus.JobsRemovedEarly"/>. Written by the apply loop.</summary>
+    public long JobsRemovedEarly
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The shard's consensus status. Written by the replica loop.</summary>
     public ShardView View
     {

@@ -33,7 +33,7 @@ public static class QuotaCommands
             ShardId target = QueueName.ShardOf(queue, node.Shards.Count);
             bool isMissing = target != shard && !node.HasQueue(queue);
             if (isMissing || (target != shard && rows.Length > 0))
-                usage.ByShard[target.Value] = node.RoomIn(target);
+                usage.ByShard[target.Value] = node.StoreOf(target).Room;
             if (isMissing)
                 usage.MissingQueues.Add(Encoding.ASCII.GetString(queue));
         }

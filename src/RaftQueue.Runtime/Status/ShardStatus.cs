@@ -34,6 +34,9 @@ public sealed record ShardStatus(
     /// <summary>How often an outcome's follow-up jobs did not fit while this process led the shard.</summary>
     public long DeferredOutcomes { get; init; }
 
+    /// <summary>The number of succeeded jobs that were removed to make room while this process led the shard.</summary>
+    public long JobsRemovedEarly { get; init; }
+
     /// <summary>The number of stored idempotency keys and their limit.</summary>
     public (long Count, long Max) IdempotencyKeys { get; init; }
 

@@ -69,6 +69,7 @@ internal static class StatusReader
         {
             LeaderChanges = view.LeaderChanges,
             DeferredOutcomes = link.DeferredOutcomes,
+            JobsRemovedEarly = link.JobsRemovedEarly,
             IdempotencyKeys = applied.IdempotencyKeys,
             TimerOverdueMs = nowMs - Math.Min(nowMs, applied.NextDueMs),
             ScheduleOverdueMs = nowMs - Math.Min(nowMs, applied.ScheduleOverdueSinceMs),

@@ -15,7 +15,10 @@ internal static class EnqueueRefusals
     public static Problem? Of(in EnqueueOutcome result) =>
         result.Outcome.Code is ResultCode.UniqueConflict or ResultCode.JobNotFound
             ? Refused(result.Outcome.Code, result.IsSingle, result.ReadRejections())
-            : Outcomes.Refused(result.Outcome.Code);
+            : WithHistory(Outcomes.Refused(result.Outcome.Code), result.HistoryShare);
+
+    private static Problem? WithHistory(Problem? problem, string? share) =>
+        problem is null || share is null ? problem : problem with { Detail = $"{problem.Detail} {share}" };
 
     private static Problem Refused(ResultCode code, bool isSingle, IEnumerable<(int Job, JobId? Other)> jobs)
     {

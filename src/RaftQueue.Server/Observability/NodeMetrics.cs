@@ -74,6 +74,12 @@ internal static class NodeMetrics
             shard => shard.DeferredOutcomes,
             "Acks and similar calls that were not applied because their follow-up jobs did not fit. Counted by the leader."
         );
+        shards.Counter(
+            "raftqueue.history.removed_jobs",
+            "{job}",
+            shard => shard.JobsRemovedEarly,
+            "Succeeded jobs that were removed early to make room for new work. Counted by the leader."
+        );
     }
 
     private static void AddReplicationMetrics(ShardInstruments shards)

@@ -67,7 +67,9 @@ internal static class Sending
         IdempotencyKey key = KeyOf(context.Request, queue);
         NewJobs jobs = JobsOf(queue, messages, key, context.Cluster.Requests.UnixMs);
         EnqueueOutcome result = await context.Cluster.Requests.EnqueueAsync(context.Caller, jobs, context.CallerGone);
-        return Cluster.ErrorOf(result.Outcome) is { } error ? throw new SqsException(error) : result.ReadIds();
+        if (Cluster.ErrorOf(result.Outcome) is not { } error)
+            return result.ReadIds();
+        throw new SqsException(result.HistoryShare is { } share ? error with { Message = $"{error.Message} {share}" } : error);
     }
 
     private static NewJobs JobsOf(byte[] queue, IReadOnlyList<NewMessage> messages, IdempotencyKey key, long nowMs)

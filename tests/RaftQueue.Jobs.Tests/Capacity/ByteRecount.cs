@@ -30,8 +30,27 @@ internal static class ByteRecount
             Assert.Equal((row.Quota, bytes), (row.Quota, row.Local.Bytes));
         }
 
+        CheckHistory(state, replica.Store);
         state.Jobs.Dispose();
         state.Entry.Dispose();
+    }
+
+    private static void CheckHistory(ShardState state, JobStore store)
+    {
+        List<(byte[] Queue, long Bytes)> jobs = [];
+        for (long slot = 0; (slot = state.Jobs.Next(slot, state.Jobs.HighWater)) != 0; )
+        {
+            if (state.Jobs.Load(slot) is { State: JobState.Succeeded } job && !job.Has(JobFlags.Ghost))
+                jobs.Add((state.Queues.At(job.Queue).Name, state.Bytes.Of(job)));
+        }
+
+        Assert.Equal(jobs.Sum(job => job.Bytes), store.HistoryBytes);
+        jobs.RemoveAll(job => job.Queue.Length == 0);
+        foreach (QuotaRow row in store.Quotas.Rows)
+            Assert.Equal(
+                jobs.Where(job => store.Quotas.Matching(job.Queue).Contains(row)).Sum(job => job.Bytes),
+                row.HistoryBytes
+            );
     }
 
     private static List<(byte[] Queue, long Bytes)> OfJobs(ShardState state)

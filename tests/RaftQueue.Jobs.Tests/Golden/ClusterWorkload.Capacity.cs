@@ -45,6 +45,22 @@ internal sealed partial class ClusterWorkload
         }
 
         DeferFollowUps();
+        RemoveHistory();
+    }
+
+    /// <summary>Tries to remove jobs just before and after they are a minute old.</summary>
+    private void RemoveHistory()
+    {
+        string queue = QueueOf(0, "history");
+        Configure(Settings with { DefaultKeepMs = 100_000 });
+        List<JobId> jobs = cluster.Enqueue(queue, new PlainJob(), new PlainJob { KeepMs = 100_000 }, new PlainJob());
+        cluster.Run(queue, CommandType.Ack, Bodies.Ack(cluster.Lease(queue, 2)));
+        Configure(Settings);
+        foreach (long laterMs in new[] { 59_000, 1_000 })
+        {
+            cluster.Settle(laterMs);
+            cluster.Run(queue, CommandType.RemoveHistory, QuotaBodies.RemoveHistory(jobs));
+        }
     }
 
     /// <summary>Acks a job of a full quota while another shard has no room, while the disk is low, and with room.</summary>

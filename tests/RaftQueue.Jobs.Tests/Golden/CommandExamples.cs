@@ -162,6 +162,7 @@ internal static class CommandExamples
     private static (CommandType Type, byte[][] Bodies)[] OfQuotas() =>
         [
             (CommandType.PutQuota, [QuotaBodies.Put("q"), QuotaBodies.Put("q*", maxQueues: 1, maxBytes: 2)]),
+            (CommandType.RemoveHistory, [QuotaBodies.RemoveHistory(Id)]),
             (CommandType.SyncQuotas, [QuotaBodies.Sync(1, (new Quota("q*", 2, null), new QuotaUsage(3, 4)))]),
             (
                 CommandType.Pause,

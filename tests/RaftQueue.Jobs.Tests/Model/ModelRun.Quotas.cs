@@ -16,6 +16,8 @@ public sealed partial class ModelRun
 
     private void ManageQuotas(Choices choices)
     {
+        if (choices.OneIn(4))
+            RemoveHistory(choices);
         if (_model.QuotaVersion > 0 && choices.OneIn(3))
         {
             Flush();
@@ -33,6 +35,18 @@ public sealed partial class ModelRun
         PutQuota(
             new Quota(choices.Of(QuotaPatterns), choices.Of<long?>(null, null, 1, 2), choices.Of<long?>(null, 0, 900, 2_500))
         );
+    }
+
+    /// <summary>Proposes a leader's plan, or arbitrary jobs as an outdated plan might. The follower never plans.</summary>
+    private void RemoveHistory(Choices choices)
+    {
+        Flush();
+        _now += choices.Of(0, 59_000, 60_000);
+        RemoveHistoryCommand command =
+            new HistoryPlan(_local.Store, [_local.Store], _now).Command is { } planned && choices.OneIn(2)
+                ? planned
+                : new([.. _ids.Values.TakeLast(50).Select(id => (id.Slot, id.Sequence))]);
+        Add(CommandType.RemoveHistory, command.Encode(), () => _model.RemoveHistory(command));
     }
 
     private void PutQuota(Quota quota) => Add(CommandType.PutQuota, QuotaBodies.Put(quota), () => _model.PutQuota(quota));

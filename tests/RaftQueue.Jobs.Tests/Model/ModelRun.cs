@@ -438,6 +438,7 @@ public sealed partial class ModelRun : IDisposable
                     or CommandType.Tick
                     or CommandType.ScheduleTimes
                     or CommandType.SyncQuotas
+                    or CommandType.RemoveHistory
                     or CommandType.Delivered
         )
             return;
@@ -447,7 +448,12 @@ public sealed partial class ModelRun : IDisposable
     private void Add(CommandType type, byte[] body, Func<string> expected, bool single = false)
     {
         bool isOfLeader =
-            type is CommandType.Tick or CommandType.ScheduleTimes or CommandType.SyncQuotas or CommandType.Delivered
+            type
+                is CommandType.Tick
+                    or CommandType.ScheduleTimes
+                    or CommandType.SyncQuotas
+                    or CommandType.RemoveHistory
+                    or CommandType.Delivered
             || type.IsShardMessage();
         PlainCaller? caller = isOfLeader ? null : _caller;
         RemoteUsage? usage = isOfLeader || type == CommandType.ClaimName ? null : _remoteUsage;

@@ -13,6 +13,9 @@ public static class QuotaBodies
     public static byte[] Sync(ulong version, params (Quota Quota, QuotaUsage Remote)[] rows) =>
         new SyncQuotasCommand(version, rows).Encode();
 
+    public static byte[] RemoveHistory(params IEnumerable<JobId> jobs) =>
+        new RemoveHistoryCommand([.. jobs.Select(id => (id.Slot, id.Sequence))]).Encode();
+
     public static byte[] WithUsage(byte[] body, RemoteUsage usage) =>
         CommandEnvelope.WithRemoteUsage(body, Command.Encode(usage.Write));
 }

@@ -106,9 +106,10 @@ public sealed class QuotaTests(QuotaTests.FourShards cluster) : IClassFixture<Qu
         string text = new('x', 10_000);
         Reply sqs = await Admin.SqsAsync("SendMessage", $$"""{"QueueUrl":"{{queues[3]}}","MessageBody":"{{text}}"}""");
         Assert.Equal("RequestThrottled", ApiClient.SqsOutcomeOf(sqs));
+        Assert.Contains("history", sqs.Text, StringComparison.Ordinal);
         using var faktory = await Admin.ConnectAsync();
         string push = $$"""PUSH {"jid":"too-large","jobtype":"t","args":["{{text}}"],"queue":"{{queues[3]}}"}""";
-        Assert.Contains("quota", $"{await faktory.RequestAsync(push)}", StringComparison.Ordinal);
+        Assert.Matches("quota.*history", $"{await faktory.RequestAsync(push)}");
 
         foreach (string queue in queues[..3])
             await Admin.OkAsync($"DELETE /v1/queues/{queue}?force=true");

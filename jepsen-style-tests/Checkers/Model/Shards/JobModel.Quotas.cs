@@ -55,6 +55,23 @@ public sealed partial class JobModel
         return Head(ResultCode.Ok);
     }
 
+    /// <summary>Removes those of the leader's chosen jobs that have no reason to be kept.</summary>
+    public string RemoveHistory(RemoveHistoryCommand command)
+    {
+        foreach ((_, ulong sequence) in command.Jobs)
+        {
+            if (Touch(sequence) is not { State: JobState.Succeeded, KeepMs: null, IsExternal: false } job)
+                continue;
+            if (Now - job.FinishedAt < 60_000 || job.Queue.Settings.Default("keepMs") is not null)
+                continue;
+            RemoveJob(job);
+            OnJobChanged(job);
+            Coverage.Add("succeeded jobs removed early");
+        }
+
+        return Head(ResultCode.Ok);
+    }
+
     private static bool Applies(Quota quota, string queue) =>
         QueuePatterns.Match(Encoding.ASCII.GetBytes(quota.Pattern), Encoding.ASCII.GetBytes(queue));
 

@@ -14,6 +14,8 @@ internal static class CommandText
     public static string Run(JobModel model, in CommandFrame frame)
     {
         var type = (CommandType)frame.Type;
+        if (type == CommandType.RemoveHistory)
+            return model.RemoveHistory(RemoveHistoryCommand.Read(frame.Body)!);
         if (model.IsDeliveryPaused && (type.IsShardMessage() || type == CommandType.Delivered))
             return ResultText.Head(ResultCode.DeliveryPaused, false, model.Index);
         if (

@@ -96,6 +96,9 @@ internal struct QueueRecord
     public JobList KeptEvents;
     public long KeptEventCount;
 
+    /// <summary>The part of <see cref="JobBytes"/> that succeeded jobs store, apart from their dependencies.</summary>
+    public long HistoryBytes;
+
     [InlineArray(QueueState.Priorities)]
     public struct ReadyLists
     {

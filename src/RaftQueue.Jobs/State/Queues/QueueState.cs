@@ -88,6 +88,15 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// </summary>
     public (ApplyOutput? Output, ulong Generation) WokenIn { get; set; }
 
+    /// <summary>
+    /// A hint for <see cref="HistoryPlan"/>, which is not replicated: no job of <see cref="QueueRecord.Finished"/> up to this one
+    /// may be removed early. It is 0 if no such job is known.
+    /// </summary>
+    public long LastKeptSlot { get; set; }
+
+    /// <summary>Another such hint: no job may be removed early before this time.</summary>
+    public long NextRemovableMs { get; set; }
+
     public ref long Count(JobState state) => ref Record.Counts[(int)state];
 
     public ref JobList Ready(int priority) => ref Record.Ready[priority];

@@ -291,7 +291,7 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         _sorted.RemoveAt(IndexAfter(queue.Name) - 1);
         lock (_namesGate)
             _byName.Remove(queue.Name);
-        quotas.Count(queue.Name, new QuotaUsage(-1, -queue.Usage.Bytes));
+        quotas.Count(queue.Name, new QuotaUsage(-1, -queue.Usage.Bytes), -queue.Record.HistoryBytes);
         CountBytes(-queue.Name.Length);
     }
 }

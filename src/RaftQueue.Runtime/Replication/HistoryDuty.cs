@@ -1,0 +1,62 @@
+using RaftQueue.Jobs;
+using RaftQueue.Primitives;
+
+namespace RaftQueue.Runtime;
+
+/// <summary>
+/// On a shard's leader, proposes the early removal of succeeded jobs while the state or a quota is short of room, one batch at a
+/// time. It needs no request, so an idle cluster also makes room. Runs on the replica loop.
+/// </summary>
+internal sealed class HistoryDuty(ShardReplica replica)
+{
+    private const long IntervalMicroseconds = 20_000;
+
+    /// <summary>The pause after a plan that found nothing. A plan visits every queue, and a backlog can last for hours.</summary>
+    private const long IdleMicroseconds = 200_000;
+
+    private long _notBefore;
+    private LogIndex _index;
+    private bool _isPlanning;
+    private (byte[] Body, Term Term)? _planned;
+
+    public void TermStarted() => _index = LogIndex.Zero;
+
+    public void Run(long nowMicroseconds)
+    {
+        Term term = replica.Raft.Term;
+        if (_planned is { } planned && planned.Term == term)
+        {
+            _index = replica.Raft.LastIndex.Next;
+            replica.Proposals.AddOwn(CommandType.RemoveHistory, planned.Body);
+        }
+
+        _planned = null;
+        if (_isPlanning || nowMicroseconds < _notBefore || _index > replica.Link.AppliedIndex)
+            return;
+        _notBefore = nowMicroseconds + IntervalMicroseconds;
+        long nowMs = replica.NextStampMs();
+        if (!HistoryPlan.IsNeeded(replica.Apply.Store, Stores(), nowMs))
+            return;
+        _isPlanning = true;
+        replica.Apply.Post(() =>
+        {
+            var plan = new HistoryPlan(replica.Apply.Store, Stores(), nowMs);
+            replica.Loop.Post(at => Planned(plan, term, at));
+        });
+    }
+
+    private JobStore[] Stores() => [.. replica.Loop.Shards.Select(static shard => shard.Apply.Store)];
+
+    private void Planned(HistoryPlan plan, Term term, long nowMicroseconds)
+    {
+        _isPlanning = false;
+        _planned = plan.Command is { } command ? (command.Encode(), term) : null;
+        long pauseMicroseconds = (_planned, plan.IsTruncated) switch
+        {
+            (not null, true) => 0,
+            (null, false) => IdleMicroseconds,
+            _ => IntervalMicroseconds,
+        };
+        _notBefore = nowMicroseconds + pauseMicroseconds;
+    }
+}

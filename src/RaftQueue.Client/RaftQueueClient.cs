@@ -350,14 +350,9 @@ public sealed partial class RaftQueueClient : IDisposable
         CancellationToken cancellationToken = default
     )
     {
-        JobFilter given = filter with
-        {
-            States = filter.States is { Count: > 0 } states ? states : null,
-            Tags = filter.Tags is { Count: > 0 } tags ? tags : null,
-        };
         ApiRequest request = Post(
             "v1/jobs/bulk",
-            new BulkRequest(given, action, all, destination),
+            new BulkRequest(filter, action, all, destination),
             ClientJson.Relaxed.BulkRequest,
             NewKey()
         );

@@ -31,7 +31,6 @@ public static class WaitChecker
         HashSet<string> withKeys = [.. record.History.Operations.Where(call => call.DerivesKeys).Select(call => call.Queue)];
         foreach (Operation call in record.EndingsByJob.SelectMany(calls => calls).Where(call => !record.IsCancelledWait(call)))
         {
-            bool fansOut = call.Kind == OperationKind.Release || call.FollowUps.Any(one => one.Job.DependsOn.Count > 0);
             foreach (Model.ModelFollowUp followUp in call.FollowUps)
             {
                 (JobId, string) key = (call.Job!.Value.Key(), followUp.PayloadText);
@@ -41,7 +40,7 @@ public static class WaitChecker
                 bool mayBeAbsent =
                     followUp.Job.Key is not null || withKeys.Contains(followUp.Queue) || record.FinalJobs.Count == 0;
                 Require.That(
-                    !fansOut || count == 1 || (count == 0 && mayBeAbsent),
+                    count == 1 || (count == 0 && mayBeAbsent),
                     $"P22: the follow-up job {followUp.PayloadText} of {call} was created {count} times"
                 );
             }

@@ -114,7 +114,36 @@ public sealed class ReplacingTests
             SetPayload(node, id, 9_999, patches: false);
             Assert.Equal("ready", node.State(id));
             Assert.NotEqual(earlier, node.Accepted("release", node.Lease(Own), wait)[0]);
-            Assert.Equal(("blocked/dependency", isApproved ? "succeeded" : "cancelled"), (node.State(id), node.State(earlier)));
+            Assert.Equal(("blocked/dependency", isApproved ? "succeeded" : "cancelled/external"), (node.State(id), node.State(earlier)));
+        });
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(4)]
+    public Task ABulkRetrySkipsTheEventOfAnEarlierPayload(int shards) => LongJobNode.RunAsync(shards, node =>
+        {
+            string wait = $"'dependsOn':['#e'],'then':[{{'queue':'{Own}','ref':'e','external':true,'unique':{{'key':'e'}}}}]";
+            string id = node.Enqueue(Own, $"'payload':10,{Key}");
+            node.Accepted("release", node.Lease(Own), wait);
+            SetPayload(node, id, 9_999, patches: false);
+            string approval = node.Accepted("release", node.Lease(Own), wait)[0];
+            node.Ok("POST /v1/jobs/bulk", "{'all':true,'action':'cancel'}");
+            node.Ok("POST /v1/jobs/bulk", "{'all':true,'action':'retry'}");
+            node.Ok($"POST /v1/jobs/{approval}/complete", "{'result':9999}");
+            Assert.Equal("succeeded:9999", LongJobNode.Outcomes(node.Lease(Own)!));
+        });
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(4)]
+    public Task ARescheduleWithAPayloadNeedsANewApproval(int shards) => LongJobNode.RunAsync(shards, node =>
+        {
+            string wait = $"'dependsOn':['#e'],'then':[{{'queue':'{Own}','ref':'e',{Event}}}]";
+            string id = node.Enqueue(Own, "'payload':10");
+            node.Ok($"POST /v1/jobs/{node.Accepted("release", node.Lease(Own), wait)[0]}/complete", "{'result':10}");
+            node.Accepted("reschedule", node.Lease(Own), "'delayMs':0,'payload':9999");
+            node.Accepted("release", node.Lease(Own), wait);
+            Assert.Equal("blocked/dependency", node.State(id));
         });
 
     [Theory]
@@ -132,7 +161,7 @@ public sealed class ReplacingTests
             JsonNode job = node.Lease(Own)!;
             string later = Create(id, (int)job["revision"]!);
             Assert.Equal(later, Create(id, 0));
-            Assert.Equal(("cancelled", "blocked/external"), (node.State(earlier), node.State(later)));
+            Assert.Equal(("cancelled/external", "blocked/external"), (node.State(earlier), node.State(later)));
             Assert.Equal(400, node.Send($"POST /v1/queues/{Own}/jobs", $"{{'parent':'{id}'}}").Status);
             Assert.Equal(400, node.Send($"POST /v1/queues/{Own}/jobs", "{'external':true,'parentRevision':1}").Status);
             Assert.Equal(

@@ -83,6 +83,8 @@ internal static class JobCompleteCommand
     /// </summary>
     private static async Task<string?> FindAsync(RaftQueueClient client, string queue, string key)
     {
+        if (queue.Length == 0 || key.Length == 0)
+            throw new UsageException("the queue and the unique key must not be empty.");
         var filter = new JobFilter { Queue = queue, UniqueKey = key };
         List<string> waiting = await client
             .ListJobsAsync(filter with { States = [JobState.Blocked] })

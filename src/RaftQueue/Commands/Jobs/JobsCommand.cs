@@ -134,27 +134,36 @@ internal sealed class JobsCommand
         });
     }
 
-    private JobFilter Filter(ParseResult parsed) =>
-        new()
+    private JobFilter Filter(ParseResult parsed)
+    {
+        JobFilter filter = parsed.GetValue(_retrying) ? new() { Retrying = true } : new();
+        if (parsed.GetValue(_state) is [_, ..] states)
+            filter = filter with { States = [.. states.Select(state => States[state])] };
+        if (parsed.GetValue(_tag) is [_, ..] tags)
+            filter = filter with { Tags = tags };
+        Add(parsed.GetValue(_queue), _queue, value => filter with { Queue = value });
+        Add(parsed.GetValue(_type), _type, value => filter with { Type = value });
+        Add(parsed.GetValue(_group), _group, value => filter with { Group = value });
+        Add(parsed.GetValue(_uniqueKey), _uniqueKey, value => filter with { UniqueKey = value });
+        Add(parsed.GetValue(_parent), _parent, value => filter with { Parent = value });
+        Add(parsed.GetValue(_worker), _worker, value => filter with { Worker = value });
+        Add(parsed.GetValue(_payload), _payload, value => filter with { PayloadContains = value });
+        Add(parsed.GetValue(_error), _error, value => filter with { ErrorContains = value });
+        Add(parsed.GetValue(_holdsLimit), _holdsLimit, value => filter with { HoldsLimit = value });
+        return filter;
+
+        void Add(string? value, Symbol symbol, Func<string, JobFilter> narrow)
         {
-            Queue = parsed.GetValue(_queue),
-            States = [.. parsed.GetValue(_state)!.Select(state => States[state])],
-            Type = parsed.GetValue(_type),
-            Tags = parsed.GetValue(_tag),
-            Group = parsed.GetValue(_group),
-            UniqueKey = parsed.GetValue(_uniqueKey),
-            Parent = parsed.GetValue(_parent),
-            Worker = parsed.GetValue(_worker),
-            PayloadContains = parsed.GetValue(_payload),
-            ErrorContains = parsed.GetValue(_error),
-            Retrying = parsed.GetValue(_retrying) ? true : null,
-        };
+            if (value is not null)
+                filter = value.Length > 0 ? narrow(value) : throw new UsageException($"{symbol.Name} must not be empty.");
+        }
+    }
 
     private async Task<int> ListAsync(ClientCommand run, bool newestFirst, int limit)
     {
         var table = new TextTable("ID", "QUEUE", "TYPE", "GROUP", "STATE", "ATTEMPT", "CREATED", "ERROR");
         string fields = run.IsJson ? "" : "&fields=" + ShownFields;
-        JobFilter filter = Filter(run.Parsed) with { HoldsLimit = run.Parsed.GetValue(_holdsLimit) };
+        JobFilter filter = Filter(run.Parsed);
         string path =
             $"v1/jobs?limit={Math.Clamp(limit + 1L, 1, 1000)}{(newestFirst ? "&order=newest" : "")}"
             + $"{fields}{filter.ToQuery()}";

@@ -81,7 +81,9 @@ internal static class LimitsCommand
         if (name.Length == 0 || run.Parsed.GetValue(Queue) is "")
             throw new UsageException("the names of the limit and the queue must not be empty.");
         // The list must be complete first, because each freed permit lets another job start, which would be listed too.
-        var filter = new JobFilter { HoldsLimit = name, Queue = run.Parsed.GetValue(Queue) };
+        var filter = new JobFilter { HoldsLimit = name };
+        if (run.Parsed.GetValue(Queue) is { } queue)
+            filter = queue.Length > 0 ? filter with { Queue = queue } : throw new UsageException("the queue must not be empty.");
         List<Job> holders = await run.Client.ListJobsAsync(filter, includeContent: false).ToListAsync();
         if (holders.Count == 0)
             Console.Error.WriteLine($"raftqueue: no running job holds a permit of {name}.");

@@ -105,6 +105,7 @@ internal static class SchemaText
         JsonNode value = schema["items"]?.Resolve() ?? schema;
         string?[] constraints =
         [
+            value.Items("x-extensible-enum") is [_, ..] known ? $"Values: {Codes(known)}." : null,
             value["enum"] is null ? null : $"Values: {Codes(value.Items("enum"))}.",
             Range("Range", schema["minimum"], (long?)schema["maximum"] == HundredYearsMs ? null : schema["maximum"]),
             Range("Items", schema["minItems"], schema["maxItems"] ?? schema["maxProperties"]),

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using static RaftQueue.Server.Tests.Rules.SmallNode;
 
@@ -63,6 +64,29 @@ public sealed class AcceptedWorkTests
         }
 
         Assert.Equal(60 * 101, queues.Sum(queue => node.Drain(queue).Count));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(4)]
+    public void AHandlerCreatesItsEventWhereProducersAreRejected(int shards)
+    {
+        using var node = new SmallNode(shards, maxStateMiB: 1);
+        (string refunds, string approvals) = (node.Queue("team"), node.Queue("team-approvals", 1));
+        object approval = new { external = true, parent = node.Enqueue(refunds, new { }) };
+        node.Ok("PUT /v1/quotas/team*", new { maxBytes = 1 });
+        Assert.Equal("quota_exceeded", node.TryEnqueue(approvals, new { external = true }).Code);
+        Assert.Equal("quota_exceeded", node.TryEnqueue(approvals, new { jobs = new[] { approval, new { } } }).Code);
+        node.Enqueue(approvals, approval);
+
+        node.Ok("PUT /v1/quotas/team*", new { maxBytes = 10_000 });
+        node.Ok($"PUT /v1/queues/{approvals}", new { maxJobs = 1 });
+        node.Enqueue(node.Queue("other", 1), new { payload = Text(600_000) }, 2);
+        node.Enqueue(approvals, approval);
+        Assert.Equal(2, node.Count(approvals, "blocked"));
+
+        string producer = $"{node.Node.Ok("POST /v1/tokens", """{"name":"p","roles":["enqueue"],"queues":["*"]}""").Json["token"]}";
+        Assert.Equal(403, node.Node.Send($"POST /v1/queues/{approvals}/jobs", JsonSerializer.Serialize(approval), producer).Status);
     }
 
     [Theory]

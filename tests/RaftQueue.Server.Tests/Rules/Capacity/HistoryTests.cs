@@ -87,6 +87,19 @@ public sealed class HistoryTests
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
+    public void AQuotaThatHasRoomKeepsItsHistory(int shards)
+    {
+        using var node = new SmallNode(shards);
+        node.Ok("PUT /v1/quotas/team*", new { maxBytes = 1_000_000 });
+        string finished = Finish(node, node.Queue("team-old", 1), Large)[0];
+        node.Enqueue(node.Queue("team-new"), Large, 42);
+        node.Pass(MinuteMs);
+        Assert.True(node.Exists(finished));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(4)]
     public void HistoryYieldsToALargeRequestUnlessItCannotFit(int shards)
     {
         using var node = new SmallNode(shards);

@@ -122,7 +122,10 @@ public sealed partial class JobModel
     {
         if (operation.Action == BulkAction.Cancel)
             return AppliesTo(BulkAction.Cancel, job, job.State) && TryCancel(job);
-        if (operation.Action != BulkAction.Delete && job is { State: JobState.Dead, Reason: JobReason.External })
+        if (
+            operation.Action != BulkAction.Delete
+            && job is { State: JobState.Dead or JobState.Cancelled, Reason: JobReason.External }
+        )
         {
             Coverage.Add("rejections that a bulk operation skipped");
             return false;

@@ -24,12 +24,13 @@ public sealed partial class JobModel
         ModelQueue? queue = Queue(name);
         if (queue is null && _queues.Count >= Settings.MaxQueues)
             return (ResultCode.TooManyQueues, "");
-        if (StateIsFull)
+        bool isNewWork = !specs.All(spec => spec is { IsExternal: true, Parent: not null });
+        if (StateIsFull && isNewWork)
             return (ResultCode.StateFull, "");
         List<string> conflicts = UniqueConflicts(queue, specs);
         if (conflicts.Count > 0)
             return (ResultCode.UniqueConflict, Rows(conflicts));
-        if (queue is not null && CheckCapacity(queue, specs) is not ResultCode.Ok and var full)
+        if (queue is not null && isNewWork && CheckCapacity(queue, specs) is not ResultCode.Ok and var full)
             return (full, "");
         List<string> missing = Missing(queue, specs);
         if (missing.Count > 0)

@@ -48,6 +48,7 @@ public sealed partial class JobModel
         {
             EndAttempt(job, "reschedule", job.CancelRequested ? AttemptOutcome.Cancelled : AttemptOutcome.Rescheduled, null);
             ClearResumeState(job, "a reschedule");
+            bool hasWaited = job.Waits.Count > 0;
             DropWaits(job, "a reschedule");
             if (job.CancelRequested)
             {
@@ -69,6 +70,7 @@ public sealed partial class JobModel
                 job.Payload = item.Payload;
                 job.PayloadKind = kind;
                 job.ContentType = item.ContentType;
+                job.Revision += hasWaited ? 1 : 0;
             }
 
             WaitUntil(job, Math.Max(RunAt(item.DelayMs, item.RunAtMs, null), _postponedUntil), retry: false);

@@ -13,64 +13,120 @@ namespace RaftQueue.Client;
 public sealed record JobFilter
 {
     [DisallowNull]
-    public string? Queue { get; init => field = Criterion(value); }
+    public string? Queue
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>Matches jobs in any of these states.</summary>
     [JsonPropertyName("state")]
     [DisallowNull]
-    public IReadOnlyList<JobState>? States { get; init => field = Criterion(value); }
+    public IReadOnlyList<JobState>? States
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     [DisallowNull]
-    public string? Type { get; init => field = Criterion(value); }
+    public string? Type
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>Matches jobs that have all of these tags.</summary>
     [JsonPropertyName("tag")]
     [DisallowNull]
-    public IReadOnlyList<string>? Tags { get; init => field = Criterion(value); }
+    public IReadOnlyList<string>? Tags
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     [DisallowNull]
-    public string? Group { get; init => field = Criterion(value); }
+    public string? Group
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     [DisallowNull]
-    public string? UniqueKey { get; init => field = Criterion(value); }
+    public string? UniqueKey
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>Matches jobs whose <see cref="Job.Parent"/> has this id.</summary>
     [DisallowNull]
-    public string? Parent { get; init => field = Criterion(value); }
+    public string? Parent
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>Matches jobs that this worker has leased now or leased last.</summary>
     [DisallowNull]
-    public string? Worker { get; init => field = Criterion(value); }
+    public string? Worker
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>
     /// Matches jobs whose payload contains this text, ignoring the case of ASCII letters. The token must be allowed to read
     /// payloads.
     /// </summary>
     [DisallowNull]
-    public string? PayloadContains { get; init => field = Criterion(value); }
+    public string? PayloadContains
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>Matches jobs whose <see cref="Job.Error"/> contains this text, ignoring the case of ASCII letters.</summary>
     [DisallowNull]
-    public string? ErrorContains { get; init => field = Criterion(value); }
+    public string? ErrorContains
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>
     /// Matches the leased jobs that hold a permit of this limit or, if the name ends in <c>*</c>, of any limit with that prefix.
     /// Only listings support it, because a bulk change cannot end a lease.
     /// </summary>
     [DisallowNull]
-    public string? HoldsLimit { get; init => field = Criterion(value); }
+    public string? HoldsLimit
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     [DisallowNull]
-    public DateTimeOffset? CreatedAfter { get; init => field = Criterion(value); }
+    public DateTimeOffset? CreatedAfter
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     [DisallowNull]
-    public DateTimeOffset? CreatedBefore { get; init => field = Criterion(value); }
+    public DateTimeOffset? CreatedBefore
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>
     /// If true, matches only jobs that are waiting for a retry after a failed attempt. If false, excludes them.
     /// </summary>
     [DisallowNull]
-    public bool? Retrying { get; init => field = Criterion(value); }
+    public bool? Retrying
+    {
+        get;
+        init => field = Criterion(value);
+    }
 
     /// <summary>
     /// Formats the filter as query parameters, each prefixed with <c>&amp;</c>. They use the JSON names, and a list becomes one

@@ -8,21 +8,26 @@ internal struct JobPrivileges
 {
     // The encoded lists of limits. The jobs of a batch usually have the same one, which is then stored once.
     private List<byte[]>? _limits;
+    private bool _namesParent;
 
     public bool HasDeadJobs { readonly get; private set; }
 
     public void Add(scoped in JobSpec job)
     {
         HasDeadJobs |= job.IsDead;
+        _namesParent |= job.Parent is not null;
         if (!job.Limits.IsEmpty && (_limits is null || !job.Limits.SequenceEqual(_limits[^1])))
             (_limits ??= []).Add(job.Limits.ToArray());
     }
 
-    /// <exception cref="AccessDeniedException">A job is dead or names a limit, and the caller may not do that.</exception>
+    /// <exception cref="AccessDeniedException">The caller may not enqueue a dead job, or name a parent or a limit.</exception>
     public readonly void Authorize(Caller caller)
     {
         if (HasDeadJobs)
             caller.Require(Roles.Admin, "Enqueuing a dead job");
+        // Such a job may exceed a quota, which a producer must not do.
+        if (_namesParent)
+            caller.Require(Roles.Work, "Enqueuing a job with a parent");
         if (_limits is null || !caller.IsRestricted)
             return;
         foreach (byte[] list in _limits)

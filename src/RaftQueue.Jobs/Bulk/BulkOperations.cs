@@ -257,8 +257,8 @@ internal sealed class BulkOperations(
     private bool TryChange(RunningOperation operation, QueueState queue, long slot, ref JobRecord job)
     {
         BulkAction action = operation.Record.Action;
-        // A retry would reopen a rejected approval, and so would a move, whose copy waits again.
-        if (job.WasCompletedWithError && action != BulkAction.Delete)
+        // A retry would reopen a rejected or superseded approval, and so would a move, whose copy waits again.
+        if (job.State.IsFinished() && job.Reason == JobReason.External && action != BulkAction.Delete)
             return false;
         if (action.IsMove())
             return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);

@@ -21,6 +21,12 @@ public ref struct EnqueueCommand
     public bool HasDependencies;
 
     /// <summary>
+    /// Whether any job is not an event that a handler creates. Accepted jobs need those events to finish, so they are admitted
+    /// like follow-up jobs.
+    /// </summary>
+    public bool HasNewWork;
+
+    /// <summary>
     /// A reader positioned at the first job. Copy it, and read <see cref="Count"/> jobs with <see cref="JobSpec.TryRead"/>.
     /// </summary>
     public MessagePackReader Jobs;
@@ -58,6 +64,7 @@ public ref struct EnqueueCommand
             if (!JobSpec.TryRead(ref reader, out JobSpec job))
                 return false;
             command.HasReject |= job.OnConflict == ConflictChoice.Reject;
+            command.HasNewWork |= !job.IsExternal || job.Parent is null;
             dependencies += new DependencyList(job.DependsOn).Count;
         }
 

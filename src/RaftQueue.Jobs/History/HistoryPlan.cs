@@ -11,7 +11,11 @@ namespace RaftQueue.Jobs;
 /// </summary>
 public sealed class HistoryPlan
 {
-    private const int ThresholdPercent = 70;
+    private const int StatePercent = 70;
+
+    /// <summary>A quota counts as full from here, so that room is made before its producers are rejected.</summary>
+    private const int QuotaPercent = 90;
+
     private const long MaxBytes = 16 << 20;
 
     /// <summary>For how long a quota makes room for a request that it has rejected.</summary>
@@ -52,10 +56,12 @@ public sealed class HistoryPlan
 
     /// <summary>Returns whether a request fits into an empty quota, but not into the part that history leaves free.</summary>
     internal static bool NeedsExtraRoom(long bytes, long maxBytes) =>
-        bytes <= maxBytes && bytes * 100 > maxBytes * (100 - ThresholdPercent);
+        bytes <= maxBytes && bytes * 100 > maxBytes * (100 - QuotaPercent);
 
     private static long ExcessOfState(JobStore store) =>
-        store.Settings.StateHighWaterPages is > 0 and var pages ? Excess(store.StateBytes, pages * PageStore.PageSize) : 0;
+        store.Settings.StateHighWaterPages is > 0 and var pages
+            ? Excess(store.StateBytes, pages * PageStore.PageSize, StatePercent)
+            : 0;
 
     private static long ExcessOf(QuotaRow own, IReadOnlyList<JobStore> all, long nowMs)
     {
@@ -63,7 +69,7 @@ public sealed class HistoryPlan
             return 0;
         QuotaRow[] rows = [.. all.Select(store => store.Quotas.Find(own.Quota.Pattern)).OfType<QuotaRow>()];
         (long used, long history) = (rows.Sum(row => row.Local.Bytes), rows.Sum(row => row.HistoryBytes));
-        long excess = Excess(used, maxBytes);
+        long excess = Excess(used, maxBytes, QuotaPercent);
         foreach (QuotaRow row in rows)
         {
             if (row.Rejected is (var bytes, var atMs) && nowMs < atMs + RejectionMs && used - history + bytes <= maxBytes)
@@ -74,8 +80,8 @@ public sealed class HistoryPlan
     }
 
     /// <summary>Aims one percent below the threshold, so that a steady load causes few, larger batches.</summary>
-    private static long Excess(long usedBytes, long maxBytes) =>
-        usedBytes * 100 > maxBytes * ThresholdPercent ? usedBytes - (maxBytes * (ThresholdPercent - 1) / 100) : 0;
+    private static long Excess(long usedBytes, long maxBytes, int thresholdPercent) =>
+        usedBytes * 100 > maxBytes * thresholdPercent ? usedBytes - (maxBytes * (thresholdPercent - 1) / 100) : 0;
 
     private static IEnumerable<(ShardState, QueueState)> QueuesOf(ShardState state, Quota quota) =>
         quota.IsPrefix ? QueuesOf(state, quota.Stem())

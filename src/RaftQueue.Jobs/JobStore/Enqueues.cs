@@ -48,11 +48,11 @@ internal sealed partial class Enqueues(
         QueueState? queue = _queues.Find(command.Queue);
         if (queue is null && _queues.Count >= _state.Settings.MaxQueues)
             return ResultCode.TooManyQueues;
-        if (_state.IsFull)
+        if (_state.IsFull && command.HasNewWork)
             return ResultCode.StateFull;
         if (command.HasReject && HasUniqueConflict(queue, command))
             return ResultCode.UniqueConflict;
-        if (queue is not null && CheckCapacity(queue, command) is not ResultCode.Ok and var full)
+        if (queue is not null && command.HasNewWork && CheckCapacity(queue, command) is not ResultCode.Ok and var full)
             return full;
         if (command.HasDependencies && IsAnyMissing(command))
             return ResultCode.JobNotFound;

@@ -254,13 +254,14 @@ internal sealed class LeaseVerbs(
         lifecycle.EndAttempt(queue, ref job, LeaseEnd.Reschedule, AttemptOutcome.Rescheduled, default);
         _logs.Append(job, item.Logs, endsLease: true);
         _resumeStates.EndRun();
+        bool hasWaited = _jobs.HasWaits(job);
         dependents.DropWaits(item.Lease.Slot, ref job);
         if (!lifecycle.TryFinishCancelled(queue, item.Lease.Slot, ref job))
-            RunAgain(queue, item, ref job);
+            RunAgain(queue, item, ref job, hasWaited);
         followUps.Enqueue(item.FollowUps, item.Lease, writer);
     }
 
-    private void RunAgain(QueueState queue, scoped in RescheduleItem item, ref JobRecord job)
+    private void RunAgain(QueueState queue, scoped in RescheduleItem item, ref JobRecord job, bool hasWaited)
     {
         long slot = item.Lease.Slot;
         queue.Record.SucceededTotal++;
@@ -279,6 +280,8 @@ internal sealed class LeaseVerbs(
         if (item.PayloadKind is { } kind)
         {
             rare.ContentType = item.ContentType;
+            if (hasWaited)
+                rare.Revision++; // The events of this run do not apply to the next payload.
             _jobs.SetRare(ref job, rare, district);
             _jobs.SetPayload(ref job, kind, item.Payload, district);
         }

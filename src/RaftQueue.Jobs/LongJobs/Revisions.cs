@@ -55,7 +55,7 @@ internal sealed class Revisions(ShardState state, StateChanges states, JobLifecy
     {
         JobRecord job = _jobs.Load(holder);
         if (job.AwaitsEvent)
-            lifecycle.TryCancel(queue, holder, ref job);
+            lifecycle.Finish(queue, holder, ref job, JobState.Cancelled, JobReason.External, runLoaded: false);
         if (job.Has(JobFlags.KeyUntilWindow))
             lifecycle.EndWindow(holder);
     }

@@ -42,6 +42,9 @@ internal sealed partial class Enqueues
                 bytes += GrowthOf(queue, spec);
         }
 
-        return _state.Admission.Check(command.Queue, bytes);
+        if (command.HasNewWork)
+            return _state.Admission.Check(command.Queue, bytes);
+        _state.Admission.Begin();
+        return _state.Admission.AddFollowUp(command.Queue, bytes, _state.Admission.IsSpaceShortFor(command.Queue));
     }
 }

@@ -29,7 +29,11 @@ public sealed class StabilityTests
         {
             JsonArray items => items.SelectMany(item => Reachable(item, visited)),
             JsonObject part when visited.Add(part) =>
-                [part, .. Reachable(part.Resolve(), visited), .. part.SelectMany(member => Reachable(member.Value, visited))],
+            [
+                part,
+                .. Reachable(part.Resolve(), visited),
+                .. part.SelectMany(member => Reachable(member.Value, visited)),
+            ],
             _ => [],
         };
 }

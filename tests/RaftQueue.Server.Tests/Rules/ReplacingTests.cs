@@ -114,7 +114,10 @@ public sealed class ReplacingTests
             SetPayload(node, id, 9_999, patches: false);
             Assert.Equal("ready", node.State(id));
             Assert.NotEqual(earlier, node.Accepted("release", node.Lease(Own), wait)[0]);
-            Assert.Equal(("blocked/dependency", isApproved ? "succeeded" : "cancelled/external"), (node.State(id), node.State(earlier)));
+            Assert.Equal(
+                ("blocked/dependency", isApproved ? "succeeded" : "cancelled/external"),
+                (node.State(id), node.State(earlier))
+            );
         });
 
     [Theory]

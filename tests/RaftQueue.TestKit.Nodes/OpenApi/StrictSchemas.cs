@@ -6,8 +6,8 @@ using Json.Schema;
 namespace RaftQueue.TestKit.Nodes;
 
 /// <summary>
-/// Validates JSON against the schemas of an OpenAPI 3.1 document, and also rejects fields and values that they do not declare. The published
-/// response schemas allow both, so that generated clients keep working when a later version adds one.
+/// Validates JSON against the schemas of an OpenAPI 3.1 document, and also rejects fields and values that they do not declare.
+/// The published response schemas allow both, so that generated clients keep working when a later version adds one.
 /// </summary>
 public sealed class StrictSchemas
 {
@@ -64,7 +64,12 @@ public sealed class StrictSchemas
     }
 
     private static JsonObject Parse(string text) =>
-        JsonNode.Parse(text.Replace("\"x-extensible-enum\"", "\"enum\"", StringComparison.Ordinal).Replace("#/components/schemas/", $"{ComponentsUri}#/$defs/", StringComparison.Ordinal))!.AsObject();
+        JsonNode
+            .Parse(
+                text.Replace("\"x-extensible-enum\"", "\"enum\"", StringComparison.Ordinal)
+                    .Replace("#/components/schemas/", $"{ComponentsUri}#/$defs/", StringComparison.Ordinal)
+            )!
+            .AsObject();
 
     /// <summary>
     /// Forbids undeclared fields in the value that the schema describes. Definitions and the branches of <c>allOf</c> are not

@@ -30,7 +30,7 @@ public sealed partial class JobModel
         if (!areSiblings || holder.Spec.ParentRevision >= spec.ParentRevision)
             return false;
         if (holder is { AwaitsEvent: true, IsRemoved: false })
-            Finish(holder, JobState.Cancelled, JobReason.None);
+            Finish(holder, JobState.Cancelled, JobReason.External);
         holder.IsSuperseded = true;
         if (holder.WindowEnd is not null)
             FireTimer(holder, WindowEnds);

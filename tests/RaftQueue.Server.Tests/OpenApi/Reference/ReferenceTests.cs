@@ -51,8 +51,9 @@ public sealed partial class ReferenceTests
 
     [Fact]
     public void TheIntroductionListsEveryErrorCode() =>
-        Assert.All(ApiDocument.Root["components"]!["schemas"]!["Problem"]!["properties"]!["code"]!["x-extensible-enum"]!.AsArray(), code =>
-            Assert.Contains($"`{code}`", ApiDocument.Root["info"]!.Text("description"), StringComparison.Ordinal)
+        Assert.All(
+            ApiDocument.Root["components"]!["schemas"]!["Problem"]!["properties"]!["code"]!["x-extensible-enum"]!.AsArray(),
+            code => Assert.Contains($"`{code}`", ApiDocument.Root["info"]!.Text("description"), StringComparison.Ordinal)
         );
 
     [Fact]

@@ -85,8 +85,12 @@ public sealed class AcceptedWorkTests
         node.Enqueue(approvals, approval);
         Assert.Equal(2, node.Count(approvals, "blocked"));
 
-        string producer = $"{node.Node.Ok("POST /v1/tokens", """{"name":"p","roles":["enqueue"],"queues":["*"]}""").Json["token"]}";
-        Assert.Equal(403, node.Node.Send($"POST /v1/queues/{approvals}/jobs", JsonSerializer.Serialize(approval), producer).Status);
+        string producer =
+            $"{node.Node.Ok("POST /v1/tokens", """{"name":"p","roles":["enqueue"],"queues":["*"]}""").Json["token"]}";
+        Assert.Equal(
+            403,
+            node.Node.Send($"POST /v1/queues/{approvals}/jobs", JsonSerializer.Serialize(approval), producer).Status
+        );
     }
 
     [Theory]

@@ -44,6 +44,7 @@ public sealed class LongJobModelTests
         "repeated events",
         "external jobs that stayed out of the dead letter queue",
         "rejections that a bulk operation skipped",
+        "succeeded jobs removed early",
         "changes of a settled dependency",
     ];
 

@@ -14,6 +14,15 @@ public sealed partial class ModelRun
     private bool _hasQuotas;
     private RemoteUsage? _remoteUsage;
 
+    /// <summary>Also retains succeeded jobs for long enough that they can be removed early.</summary>
+    private void BeginQuotas()
+    {
+        ReplicatedSettings settings = Settings with { DefaultKeepMs = 90_000 };
+        _model.Set(settings);
+        Add(CommandType.Settings, Bodies.Settings(settings), () => ResultText.Head(ResultCode.Ok, false, _index));
+        PutQuota(new Quota("*", MaxQueues: null, MaxBytes: 4_000));
+    }
+
     private void ManageQuotas(Choices choices)
     {
         if (choices.OneIn(4))

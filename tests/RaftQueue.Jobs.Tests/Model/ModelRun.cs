@@ -97,7 +97,7 @@ public sealed partial class ModelRun : IDisposable
             run._hasCallers = steps.Count > 0 && steps[0].Seed % 3 == 0;
             run._hasQuotas = steps.Count > 0 && steps[0].Seed % 5 < 2;
             if (run._hasQuotas)
-                run.PutQuota(new Quota("*", MaxQueues: null, MaxBytes: 4_000));
+                run.BeginQuotas();
             if (steps.Count > 0 && steps[0].Seed % 8 == 0)
                 run.EnqueueBacklog();
             foreach (RawStep step in steps)

@@ -35,6 +35,9 @@ public static class WaitChecker
             {
                 (JobId, string) key = (call.Job!.Value.Key(), followUp.PayloadText);
                 requested.Add(key);
+                // Jobs are identified by their payloads, so only the reference model can count those that have none.
+                if (followUp.PayloadText.Length == 0)
+                    continue;
                 int count = record.FollowUpsByPayload[key].Count();
                 // The job may be a duplicate or, if the run was aborted, still be on its way to another shard.
                 bool mayBeAbsent =

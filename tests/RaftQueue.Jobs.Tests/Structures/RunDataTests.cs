@@ -52,6 +52,8 @@ public sealed class RunDataTests
                 now += random.Below(1 << 20);
                 string error = random.Below(2) == 0 ? "" : new string('e', random.Below(300));
                 var outcome = (AttemptOutcome)(1 + random.Below(5));
+                if (outcome == AttemptOutcome.Released)
+                    outcome = AttemptOutcome.Cancelled; // Releases are merged and displaced first, which the model tests check.
                 run.End(outcome, Encoding.UTF8.GetBytes(error), now);
                 expected[^1] = expected[^1] with { Outcome = outcome, EndedAt = now, Error = error };
                 result = new string('r', random.Below(200));

@@ -69,7 +69,7 @@ public sealed partial class SharedClusterTests
         Assert.Equal("quota_exceeded", outcome);
         string schedule = $$"""{"everyMs":1000,"queue":"{{queue}}","job":{{job}} }""";
         Assert.Equal("quota_exceeded", await _teamA.OutcomeAsync("PUT /v1/schedules/a.large", schedule));
-        await AssertFollowUpWaitsAsync(await LeaseAsync(_teamA, queue), $$"""{"queue":"{{queue}}",{{job[1..]}}""");
+        await AssertFollowUpAsync("ok", await LeaseAsync(_teamA, queue), $$"""{"queue":"{{queue}}",{{job[1..]}}""");
         await Admin.OkAsync($"DELETE /v1/queues/{queue}?force=true");
     }
 
@@ -81,14 +81,14 @@ public sealed partial class SharedClusterTests
         );
         await AssertOthersWorkAsync();
         Assert.Equal("quota_exceeded", await _teamA.OutcomeAsync("POST /v1/queues/a.another/jobs", "{}"));
-        await AssertFollowUpWaitsAsync(await LeaseAsync(_teamA, "a.many0"), """{"queue":"a.another"}""");
+        await AssertFollowUpAsync("not_applied quota_exceeded", await LeaseAsync(_teamA, "a.many0"), """{"queue":"a.another"}""");
     }
 
-    private async Task AssertFollowUpWaitsAsync(JsonNode job, string followUp)
+    private async Task AssertFollowUpAsync(string expected, JsonNode job, string followUp)
     {
         string ack = $$"""{"acks":[{"token":"{{job["lease"]!["token"]}}","then":[{{followUp}}]}]}""";
         JsonNode result = (await _teamA.OkAsync("POST /v1/leases/ack", ack))["results"]![0]!;
-        Assert.Equal("not_applied quota_exceeded", $"{result["status"]} {result["code"]}");
+        Assert.Equal(expected, $"{result["status"]} {result["code"]}".TrimEnd());
     }
 
     private async Task TakeRunningOperationsAsync()

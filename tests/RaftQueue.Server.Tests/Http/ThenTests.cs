@@ -44,7 +44,7 @@ public sealed class ThenTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"queue":"r","quue":1}""", "invalid_request", "/then/1/quue")]
     [InlineData("""{"payload":1}""", "invalid_request", "/then/1/queue")]
     [InlineData("""{"queue":"a b"}""", "invalid_request", "/then/1/queue")]
-    [InlineData("""{"queue":"taken","unique":{"key":"k","onConflict":"reject"}}""", "unique_conflict", "/then/1")]
+    [InlineData("""{"queue":"taken","unique":{"key":"k","onConflict":"reject"}}""", "unique_conflict", "/then/1/unique")]
     public async Task ARejectedFollowUpInvalidatesTheItemAndKeepsTheLease(string job, string code, string pointer)
     {
         await node.Http.PostAsync("/v1/queues/taken/jobs", """{"unique":{"key":"k"}}""");

@@ -127,27 +127,11 @@ public sealed class JobParser(
             case "limits":
                 ReadLimits(ref reader, ref job, name);
                 break;
-            case "dependsOn"
-            or "onDependencyFailure"
-            or "ref"
-            or "state"
-            or "error"
-            or "parent"
-            or "parentRevision" when dependencies is null:
-                RefuseEnqueueOnlyField(ref reader, name);
+            case "external":
+                job.IsExternal = FieldReading.Bool(ref reader, _errors, name) ?? false;
                 break;
-            case "dependsOn" or "onDependencyFailure" or "ref":
-                dependencies!.ReadField(ref reader, name);
-                break;
-            case "external" or "parent" or "parentRevision":
-                ReadEventField(ref reader, ref job, name);
-                break;
-            case "state":
-                job.IsDead = FieldReading.Choice(ref reader, _errors, name, NewStates) is not null;
-                break;
-            case "error":
-                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
-                    job.Error = TextRules.Truncate(error, limits.ErrorBytes);
+            case "dependsOn" or "onDependencyFailure" or "ref" or "state" or "error" or "parent" or "parentRevision":
+                ReadEnqueueOnlyField(ref reader, ref job, name);
                 break;
             case "jobs":
                 FieldReading.Refuse(ref reader, _errors, name, "A job cannot contain other jobs.");
@@ -158,12 +142,26 @@ public sealed class JobParser(
         }
     }
 
-    private void ReadEventField(scoped ref ValueReader reader, ref JobSpec job, string name)
+    private void ReadEnqueueOnlyField(scoped ref ValueReader reader, ref JobSpec job, string name)
     {
+        if (dependencies is null)
+        {
+            if (!reader.TryTakeNull())
+                FieldReading.Refuse(ref reader, _errors, name, "Is only allowed when a job is enqueued directly.");
+            return;
+        }
+
         switch (name)
         {
-            case "external":
-                job.IsExternal = FieldReading.Bool(ref reader, _errors, name) ?? false;
+            case "dependsOn" or "onDependencyFailure" or "ref":
+                dependencies.ReadField(ref reader, name);
+                break;
+            case "state":
+                job.IsDead = FieldReading.Choice(ref reader, _errors, name, NewStates) is not null;
+                break;
+            case "error":
+                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
+                    job.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
             case "parentRevision":
                 job.ParentRevision = FieldReading.Integer(ref reader, _errors, name, 0, uint.MaxValue) ?? 0;
@@ -253,12 +251,6 @@ public sealed class JobParser(
         }
 
         return policy;
-    }
-
-    private void RefuseEnqueueOnlyField(scoped ref ValueReader reader, string name)
-    {
-        if (!reader.TryTakeNull())
-            FieldReading.Refuse(ref reader, _errors, name, "Is only allowed when a job is enqueued directly.");
     }
 
     private void ReadPayload(scoped ref ValueReader reader, ref JobSpec job)

@@ -9,7 +9,7 @@ public sealed partial class RunRecord
     private readonly Lazy<ILookup<JobId, Operation>> _callsByJob;
     private readonly Lazy<ILookup<JobId, (Operation Call, Grant Grant)>> _grantsByJob;
     private readonly Lazy<ILookup<JobId, (Operation Call, RequestedJob Requested)>> _enqueuesByJob;
-    private readonly Lazy<Dictionary<(ShardId Shard, ulong Fence), long>> _attempts;
+    private readonly Lazy<Dictionary<(ShardId Shard, ulong Fence), long>> _failures;
     private readonly Lazy<ILookup<(OperationKind Kind, string Queue), Operation>> _byQueue;
     private readonly Lazy<List<Operation>> _replacing;
     private readonly Lazy<ILookup<(BulkAction Action, ShardId Shard), Operation>> _bulks;
@@ -56,12 +56,12 @@ public sealed partial class RunRecord
                 .Operations.Where(operation => operation.Kind == OperationKind.Bulk && (operation.IsOk || operation.IsOpen))
                 .ToLookup(operation => (operation.Action, operation.Shard))
         );
-        _attempts = new(() =>
+        _failures = new(() =>
         {
-            var attempts = new Dictionary<(ShardId, ulong), long>();
+            var failures = new Dictionary<(ShardId, ulong), long>();
             foreach ((_, Grant grant) in history.Grants)
-                attempts.TryAdd((grant.Job.Shard, grant.Fence), grant.Attempt);
-            return attempts;
+                failures.TryAdd((grant.Job.Shard, grant.Fence), grant.Failures);
+            return failures;
         });
     }
 
@@ -70,9 +70,17 @@ public sealed partial class RunRecord
     /// <summary>Receives the exemptions that the checkers use.</summary>
     public Exemptions Exemptions { get; init; } = new();
 
-    /// <summary>Returns the attempt number of a lease as reported to a client, or null if no client received the lease.</summary>
-    public long? AttemptOf(JobId job, ulong fence) =>
-        _attempts.Value.TryGetValue((job.Shard, fence), out long attempt) ? attempt : null;
+    /// <summary>
+    /// Returns the fewest failures that the job can have once this lease has failed, or null if no client received the lease.
+    /// </summary>
+    public long? FailuresAfter(JobId job, ulong fence)
+    {
+        if (!_failures.Value.TryGetValue((job.Shard, fence), out long before))
+            return null;
+        bool mayHaveProgressed = CallsByJob[job.Key()]
+            .Any(call => call.Fence == fence && call.Resume is { Progressed: true } && (call.TokenAccepted || call.IsOpen));
+        return mayHaveProgressed ? 1 : before + 1;
+    }
 
     /// <summary>
     /// Returns the job's retry policy: the one in its enqueue request, otherwise its queue's default at that time. Returns null

@@ -130,8 +130,8 @@ public static class EarlyChecker
     {
         if (call is not { Kind: OperationKind.Nack, Dead: false })
             return null;
-        return record.AttemptOf(call.Job!.Value, call.Fence) is { } attempt && record.RetryOf(call.Job.Value) is { } retry
-            ? ModelBackOff.MinMs(retry, attempt)
+        return record.FailuresAfter(call.Job!.Value, call.Fence) is { } failures && record.RetryOf(call.Job.Value) is { } retry
+            ? ModelBackOff.MinMs(retry, failures)
             : null;
     }
 

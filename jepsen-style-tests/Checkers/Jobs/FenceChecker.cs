@@ -159,8 +159,7 @@ public static class FenceChecker
             .FirstOrDefault();
         long ends = extend?.ExpiresAtMs ?? earlier.Grant.ExpiresAtMs;
         bool backsOff = sameJob && !record.MayHaveBeenRevived(job, JobState.Dead, earlier.Call.Index, later.Call.Index);
-        bool mayHaveProgressed = calls.Exists(call => call.Resume is { Progressed: true } && (call.TokenAccepted || call.IsOpen));
-        long failures = mayHaveProgressed ? 1 : earlier.Grant.Failures + 1;
+        long failures = record.FailuresAfter(job, earlier.Grant.Fence)!.Value;
         long backOffMs = backsOff && record.RetryOf(job) is { } retry ? ModelBackOff.MinMs(retry, failures) : 0;
         if (record.StampOf(job, later.Call.Index) is { } at)
             Require.That(

@@ -56,6 +56,7 @@ internal static class CallText
         Add(call.Dead, $"as dead");
         Add(call.Result is not null, $"result {call.Result}");
         Add(call.Error is not null, $"error {call.Error}");
+        Add(call.Resume is { Progressed: true }, $"progressed to");
         Add(call.Resume is not null, $"resume state {Truncate(call.Resume?.State ?? "null", MaxPayloadLength)}");
         Add(call.Resume?.Sequence is not null, $"in sequence {call.Resume?.Sequence}");
         Add(call.FollowUps.Count > 0, $"then {string.Join(", ", call.FollowUps.Select(FollowUp))}");

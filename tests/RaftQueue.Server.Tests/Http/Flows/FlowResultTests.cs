@@ -92,7 +92,7 @@ public sealed class FlowResultTests(TwoShardNode node) : IClassFixture<TwoShardN
         string[] expected =
         [
             $$"""{"id":"{{parts[^4]}}","state":"succeeded","resultOmitted":true}""",
-            $$"""{"id":"{{parts[^3]}}","state":"dead"}""",
+            $$"""{"id":"{{parts[^3]}}","state":"dead","reason":"nacked","error":"bank down"}""",
             $$"""{"id":"{{parts[^2]}}","state":"cancelled"}""",
             $$"""{"id":"{{parts[^1]}}","state":"succeeded"}""",
         ];

@@ -163,10 +163,16 @@ public static class DependencyChecker
         // A job that ended with a dependency is revived when that is retried or acked late, unless its unique key is in use.
         bool isLeftBehind = dependencies.TrueForAll(one => one.State is { State: JobState.Succeeded });
         Require.That(
-            !isLeftBehind || record.Exemptions.Allow(Exemption.UniqueKeyOfDependent, job.HasUniqueKey),
+            !isLeftBehind || record.Exemptions.Allow(Exemption.UniqueKeyOfDependent, job.HasUniqueKey && MayShareKey(record, id)),
             $"P15: job {id} is {job.State} because of a dependency, but all its dependencies have succeeded: {names}"
         );
     }
+
+    /// <summary>Returns whether another job of the queue has had the job's unique key, or the log is unknown.</summary>
+    private static bool MayShareKey(RunRecord record, JobId id) =>
+        record.Truth?.Shards[id.Shard.Value] is not { } shard
+        || shard.Find(id) is not { } job
+        || shard.Jobs.Any(other => other != job && other.Queue == job.Queue && other.Key == job.Key);
 
     /// <summary>
     /// Returns the dependencies that can block the job at the end. A wait supersedes all earlier ones, until a reschedule drops

@@ -9,7 +9,7 @@ namespace RaftQueue.Checkers.Model;
 /// <remarks>
 /// A job is ahead if it has started and is not finished, or if it became due earlier. The moved copy of a postponed head counts
 /// as started once it is no longer blocked. The check uses only job state that clients can see, not the model's own bookkeeping
-/// of groups. An external job never runs, so it is ahead of no job. A job that gave up its slot for a wait starts anew.
+/// of groups. An external job never runs, so it is ahead of no job. A job that gave up its slot for a wait queues again.
 /// </remarks>
 public static class GroupWatch
 {

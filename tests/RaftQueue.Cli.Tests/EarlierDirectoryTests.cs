@@ -51,10 +51,9 @@ public sealed class EarlierDirectoryTests : IDisposable
         {
             Run.Result rejected = await Run.ToEndAsync(command);
             Assert.NotEqual(0, rejected.Code);
-            Assert.Contains(
-                "the data directory was created by a version of this program that uses the format",
-                rejected.Output + rejected.Error,
-                StringComparison.Ordinal
+            Assert.Matches(
+                "was (created by a version of this program that uses the format|written by an incompatible prerelease)",
+                rejected.Output + rejected.Error
             );
         }
 

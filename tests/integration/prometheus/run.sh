@@ -54,7 +54,7 @@ start_node() { # start_node NODE
   "RaftQueue": {
     "ClusterId": "monitored", "NodeId": $1, "DataDirectory": "$scratch/data$1", "AdminToken": "$RAFTQUEUE_TOKEN",
     "Http": "https://127.0.0.1:$((port + $1))", "Peer": "127.0.0.1:$((port + 10 + $1))", "ElectionTimeoutMs": 2000,
-    "MaxQueues": 3,
+    "MaxQueues": 4,
     "PeerTls": { "Certificate": "$scratch/node.crt", "Key": "$scratch/node.key", "CertificateAuthority": "$scratch/ca.crt" },
     "Members": [$(member 1), $(member 2), $(member 3)]
   }

@@ -70,7 +70,7 @@ suite failover    program  $faults/failover/run.sh           "${core[@]}"
 suite fsync-error -        $faults/fsync-error/run.sh        "${core[@]}"
 suite full-disk   program  $faults/full-disk/run.sh          "${core[@]}"
 suite gray        program  "$faults/gray/run.sh$short"       "${core[@]}" $integration/conformance/{dotnet,python,typescript}
-suite partition   program  "$faults/partition/run.sh --seconds 55" "${core[@]}"
+suite partition   program  $faults/partition/run.sh          "${core[@]}"
 suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{systemd,prometheus} "${deployment[@]}" \
                                                              docs/operations/three-machines.md
 suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"

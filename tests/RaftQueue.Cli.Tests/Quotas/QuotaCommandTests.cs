@@ -31,7 +31,7 @@ public sealed class QuotaCommandTests(LocalCluster cluster) : IClassFixture<Loca
     [Fact]
     public async Task AWorkerFinishesItsJobWhenTheQuotaIsRaised()
     {
-        (await cluster.CommandAsync("quotas", "set", "parcels", "--max-bytes", "0")).Ok();
+        (await cluster.CommandAsync("quotas", "set", "parcels", "--max-queues", "0")).Ok();
         string id = (await cluster.CommandAsync("enqueue", "orders", "1")).Ok().Trim();
         const string Script = """echo '{"queue":"parcels"}' >"$RAFTQUEUE_THEN" """;
         Task<Run.Result> working = cluster.CommandAsync(

@@ -16,7 +16,7 @@ public sealed class EnqueueContext
 
     /// <summary>
     /// Gets the result for each job, or null until the next step of the pipeline has returned. The list is empty for a job that
-    /// is enqueued later, when another job finishes (<see cref="JobRun.Then"/>) or an outbox transaction commits.
+    /// is enqueued later, when another job finishes (<see cref="RunningJob.Then"/>) or an outbox transaction commits.
     /// </summary>
     public IReadOnlyList<EnqueuedJob>? Enqueued { get; internal set; }
 

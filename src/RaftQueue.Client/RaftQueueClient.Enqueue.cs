@@ -73,7 +73,7 @@ public sealed partial class RaftQueueClient
     /// <summary>
     /// Attaches the follow-up jobs that the handler requested for this outcome, after passing them through the middleware.
     /// </summary>
-    internal async ValueTask<JobOutcome> WithFollowUpsAsync(JobRun run, JobOutcome outcome)
+    internal async ValueTask<JobOutcome> WithFollowUpsAsync(RunningJob run, JobOutcome outcome)
     {
         if (run.FollowUpsFor(outcome) is not { Count: > 0 } requested)
             return outcome;
@@ -106,7 +106,7 @@ public sealed partial class RaftQueueClient
     /// Returns the outcome to report after the follow-up jobs of <paramref name="outcome"/> were rejected. A success becomes a
     /// failed attempt, and a failure stays a failure. In both cases, the reason for the rejection is included in the job's error.
     /// </summary>
-    internal ValueTask<JobOutcome> WithRejectedFollowUpsAsync(JobRun run, JobOutcome outcome, string reason)
+    internal ValueTask<JobOutcome> WithRejectedFollowUpsAsync(RunningJob run, JobOutcome outcome, string reason)
     {
         string error = $"A follow-up job was rejected: {reason}";
         return outcome is JobOutcome.Failure failure

@@ -20,6 +20,6 @@ public sealed class BatchJob<TJob>
     public CancellationToken CancellationToken { get; }
 
     /// <summary>Adds a line to this job's log. The <c>ILogger</c> of a batch handler belongs to no single job.</summary>
-    /// <inheritdoc cref="JobRun.Log"/>
+    /// <inheritdoc cref="RunningJob.Log"/>
     public void Log(string message, string? level = null) => Context.Run.Log(message, level);
 }

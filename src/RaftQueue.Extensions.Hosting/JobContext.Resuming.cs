@@ -5,34 +5,34 @@ namespace RaftQueue.Extensions.Hosting;
 
 public sealed partial class JobContext
 {
-    /// <inheritdoc cref="JobRun.StepAsync{T}(string, Func{Task{T}})"/>
+    /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{Task{T}})"/>
     public Task<T> StepAsync<T>(string name, Func<Task<T>> body) => _run.StepAsync(name, body);
 
-    /// <inheritdoc cref="JobRun.StepAsync{T}(string, Func{Task{T}}, JsonTypeInfo{T})"/>
+    /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{Task{T}}, JsonTypeInfo{T})"/>
     public Task<T> StepAsync<T>(string name, Func<Task<T>> body, JsonTypeInfo<T> jsonTypeInfo) =>
         _run.StepAsync(name, body, jsonTypeInfo);
 
-    /// <inheritdoc cref="JobRun.StepAsync(string, Func{Task})"/>
+    /// <inheritdoc cref="RunningJob.StepAsync(string, Func{Task})"/>
     public Task StepAsync(string name, Func<Task> body) => _run.StepAsync(name, body);
 
-    /// <inheritdoc cref="JobRun.Cursor{T}(string, T)"/>
+    /// <inheritdoc cref="RunningJob.Cursor{T}(string, T)"/>
     public JobCursor<T> Cursor<T>(string name, T initial) => _run.Cursor(name, initial);
 
-    /// <inheritdoc cref="JobRun.Cursor{T}(string, T, JsonTypeInfo{T})"/>
+    /// <inheritdoc cref="RunningJob.Cursor{T}(string, T, JsonTypeInfo{T})"/>
     public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T> jsonTypeInfo) =>
         _run.Cursor(name, initial, jsonTypeInfo);
 
-    /// <inheritdoc cref="JobRun.WaitForJobsAsync"/>
+    /// <inheritdoc cref="RunningJob.WaitForJobsAsync"/>
     public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
         string name,
         IEnumerable<T> jobs,
         DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
     ) => _run.WaitForJobsAsync(name, jobs, onFailure);
 
-    /// <inheritdoc cref="JobRun.CreateExternalAsync"/>
+    /// <inheritdoc cref="RunningJob.CreateExternalAsync"/>
     public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null) =>
         _run.CreateExternalAsync(name, timeout, options);
 
-    /// <inheritdoc cref="JobRun.WaitForEventAsync"/>
+    /// <inheritdoc cref="RunningJob.WaitForEventAsync"/>
     public Task<JobDependency> WaitForEventAsync(string name, string id) => _run.WaitForEventAsync(name, id);
 }

@@ -9,10 +9,10 @@ namespace RaftQueue.Extensions.Hosting;
 /// <summary>The context that a handler receives for one attempt of a job.</summary>
 public sealed partial class JobContext
 {
-    private readonly JobRun _run;
+    private readonly RunningJob _run;
     private readonly string? _clientName;
 
-    internal JobContext(JobRun run, IServiceProvider services, string? clientName = null)
+    internal JobContext(RunningJob run, IServiceProvider services, string? clientName = null)
     {
         _clientName = clientName;
         _run = run;
@@ -31,7 +31,7 @@ public sealed partial class JobContext
     /// <summary>Gets the full job, including its id, tags, headers and previous attempts.</summary>
     public Job Job => _run.Job;
 
-    internal JobRun Run => _run;
+    internal RunningJob Run => _run;
 
     /// <summary>Gets the attempt number, starting at 1.</summary>
     public int Attempt => _run.Job.Attempt;
@@ -84,7 +84,7 @@ public sealed partial class JobContext
         return Job.Dependencies.Select(job => job.Result ?? default);
     }
 
-    /// <inheritdoc cref="JobRun.Then"/>
+    /// <inheritdoc cref="RunningJob.Then"/>
     // Prefers this overload to the generic one, so that a NewJob is never serialized as a payload.
     [OverloadResolutionPriority(1)]
     public void Then(string queue, NewJob job) => _run.Then(queue, job);
@@ -105,16 +105,16 @@ public sealed partial class JobContext
         _run.Then(queue, job);
     }
 
-    /// <inheritdoc cref="JobRun.ThenIfDead"/>
+    /// <inheritdoc cref="RunningJob.ThenIfDead"/>
     // Prefers this overload to the generic one, so that a NewJob is never serialized as a payload.
     [OverloadResolutionPriority(1)]
     public void ThenIfDead(string queue, NewJob job) => _run.ThenIfDead(queue, job);
 
-    /// <inheritdoc cref="JobRun.ThenIfDead"/>
+    /// <inheritdoc cref="RunningJob.ThenIfDead"/>
     public void ThenIfDead<T>(string queue, T payload, NewJob? options = null) =>
         _run.ThenIfDead(queue, Client.ToJob(payload, options));
 
-    /// <inheritdoc cref="JobRun.ThenIfDead"/>
+    /// <inheritdoc cref="RunningJob.ThenIfDead"/>
     /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
     public void ThenIfDead<T>(T payload, NewJob? options = null)
     {

@@ -99,7 +99,7 @@ internal sealed class JobHandlers
     public static async Task<JobOutcome> HandleAsync(
         Registration handler,
         IServiceProvider services,
-        JobRun run,
+        RunningJob run,
         CancellationToken cancellationToken
     )
     {

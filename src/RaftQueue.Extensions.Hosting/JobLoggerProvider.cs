@@ -21,12 +21,12 @@ internal sealed class JobLoggerProvider : ILoggerProvider
     public void Dispose() { }
 
     /// <summary>Captures the lines of the calling asynchronous method and the tasks that it starts, until disposal.</summary>
-    public static IDisposable BeginCapture(JobRun run) => Current.Value = new Capture { Run = run };
+    public static IDisposable BeginCapture(RunningJob run) => Current.Value = new Capture { Run = run };
 
     /// <summary>A task or timer that outlives its run keeps this object, which then no longer references the job.</summary>
     private sealed class Capture : IDisposable
     {
-        public JobRun? Run { get; set; }
+        public RunningJob? Run { get; set; }
 
         public void Dispose() => Run = null;
     }

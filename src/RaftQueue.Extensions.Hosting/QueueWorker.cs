@@ -83,7 +83,7 @@ internal sealed class QueueWorker(
         return TimeSpan.FromTicks(Math.Clamp(elapsedTicks / 2, MinReleaseDelay.Ticks, MaxReleaseDelay.Ticks));
     }
 
-    private async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
+    private async Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
     {
         if (handlers.Find(run.Job.Type) is not { } handler)
             return ReleaseUnhandled(run.Job);
@@ -129,7 +129,7 @@ internal sealed class QueueWorker(
             logger.Log(level, "The worker for queue {Queue} continues after an error: {Error}", handlers.Queue, error.Message);
     }
 
-    private void LogFinished(JobRun run, JobOutcome outcome, LeaseResult result)
+    private void LogFinished(RunningJob run, JobOutcome outcome, LeaseResult result)
     {
         Job job = run.Job;
         var failure = outcome as JobOutcome.Failure;

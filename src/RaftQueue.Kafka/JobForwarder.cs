@@ -99,7 +99,7 @@ internal sealed class JobForwarder : IDisposable
                 or ErrorCode.InvalidMsg
                 or ErrorCode.Local_QueueFull;
 
-    private async Task<JobOutcome> ForwardAsync(JobRun run, CancellationToken cancellationToken)
+    private async Task<JobOutcome> ForwardAsync(RunningJob run, CancellationToken cancellationToken)
     {
         try
         {

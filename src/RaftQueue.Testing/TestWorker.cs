@@ -16,7 +16,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
     /// <summary>The queues whose first job was released without a delay in this call, and would therefore run forever.</summary>
     private readonly HashSet<string> _stuckQueues = new(StringComparer.Ordinal);
 
-    private volatile JobRun? _running;
+    private volatile RunningJob? _running;
 
     /// <summary>Runs one job of each queue in turn, in order of their names, until none can be leased.</summary>
     public async Task<int> RunDueJobsAsync(int maxRuns, CancellationToken cancellationToken)
@@ -87,7 +87,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
             : null;
     }
 
-    private async Task<JobOutcome> HandleAsync(JobHandler handler, JobRun run, CancellationToken cancellationToken)
+    private async Task<JobOutcome> HandleAsync(JobHandler handler, RunningJob run, CancellationToken cancellationToken)
     {
         _running = run;
         try

@@ -105,7 +105,7 @@ internal sealed class Orders(IReadOnlyList<Uri> servers) : IDisposable
         }
     }
 
-    private Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
+    private Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
     {
         switch (run.Job.Queue)
         {

@@ -14,14 +14,14 @@ internal sealed partial class ResumableRun
     private readonly HashSet<(string Kind, string Name)> _usedNames = [];
     private readonly HashSet<Task> _runningSteps = [];
     private readonly HashSet<string> _interruptedSteps = [];
-    private readonly JobRun _run;
-    private readonly RunningJob _job;
+    private readonly RunningJob _run;
+    private readonly JobRun _job;
     private readonly CancellationToken _handlerToken;
     private ResumeDocument? _leased;
     private ResumeDocument? _document;
     private volatile JobOutcome? _outcome;
 
-    public ResumableRun(JobRun run, RunningJob job) => (_run, _job, _handlerToken) = (run, job, job.HandlerToken);
+    public ResumableRun(RunningJob run, JobRun job) => (_run, _job, _handlerToken) = (run, job, job.HandlerToken);
 
     /// <summary>
     /// The outcome that a step, cursor or wait has decided, or null. It replaces the handler's own, so that catching the

@@ -64,7 +64,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
     public bool Accepts(QueueJob job) =>
         _options.Queues.Contains(job.Queue, StringComparer.Ordinal) && StoredJob.DataOf(job).LoadException is null;
 
-    public Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken) =>
+    public Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken) =>
         _executor.HandleAsync(run, cancellationToken);
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -188,7 +188,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             _logger.Log(level, "The server for queues {Queues} continues after an error: {Error}", QueueNames, error.Message);
     }
 
-    private void LogUnconfirmed(JobRun run, JobOutcome outcome, LeaseResult result)
+    private void LogUnconfirmed(RunningJob run, JobOutcome outcome, LeaseResult result)
     {
         if (result.Status != LeaseStatus.Ok)
             _logger.LogWarning(

@@ -64,7 +64,7 @@ internal sealed class JobExecutor : IDisposable
 
     public string ServerId { get; }
 
-    public async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
+    public async Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
     {
         JobPayload? payload = JobPayload.Parse(run.Job.Payload?.Text);
         JobData data = StoredJob.DataOf(run.Job, payload);
@@ -155,7 +155,7 @@ internal sealed class JobExecutor : IDisposable
         }
     }
 
-    private async Task<JobOutcome> OutcomeOfAsync(JobRun run, LeasedJob leased)
+    private async Task<JobOutcome> OutcomeOfAsync(RunningJob run, LeasedJob leased)
     {
         StateChange change = leased.LastChange!;
         IState state = change.State!;
@@ -181,7 +181,7 @@ internal sealed class JobExecutor : IDisposable
         : JsonText.FromString(result);
 
     /// <summary>An ack cannot carry the run's parameters, and a short run has not reported them as progress.</summary>
-    private async Task<JobOutcome> SucceedAsync(JobRun run, JsonText? result)
+    private async Task<JobOutcome> SucceedAsync(RunningJob run, JsonText? result)
     {
         if (run.Progress is { } parameters && await TryReportAsync(run, parameters).ConfigureAwait(false) is { } error)
             _logger.LogWarning("The parameters that job {JobId} has set may be lost: {Error}", run.Job.Id, error);
@@ -189,7 +189,7 @@ internal sealed class JobExecutor : IDisposable
     }
 
     /// <summary>Returns why the progress was not confirmed, or null if it was.</summary>
-    private async Task<string?> TryReportAsync(JobRun run, JsonText progress)
+    private async Task<string?> TryReportAsync(RunningJob run, JsonText progress)
     {
         try
         {

@@ -11,7 +11,7 @@ namespace RaftQueue.Hangfire;
 /// One attempt of a job, as Hangfire's worker sees it. The states that the worker and its filters set are kept in memory, and
 /// the last of them becomes the outcome of the lease.
 /// </summary>
-internal sealed class LeasedJob(JobRun run, JobPayload payload, JobData loaded) : IFetchedJob
+internal sealed class LeasedJob(RunningJob run, JobPayload payload, JobData loaded) : IFetchedJob
 {
     /// <summary>The waiting state of a job that a schedule fired, which has had no state for the filters.</summary>
     private const string Created = "Created";

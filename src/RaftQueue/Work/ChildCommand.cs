@@ -35,7 +35,7 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, AttemptFiles f
     /// <summary>Runs the command for a job.</summary>
     /// <exception cref="Win32Exception">The command cannot be started.</exception>
     /// <exception cref="OperationCanceledException">The command and its descendants were terminated.</exception>
-    public async Task<ChildResult> RunAsync(JobRun run, string? statePath, CancellationToken cancellationToken)
+    public async Task<ChildResult> RunAsync(RunningJob run, string? statePath, CancellationToken cancellationToken)
     {
         Job job = run.Job;
         LineSplitter? log = sendsLogs ? new LineSplitter(line => run.Log(line)) : null;

@@ -22,11 +22,11 @@ internal sealed class ResumeStateFile
     /// <summary>The worker sends a change up to a second after this class has found it.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly JobRun _run;
+    private readonly RunningJob _run;
     private JsonText? _state;
     private string? _reported;
 
-    private ResumeStateFile(JobRun run, string path) => (_run, Path, _state) = (run, path, run.Job.ResumeState);
+    private ResumeStateFile(RunningJob run, string path) => (_run, Path, _state) = (run, path, run.Job.ResumeState);
 
     public string Path { get; }
 
@@ -37,7 +37,7 @@ internal sealed class ResumeStateFile
     /// Creates the file, which is empty if the job has no state. Returns null if such a job runs without temporary files.
     /// </summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public static ResumeStateFile? Create(JobRun run, AttemptFiles files)
+    public static ResumeStateFile? Create(RunningJob run, AttemptFiles files)
     {
         if (files.PathOf(run.Job, Variable) is not { } path)
             return run.Job.ResumeState is null

@@ -36,7 +36,7 @@ internal sealed class WorkRun(
     /// <summary>Gets the reason why the command cannot be started at all. If it is set, the worker has stopped.</summary>
     public string? CannotStart { get; private set; }
 
-    public async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
+    public async Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref Running);
         try
@@ -63,7 +63,7 @@ internal sealed class WorkRun(
         }
     }
 
-    public void Finished(JobRun run, JobOutcome outcome, LeaseResult result)
+    public void Finished(RunningJob run, JobOutcome outcome, LeaseResult result)
     {
         string word = result.Status switch
         {
@@ -102,7 +102,7 @@ internal sealed class WorkRun(
     /// Runs the command while its resume state is stored. An invalid final state does not fail a command that succeeded, because
     /// success clears the state.
     /// </summary>
-    private async Task<JobOutcome> RunCommandAsync(JobRun run, CancellationToken cancellationToken)
+    private async Task<JobOutcome> RunCommandAsync(RunningJob run, CancellationToken cancellationToken)
     {
         var state = ResumeStateFile.Create(run, files);
         Task<ChildResult> running = command.RunAsync(run, state?.Path, cancellationToken);
@@ -119,7 +119,7 @@ internal sealed class WorkRun(
     /// the job becomes dead are read even after a success, because the worker chooses between the two lists by the outcome that
     /// it finally reports. An invalid file fails the attempt.
     /// </summary>
-    private async Task<JobOutcome> AddFollowUpsAsync(JobRun run, JobOutcome outcome)
+    private async Task<JobOutcome> AddFollowUpsAsync(RunningJob run, JobOutcome outcome)
     {
         if (outcome.IsRelease)
             return outcome;

@@ -212,7 +212,7 @@ public sealed class ResumingWorkerTests : IDisposable
             await Task.Delay(5, timeout.Token);
     }
 
-    private async Task RunAsync(Func<JobRun, Task> handle)
+    private async Task RunAsync(Func<RunningJob, Task> handle)
     {
         using RaftQueueClient client = _queue.Servers.Client();
         var options = new WorkerOptions

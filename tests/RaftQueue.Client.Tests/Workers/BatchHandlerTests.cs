@@ -79,7 +79,7 @@ public sealed class BatchHandlerTests
         using var cancel = new CancellationTokenSource();
         IReadOnlyList<int> handled = [];
         var batcher = new JobBatcher<int>(OnlyWhenFull, (items, _) => Task.FromResult(handled = items));
-        var run = new JobRun(FirstAttempt, "token") { FlushBatch = stop.Token };
+        var run = new RunningJob(FirstAttempt, "token") { FlushBatch = stop.Token };
         Task[] runs = [batcher.RunAsync(1, run, cancel.Token), batcher.RunAsync(2, run, CancellationToken.None)];
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => runs[0]);
@@ -100,7 +100,7 @@ public sealed class BatchHandlerTests
             called.SetResult(cancellationToken);
             return Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         });
-        var run = new JobRun(FirstAttempt, "token");
+        var run = new RunningJob(FirstAttempt, "token");
         Task both = Task.WhenAll(batcher.RunAsync(1, run, first.Token), batcher.RunAsync(2, run, second.Token));
         CancellationToken token = await called.Task.WaitAsync(TestTimeout);
         await first.CancelAsync();
@@ -163,7 +163,7 @@ public sealed class BatchHandlerTests
         return builder.Build();
     }
 
-    private async Task RunAsync(FakeQueue queue, BatchHandlerOptions batch, Func<JobRun, JobOutcome> handle)
+    private async Task RunAsync(FakeQueue queue, BatchHandlerOptions batch, Func<RunningJob, JobOutcome> handle)
     {
         using RaftQueueClient client = queue.Servers.Client();
         await new Worker(client, Draining, batch, (runs, _) =>

@@ -7,7 +7,7 @@ namespace RaftQueue.Client.Tests;
 public sealed class WorkerPermissionTests
 {
     private readonly ConcurrentQueue<RaftQueueException> _errors = new();
-    private readonly ConcurrentDictionary<string, (JobRun Run, JobOutcome Outcome, LeaseResult Result)> _finished = new();
+    private readonly ConcurrentDictionary<string, (RunningJob Run, JobOutcome Outcome, LeaseResult Result)> _finished = new();
 
     private WorkerOptions Options =>
         new()
@@ -129,13 +129,13 @@ public sealed class WorkerPermissionTests
 
     private static bool Contains(FakeRequest request, string text) => request.Body.Contains(text, StringComparison.Ordinal);
 
-    private static Task<JobOutcome> DoneWithFollowUpAsync(JobRun run, CancellationToken cancellationToken)
+    private static Task<JobOutcome> DoneWithFollowUpAsync(RunningJob run, CancellationToken cancellationToken)
     {
         run.Then("parcels", new NewJob());
         return Task.FromResult(JobOutcome.Done(JsonText.Parse("7")));
     }
 
-    private static async Task<JobOutcome> UntilCancelledAsync(JobRun run, CancellationToken cancellationToken)
+    private static async Task<JobOutcome> UntilCancelledAsync(RunningJob run, CancellationToken cancellationToken)
     {
         await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         return JobOutcome.Done();

@@ -343,7 +343,7 @@ public sealed class WorkerTests
         FakeQueue queue,
         int concurrency,
         JobHandler handler,
-        Action<JobRun, JobOutcome, LeaseResult>? finished = null
+        Action<RunningJob, JobOutcome, LeaseResult>? finished = null
     ) => RunAsync(queue, concurrency, handler, TimeSpan.FromMilliseconds(20), finished);
 
     private static async Task RunAsync(
@@ -351,7 +351,7 @@ public sealed class WorkerTests
         int concurrency,
         JobHandler handler,
         TimeSpan? extendEvery,
-        Action<JobRun, JobOutcome, LeaseResult>? finished = null
+        Action<RunningJob, JobOutcome, LeaseResult>? finished = null
     )
     {
         using RaftQueueClient client = queue.Servers.Client();
@@ -368,7 +368,7 @@ public sealed class WorkerTests
 
     private static bool IsExtend(FakeRequest request) => request.Path.EndsWith("extend", StringComparison.Ordinal);
 
-    private static async Task<JobOutcome> UntilCancelledAsync(JobRun run, CancellationToken cancellationToken)
+    private static async Task<JobOutcome> UntilCancelledAsync(RunningJob run, CancellationToken cancellationToken)
     {
         await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
         return JobOutcome.Done();

@@ -14,7 +14,7 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
     /// Adds a job to the open batch, and completes or fails with the call for that batch. If the token is signaled before that
     /// call, the job leaves the batch.
     /// </summary>
-    public async Task RunAsync(TItem item, JobRun run, CancellationToken cancellationToken)
+    public async Task RunAsync(TItem item, RunningJob run, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
 

@@ -49,18 +49,18 @@ internal sealed class JobRunner(
     /// Starts to keep the leases of one lease response. Call this on the thread that received the response, because a thread of
     /// the pool may not become available before the leases expire.
     /// </summary>
-    public RunningJob[] Keep(IReadOnlyList<Job> jobs)
+    public JobRun[] Keep(IReadOnlyList<Job> jobs)
     {
         if (jobs.Any(job => job.Lease?.Token is null))
             throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
         CancellationToken flushBatch = slots is null ? new CancellationToken(canceled: true) : ended;
-        return [.. jobs.Select(job => new RunningJob(CreateRun(job), client, options, KeeperOf(job), abortToken))];
+        return [.. jobs.Select(job => new JobRun(CreateRun(job), client, options, KeeperOf(job), abortToken))];
 
-        JobRun CreateRun(Job job) => new(job, job.Lease!.Token!) { FlushBatch = flushBatch, Stopping = ended };
+        RunningJob CreateRun(Job job) => new(job, job.Lease!.Token!) { FlushBatch = flushBatch, Stopping = ended };
     }
 
     /// <summary>Runs a job that has been given a slot.</summary>
-    public void Start(RunningJob job) => _ = RunAsync(job);
+    public void Start(JobRun job) => _ = RunAsync(job);
 
     private LeaseKeeper KeeperOf(Job job) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_keepers, job.Queue, out _) ??= new LeaseKeeper(client);
@@ -70,7 +70,7 @@ internal sealed class JobRunner(
     /// considered abandoned: the lease has expired, and no node has responded for a further lease duration. Never throws,
     /// but sets <see cref="Failure"/>.
     /// </summary>
-    public async Task RunAsync(RunningJob job)
+    public async Task RunAsync(JobRun job)
     {
         ShutdownTimeout timeout = _abortTimeout;
         long startedAt = Stopwatch.GetTimestamp();
@@ -133,7 +133,7 @@ internal sealed class JobRunner(
         }
     }
 
-    private void FreeSlot(RunningJob job, PendingOutcome? outcome, long startedAt)
+    private void FreeSlot(JobRun job, PendingOutcome? outcome, long startedAt)
     {
         if (job.Outcome is JobOutcome.Return { Delay.Ticks: > 0 })
             Volatile.Write(ref _pullAheadFrom, Environment.TickCount64 + PullAheadPauseMs);
@@ -143,7 +143,7 @@ internal sealed class JobRunner(
     }
 
     /// <summary>Runs the handler and sets the job's outcome.</summary>
-    private async Task ProcessAsync(RunningJob job)
+    private async Task ProcessAsync(JobRun job)
     {
         JobOutcome outcome =
             ended.IsCancellationRequested || job.Run.IsLeaseLost ? JobOutcome.ReleaseUnstarted()
@@ -153,10 +153,10 @@ internal sealed class JobRunner(
         await job.ReportFinalStateAsync(outcome.IsRelease ? _abortTimeout.Token : abortToken).ConfigureAwait(false);
     }
 
-    private ValueTask<JobOutcome> HandleAndRecordAsync(JobRun run, CancellationToken cancellationToken) =>
+    private ValueTask<JobOutcome> HandleAndRecordAsync(RunningJob run, CancellationToken cancellationToken) =>
         Telemetry.ProcessAsync(run.Job, () => HandleAsync(run, cancellationToken));
 
-    private async ValueTask<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
+    private async ValueTask<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
     {
         JobOutcome outcome;
         try
@@ -186,13 +186,7 @@ internal sealed class JobRunner(
     /// Returns false if the result of a report is final. Otherwise <paramref name="prepared"/> completes when the job's outcome,
     /// which may have been replaced, should be reported again.
     /// </summary>
-    private bool TryPrepareRetry(
-        RunningJob job,
-        LeaseResult result,
-        ref TimeSpan pause,
-        CancellationToken timeout,
-        out Task prepared
-    )
+    private bool TryPrepareRetry(JobRun job, LeaseResult result, ref TimeSpan pause, CancellationToken timeout, out Task prepared)
     {
         prepared = Task.CompletedTask;
         JobOutcome outcome = job.Outcome!;
@@ -241,7 +235,7 @@ internal sealed class JobRunner(
     /// Returns true if the server has rejected an outcome because of its wait, which then fails the attempt, or because of its
     /// resume state, without which the outcome is reported again.
     /// </summary>
-    private bool TryDropWaitOrState(RunningJob job, LeaseResult result, out Task prepared)
+    private bool TryDropWaitOrState(JobRun job, LeaseResult result, out Task prepared)
     {
         prepared = Task.CompletedTask;
         if (job.Outcome is JobOutcome.Return { Wait: { } wait })
@@ -258,14 +252,14 @@ internal sealed class JobRunner(
         return true;
     }
 
-    private async Task FailAsync(RunningJob job, string error) =>
+    private async Task FailAsync(JobRun job, string error) =>
         job.Outcome = await client.WithFollowUpsAsync(job.Run, JobOutcome.Failed(error)).ConfigureAwait(false);
 
     /// <summary>
     /// Waits before a postponed outcome is reported again, while the keeper extends the lease. The outcome is replaced if the job
     /// is cancelled or the worker is aborted, because the wait has no other end.
     /// </summary>
-    private async Task PostponeAsync(RunningJob job, LeaseResult result)
+    private async Task PostponeAsync(JobRun job, LeaseResult result)
     {
         Job waiting = job.Run.Job;
         bool isFirst = !job.IsPostponed && slots?.OnPostponed(waiting.Queue) != false;
@@ -296,7 +290,7 @@ internal sealed class JobRunner(
     private static async Task DelayAsync(TimeSpan length, CancellationToken timeout) =>
         await Task.Delay(length, timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private async Task DropFollowUpsAsync(RunningJob job, string reason) =>
+    private async Task DropFollowUpsAsync(JobRun job, string reason) =>
         job.Outcome = await client.WithRejectedFollowUpsAsync(job.Run, job.Outcome!, reason).ConfigureAwait(false);
 
     private LeaseResult OnReportFailed(string token, RaftQueueException exception)
@@ -317,7 +311,7 @@ internal sealed class JobRunner(
         };
     }
 
-    private static object ItemOf(RunningJob job) => OutcomeItems.Of(job.Run, job.Outcome!);
+    private static object ItemOf(JobRun job) => OutcomeItems.Of(job.Run, job.Outcome!);
 
     private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) =>
         item switch

@@ -19,12 +19,12 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     private readonly GrowingTimeout _callTimeout = new(TimeSpan.FromMilliseconds(MinCallTimeoutMs), TimeSpan.FromSeconds(60));
 
     // Also the monitor that guards the other fields.
-    private readonly HashSet<RunningJob> _jobs = [];
+    private readonly HashSet<JobRun> _jobs = [];
     private bool _hasThread;
     private bool _isDisposed;
     private long _wakeAt;
 
-    public void Add(RunningJob job)
+    public void Add(JobRun job)
     {
         lock (_jobs)
         {
@@ -37,7 +37,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
         }
     }
 
-    public void Remove(RunningJob job)
+    public void Remove(JobRun job)
     {
         lock (_jobs)
             _jobs.Remove(job);
@@ -56,7 +56,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     /// Returns the timeout of a request that extends these jobs' leases. Its growth does not delay the cancellation of a handler
     /// whose lease is abandoned.
     /// </summary>
-    public TimeSpan CallTimeoutOf(RunningJob[] jobs)
+    public TimeSpan CallTimeoutOf(JobRun[] jobs)
     {
         double minMs = Math.Max(MinCallTimeoutMs, jobs.Min(job => job.IntervalMs));
         double grownMs = Math.Min(_callTimeout.Current.TotalMilliseconds, jobs.Min(job => job.UntilAbandonedMs));
@@ -80,7 +80,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
             catch (Exception exception)
             {
                 // The client was disposed, or a callback threw. The worker fails with the exception, instead of the process.
-                foreach (RunningJob job in due)
+                foreach (JobRun job in due)
                     job.Fail(exception);
             }
             finally
@@ -91,14 +91,14 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     }
 
     /// <summary>Returns the jobs that need an extension, or null if the thread should end.</summary>
-    private RunningJob[]? WaitUntilDue()
+    private JobRun[]? WaitUntilDue()
     {
         lock (_jobs)
         {
             for (bool wasIdle = false; !_isDisposed && !(wasIdle && _jobs.Count == 0); )
             {
                 long now = Environment.TickCount64;
-                RunningJob[] due = [.. _jobs.Where(job => job.NeedsExtension(now))];
+                JobRun[] due = [.. _jobs.Where(job => job.NeedsExtension(now))];
                 if (due.Length > 0)
                     return due;
                 wasIdle = _jobs.Count == 0;
@@ -112,7 +112,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     }
 
     /// <summary>Sends one request, and splits it if its content is rejected, so that only one job is affected.</summary>
-    private void Send(RunningJob[] jobs, Extend[] extends)
+    private void Send(JobRun[] jobs, Extend[] extends)
     {
         long sentAt = Environment.TickCount64;
         try
@@ -122,7 +122,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
                 CallTimeoutOf(jobs)
             );
             _callTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - sentAt));
-            foreach ((RunningJob job, Extend extend, LeaseResult result) in jobs.Zip(extends, results))
+            foreach ((JobRun job, Extend extend, LeaseResult result) in jobs.Zip(extends, results))
                 job.OnExtended(extend, result, sentAt);
         }
         catch (RaftQueueException exception) when (jobs.Length > 1 && exception.ShouldSplitIdempotentItems)
@@ -136,7 +136,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
             // After a timeout, the next extension uses another connection and server, and has more time.
             if (exception is OperationCanceledException)
                 _callTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - sentAt));
-            foreach ((RunningJob job, Extend extend) in jobs.Zip(extends))
+            foreach ((JobRun job, Extend extend) in jobs.Zip(extends))
                 job.OnNotExtended(extend, exception as RaftQueueException);
         }
     }

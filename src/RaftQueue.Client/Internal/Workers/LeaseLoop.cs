@@ -84,7 +84,7 @@ internal sealed class LeaseLoop(
             LeaseRequest request = _unanswered?.Request ?? CreateRequest(step);
             if (Lease(request, _unanswered is null ? step.Outcomes : []) is not { } jobs)
                 continue;
-            foreach (RunningJob job in slots.Add(jobs, request.MaxJobs))
+            foreach (JobRun job in slots.Add(jobs, request.MaxJobs))
                 runner.Start(job);
             _remaining -= jobs.Length;
             if (jobs.Length > 0 || step.Outcomes.Count > 0 || !options.StopWhenEmpty)
@@ -109,7 +109,7 @@ internal sealed class LeaseLoop(
             return;
         string reason = step.IsLast ? "The worker shut down." : "The worker prefetched the job, but its handlers were busy.";
         Release[] releases = [.. step.ToRelease.Select(job => new Release(job.Run.Token) { Reason = reason })];
-        foreach (RunningJob job in step.ToRelease)
+        foreach (JobRun job in step.ToRelease)
             job.Dispose();
         using var timeout = new ShutdownTimeout(ended);
         try
@@ -201,11 +201,11 @@ internal sealed class LeaseLoop(
     /// Sends a lease request that also reports the outcomes of finished jobs. Returns the leased jobs, or null if the request
     /// failed or was cancelled.
     /// </summary>
-    private RunningJob[]? Lease(LeaseRequest request, IReadOnlyList<PendingOutcome> outcomes)
+    private JobRun[]? Lease(LeaseRequest request, IReadOnlyList<PendingOutcome> outcomes)
     {
         try
         {
-            RunningJob[] jobs = Send(request, outcomes);
+            JobRun[] jobs = Send(request, outcomes);
             _backoff = null;
             options.OnLeaseRequest?.Invoke(null);
             return jobs;
@@ -237,7 +237,7 @@ internal sealed class LeaseLoop(
         return null;
     }
 
-    private RunningJob[] Send(LeaseRequest request, IReadOnlyList<PendingOutcome> outcomes)
+    private JobRun[] Send(LeaseRequest request, IReadOnlyList<PendingOutcome> outcomes)
     {
         var byToken = new Dictionary<string, LeaseResult>(outcomes.Count, StringComparer.Ordinal);
         bool isRepeat = _unanswered is not null;

@@ -4,7 +4,7 @@ namespace RaftQueue.Client;
 internal static class OutcomeItems
 {
     /// <summary>Returns an <see cref="Ack"/>, <see cref="Nack"/>, <see cref="Release"/> or <see cref="Reschedule"/>.</summary>
-    public static object Of(JobRun run, JobOutcome outcome)
+    public static object Of(RunningJob run, JobOutcome outcome)
     {
         IReadOnlyList<NewLogLine>? logs = run.Logs?.FinalBatch();
         (JsonText State, long Sequence, bool? Progressed)? unsent = outcome.IsSuccess ? null : run.State?.Next();

@@ -15,7 +15,7 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
     private static readonly TimeSpan MaxOutcomeWait = TimeSpan.FromMilliseconds(10);
 
     // Also the monitor that guards the other fields.
-    private readonly Queue<RunningJob> _waiting = new();
+    private readonly Queue<JobRun> _waiting = new();
     private readonly PrefetchLimit _limit = new(concurrency, maxPrefetch);
 
     // The number of postponed outcomes by queue. They occupy no slots, so that the worker's other queues are not affected.
@@ -56,12 +56,12 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
     /// Adds the jobs of a lease response, and returns those to start. The first <paramref name="reserved"/> jobs were requested
     /// for free slots, and must not wait.
     /// </summary>
-    public RunningJob[] Add(RunningJob[] jobs, int reserved)
+    public JobRun[] Add(JobRun[] jobs, int reserved)
     {
         lock (_waiting)
         {
             int count = Math.Min(jobs.Length, Math.Max(reserved, concurrency - _running));
-            foreach (RunningJob job in jobs.AsSpan(count))
+            foreach (JobRun job in jobs.AsSpan(count))
                 _waiting.Enqueue(job);
             _running += count;
             (_grantedAt, _prefetched) = (Stopwatch.GetTimestamp(), _waiting.Count);
@@ -78,7 +78,7 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
     /// </summary>
     /// <param name="outcome">An outcome to send with the next lease request, or null.</param>
     /// <param name="duration">The handler's duration, or null if no handler ran.</param>
-    public RunningJob? OnHandled(PendingOutcome? outcome, TimeSpan? duration)
+    public JobRun? OnHandled(PendingOutcome? outcome, TimeSpan? duration)
     {
         lock (_waiting)
         {
@@ -90,7 +90,7 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
             else if (outcome is not null)
                 Collect(_outcomes, outcome);
 
-            RunningJob? next = _waiting.Count > 0 && !_isStopped && TimeUntilRelease > TimeSpan.Zero ? _waiting.Dequeue() : null;
+            JobRun? next = _waiting.Count > 0 && !_isStopped && TimeUntilRelease > TimeSpan.Zero ? _waiting.Dequeue() : null;
             if (next is null)
                 _running--;
             else if (_waiting.Count == 0)
@@ -113,7 +113,7 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
         }
     }
 
-    public void OnReported(RunningJob job)
+    public void OnReported(JobRun job)
     {
         lock (_waiting)
         {
@@ -211,9 +211,9 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
         return taken;
     }
 
-    private RunningJob[] TakeWaiting()
+    private JobRun[] TakeWaiting()
     {
-        RunningJob[] jobs = [.. _waiting];
+        JobRun[] jobs = [.. _waiting];
         _waiting.Clear();
         if (jobs.Length > 0)
             _limit.OnDrained(_prefetched - jobs.Length, Stopwatch.GetElapsedTime(_grantedAt));
@@ -235,7 +235,7 @@ internal readonly record struct WorkerStep(IReadOnlyList<PendingOutcome> Outcome
     public int HeldJobs { get; init; }
 
     /// <summary>The prefetched jobs that will not start.</summary>
-    public RunningJob[] ToRelease { get; init; } = [];
+    public JobRun[] ToRelease { get; init; } = [];
 
     public bool IsLast { get; init; }
 }

@@ -25,7 +25,7 @@ async Task<TimeSpan> DrainAsync(string queue, int count, int concurrency)
         ? Stopwatch.GetElapsedTime(startedAt)
         : throw new InvalidOperationException($"{count} jobs ran {started} times.");
 
-    async Task<JobOutcome> HandleAsync(JobRun run, CancellationToken cancellationToken)
+    async Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
     {
         int number = Interlocked.Increment(ref started);
         if (number == 1)

@@ -1,6 +1,6 @@
 namespace RaftQueue.Client;
 
-internal sealed partial class RunningJob
+internal sealed partial class JobRun
 {
     /// <summary>
     /// Stores the run's resume state with an extension of its own. Like the keeper's extensions, it is repeated for as long as

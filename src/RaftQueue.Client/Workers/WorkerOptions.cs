@@ -60,7 +60,7 @@ public sealed record WorkerOptions
     /// Called for each finished job, with the server's response. Must not throw, and should not block, because it may run on the
     /// thread that leases jobs.
     /// </summary>
-    public Action<JobRun, JobOutcome, LeaseResult>? OnFinished { get; init; }
+    public Action<RunningJob, JobOutcome, LeaseResult>? OnFinished { get; init; }
 
     /// <summary>
     /// Called when a request fails after all retries, and when a queue's finished jobs start to wait for a quota. The worker

@@ -8,4 +8,4 @@ namespace RaftQueue.Client;
 /// <param name="cancellationToken">
 /// Signaled when the lease is lost, cancellation of the job is requested, or the worker is aborted.
 /// </param>
-public delegate Task<JobOutcome> JobHandler(JobRun run, CancellationToken cancellationToken);
+public delegate Task<JobOutcome> JobHandler(RunningJob run, CancellationToken cancellationToken);

@@ -2,13 +2,13 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
-public sealed partial class JobRun
+public sealed partial class RunningJob
 {
     private ResumableRun? _resumable;
     private UnsentState? _unsentState;
 
     /// <summary>The worker's state for this run, which keeps the lease.</summary>
-    internal RunningJob? Owner { get; set; }
+    internal JobRun? Owner { get; set; }
 
     /// <summary>Signaled when the worker is stopping.</summary>
     internal CancellationToken Stopping { get; init; }

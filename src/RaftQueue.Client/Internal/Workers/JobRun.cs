@@ -7,7 +7,7 @@ namespace RaftQueue.Client;
 /// The handler is cancelled if a node reports the lease as lost, if no node has responded for a full lease duration after the
 /// expiry, if the lease expires while the client's token is rejected, or if cancellation of the job is requested.
 /// </remarks>
-internal sealed partial class RunningJob : IDisposable
+internal sealed partial class JobRun : IDisposable
 {
     /// <summary>The delay between attempts to extend a lease that has already expired.</summary>
     private const double ExpiredRetryDelayMs = 500;
@@ -36,7 +36,7 @@ internal sealed partial class RunningJob : IDisposable
     private long _checkFrom;
 
     /// <summary>Starts to keep the lease of a job that has just been granted.</summary>
-    public RunningJob(JobRun run, RaftQueueClient client, WorkerOptions options, LeaseKeeper keeper, CancellationToken abortToken)
+    public JobRun(RunningJob run, RaftQueueClient client, WorkerOptions options, LeaseKeeper keeper, CancellationToken abortToken)
     {
         (Run, _client, _options, _keeper) = (run, client, options, keeper);
         _cancelHandler = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
@@ -47,7 +47,7 @@ internal sealed partial class RunningJob : IDisposable
         keeper.Add(this);
     }
 
-    public JobRun Run { get; }
+    public RunningJob Run { get; }
 
     public RaftQueueClient Client => _client;
 

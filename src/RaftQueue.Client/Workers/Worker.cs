@@ -101,9 +101,9 @@ public sealed class Worker
         };
     }
 
-    private sealed class BatchItem(JobRun run)
+    private sealed class BatchItem(RunningJob run)
     {
-        public JobRun Run => run;
+        public RunningJob Run => run;
 
         public JobOutcome? Outcome { get; set; }
     }

@@ -7,6 +7,6 @@ namespace RaftQueue.Client;
 /// <param name="runs">The jobs and their leases. There is at least one.</param>
 /// <param name="cancellationToken">
 /// Signaled when the worker is aborted, or when every job has been cancelled or has lost its lease. For a single job, check
-/// <see cref="JobRun.IsCancelRequested"/> and <see cref="JobRun.IsLeaseLost"/>.
+/// <see cref="RunningJob.IsCancelRequested"/> and <see cref="RunningJob.IsLeaseLost"/>.
 /// </param>
-public delegate Task<IReadOnlyList<JobOutcome>> BatchHandler(IReadOnlyList<JobRun> runs, CancellationToken cancellationToken);
+public delegate Task<IReadOnlyList<JobOutcome>> BatchHandler(IReadOnlyList<RunningJob> runs, CancellationToken cancellationToken);

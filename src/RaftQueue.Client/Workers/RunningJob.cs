@@ -4,14 +4,14 @@ using System.Text;
 namespace RaftQueue.Client;
 
 /// <summary>A leased job that a handler is processing.</summary>
-public sealed partial class JobRun
+public sealed partial class RunningJob
 {
     private ImmutableList<FollowUp> _followUps = [];
     private RunLog? _log;
     private int _state;
     private volatile string? _progress;
 
-    internal JobRun(Job job, string token)
+    internal RunningJob(Job job, string token)
     {
         Job = job;
         Token = token;

@@ -16,7 +16,7 @@ clean_up() { [ -z "$driver" ] || stop_process "$driver"; }
 log="$scratch/build.log"
 dotnet build "$suite/dotnet" -c Release -v q -nologo >"$log" 2>&1 || abort "the .NET program builds" "$log"
 tests/scripts/typescript-client.sh "$scratch/typescript" >"$log" 2>&1 || abort "the TypeScript client builds" "$log"
-cp "$suite/typescript/program.mjs" "$scratch/typescript"
+cp "$suite"/typescript/*.mjs "$scratch/typescript"
 cp -r clients/python/src "$scratch/python"
 /usr/bin/python3 -m compileall -q "$scratch/python" >"$log" 2>&1 || abort "the Python client compiles" "$log"
 publish "$scratch/bin"

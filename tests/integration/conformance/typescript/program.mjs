@@ -4,8 +4,7 @@ import { closeSync, existsSync, open, openSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { batchHandler, OutcomeUnknownError, PermanentError, RaftQueue, RequestError, RetryAfterError } from "raftqueue";
-
-const emit = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
+import { emit, programHandlers } from "./interpreter.mjs";
 
 async function enqueue(client, { name, queue, payload, priority, uniqueKey, idempotencyKey }) {
   const unique = uniqueKey && { key: uniqueKey, onConflict: "reject" };
@@ -52,29 +51,31 @@ async function handle(handler, job) {
   }
 
   for (const queue of payload.then ?? []) job.followUp(queue, { payload: { name: payload.name, fence } });
+  if (payload.thenBytes) job.followUp(job.queue, { payload: "x".repeat(payload.thenBytes) });
   switch (payload.outcome) {
     case "throw":
     case "throwAll":
       throw new Error("failed on purpose");
     case "dead":
+    case "deadAll":
       throw new PermanentError("failed on purpose");
     case "retry":
       throw new RetryAfterError("failed on purpose", payload.delayMs);
     case "reschedule":
       return job.reschedule({ delayMs: payload.delayMs });
     default:
-      return { fence };
+      return payload.resultBytes ? "x".repeat(payload.resultBytes) : { fence };
   }
 }
 
-async function handleBatch(jobs) {
+async function handleBatch(type, jobs) {
   emit("batch", { ids: jobs.map(({ id }) => id) });
   const outcomes = [];
   for (const job of jobs) {
     try {
-      outcomes.push(await handle("task", job));
+      outcomes.push(await handle(type, job));
     } catch (error) {
-      if (job.payload.outcome === "throwAll") throw error;
+      if (["throwAll", "deadAll"].includes(job.payload.outcome)) throw error;
       outcomes.push(error);
     }
   }
@@ -83,7 +84,10 @@ async function handleBatch(jobs) {
 
 async function work(queues, types, concurrency, leaseMs, graceMs, options = "{}") {
   const { maxPrefetch, pullAheadMs, batch } = JSON.parse(options);
-  const handlerOf = (type) => (batch && type === "task" ? batchHandler(handleBatch, batch) : (job) => handle(type, job));
+  const handlerOf = (type) => {
+    if (batch && ["task", "newer"].includes(type)) return batchHandler((jobs) => handleBatch(type, jobs), batch);
+    return programHandlers[type] ?? ((job) => handle(type, job));
+  };
   try {
     await new RaftQueue().work({
       queues: queues.split(","),

@@ -13,6 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 
+from interpreter import Driver, interpret_with_asyncio, interpret_with_threads
+
 import raftqueue
 
 _print_lock = threading.Lock()
@@ -96,6 +98,8 @@ def starve(job):
 def finish(job):
     for queue in job.payload.get("then", []):
         job.then(queue, {"name": job.payload["name"], "fence": job.fence})
+    if "thenBytes" in job.payload:
+        job.then(job.queue, "x" * job.payload["thenBytes"])
     match job.payload.get("outcome"):
         case "throw":
             raise RuntimeError("failed on purpose")
@@ -105,7 +109,7 @@ def finish(job):
             raise raftqueue.RetryError("failed on purpose", delay=job.payload["delayMs"] / 1000)
         case "reschedule":
             return raftqueue.Reschedule(job.payload["delayMs"] / 1000)
-    return {"fence": job.fence}
+    return "x" * job.payload["resultBytes"] if "resultBytes" in job.payload else {"fence": job.fence}
 
 
 async def handle_with_asyncio(handler, job):
@@ -143,27 +147,29 @@ def failing_only(job, outcomes, errors):
         outcomes.append(error)
     if job.payload.get("outcome") == "throwAll":
         raise RuntimeError("failed on purpose")
+    if job.payload.get("outcome") == "deadAll":
+        raise raftqueue.PermanentError("failed on purpose")
 
 
-async def handle_batch_with_asyncio(jobs):
+async def handle_batch_with_asyncio(handler, jobs):
     emit("batch", ids=[job.id for job in jobs])
     outcomes = []
     for job in jobs:
         with failing_only(job, outcomes, Exception):
-            outcomes.append(await handle_with_asyncio("task", job))
+            outcomes.append(await handle_with_asyncio(handler, job))
     return outcomes
 
 
-def handle_batch_with_threads(jobs):
+def handle_batch_with_threads(handler, jobs):
     emit("batch", ids=[job.id for job in jobs])
     outcomes = []
     for job in jobs:
         with failing_only(job, outcomes, (Exception, asyncio.CancelledError)):
-            outcomes.append(handle_with_threads("task", job))
+            outcomes.append(handle_with_threads(handler, job))
     return outcomes
 
 
-def work(handle, handle_batch, queues, types, concurrency, lease_ms, grace_ms, extra="{}"):
+def work(handle, handle_batch, interpret, queues, types, concurrency, lease_ms, grace_ms, extra="{}"):
     extra = json.loads(extra)
     options = {"concurrency": int(concurrency), "lease": int(lease_ms) / 1000, "grace_period": int(grace_ms) / 1000}
     if "maxPrefetch" in extra:
@@ -172,11 +178,15 @@ def work(handle, handle_batch, queues, types, concurrency, lease_ms, grace_ms, e
         options["pull_ahead"] = extra["pullAheadMs"] / 1000
     worker = raftqueue.Worker(queues.split(","), **options)
     for job_type in types.split(","):
-        if job_type == "task" and (batch := extra.get("batch")) is not None:
+        if job_type == "program":
+            worker.handler(job_type)(partial(interpret, Driver(emit)))
+        elif job_type == "child":
+            worker.handler(job_type)(lambda job: job.payload)
+        elif job_type in ("task", "newer") and (batch := extra.get("batch")) is not None:
             limits = {"max_size": batch["maxSize"]} if "maxSize" in batch else {}
             if "maxWaitMs" in batch:
                 limits["max_wait"] = batch["maxWaitMs"] / 1000
-            worker.batch_handler(job_type, **limits)(handle_batch)
+            worker.batch_handler(job_type, **limits)(partial(handle_batch, job_type))
         else:
             worker.handler(job_type)(partial(handle, job_type))
     try:
@@ -192,8 +202,8 @@ match sys.argv[1:]:
     case ["threads", "produce", retry_ms]:
         produce_with_threads(int(retry_ms) / 1000)
     case ["asyncio", "work", *arguments]:
-        work(handle_with_asyncio, handle_batch_with_asyncio, *arguments)
+        work(handle_with_asyncio, handle_batch_with_asyncio, interpret_with_asyncio, *arguments)
     case ["threads", "work", *arguments]:
-        work(handle_with_threads, handle_batch_with_threads, *arguments)
+        work(handle_with_threads, handle_batch_with_threads, interpret_with_threads, *arguments)
     case _:
         sys.exit("Usage: program.py asyncio|threads (produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS [JSON])")

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using RaftQueue.Checkers;
-using RaftQueue.Consensus;
 using RaftQueue.Harness;
 using RaftQueue.Jobs;
 
@@ -95,7 +94,7 @@ internal sealed class FaultTrial(Contestant contestant, Fault fault, ClusterPlan
         List<string> findings =
         [
             .. HistoryVerifier
-                .Verify(new History(calls.Calls()), byNode, healedNs: null, new Dictionary<int, IReadOnlyList<LogEntry>>())
+                .Verify(new History(calls.Calls()), byNode, healedNs: null)
                 .Where(one => one is { Finding: not null, Property: not "P11" })
                 .Select(one => one.Finding!),
         ];

@@ -9,6 +9,7 @@ public sealed partial class FlowTests
     private const string ImportSteps = """
         "steps":{"count":12345678901234567890,"__proto__":null,
           "inspect":{"columns":["customer","street","postcode","city","country"],"encoding":"utf-8","separator":";"}},
+        "failures":{"card":[{"type":"OSError","message":"declined"}]},"contains":{"step:inspect":["step:count"]},
         "cursors":{"line":800}
         """;
 
@@ -28,9 +29,17 @@ public sealed partial class FlowTests
             ILocator wait = page.GetByRole(AriaRole.Region, new() { Name = "Current wait" });
             ILocator state = page.GetByRole(AriaRole.Region, new() { Name = "Resume state" });
             await Expect(wait).ToContainTextAsync("Waiting for 1 of 2 jobs chunks");
-            await Expect(state.GetByRole(AriaRole.Term)).ToHaveTextAsync(["count", "__proto__", "inspect", "line", "chunks"]);
+            await Expect(state.GetByRole(AriaRole.Term))
+                .ToHaveTextAsync(["count", "__proto__", "inspect", "card", "line", "chunks"]);
             await Expect(state.GetByRole(AriaRole.Definition))
-                .ToContainTextAsync(["12345678901234567890", "no value", "postcode", "800", "1 open, 1 succeeded"]);
+                .ToContainTextAsync([
+                    "12345678901234567890",
+                    "no value",
+                    "postcode",
+                    "OSError: declined",
+                    "800",
+                    "1 open, 1 succeeded",
+                ]);
             await SaveAsync(page, "waiting-for-jobs");
 
             await AckAsync(chunks[1..]);

@@ -8,26 +8,33 @@ import { Action } from '../parts.js';
 import { may } from '../session.js';
 
 const maxInlineLength = 60;
+const sectionNames = ['steps', 'cursors', 'waits', 'failures', 'contains'];
 
 const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value);
+const isFailureList = (list) => Array.isArray(list) && ['type', 'message'].every((key) => typeof list.at(-1)?.[key] === 'string');
 const isRange = (wait) => Number.isInteger(wait?.first) && Number.isInteger(wait.count);
 
 /**
- * Returns the sections of a job's state, or null if it has none or another shape. Steps and cursors are [name, JSON text], and
- * waits are [name, dependencies].
+ * Returns the sections of a job's state, or null if it has none or another shape. Steps and cursors are [name, JSON text],
+ * failures are [name, last error], and waits are [name, dependencies]. The dependencies of a wait for no jobs are null.
  *
- * @returns {{ steps: string[][], cursors: string[][], waits: [string, any[]][] } | null}
+ * @returns {{ steps: string[][], cursors: string[][], failures: string[][], waits: [string, any[] | null][] } | null}
  */
 export function sectionsOf({ resumeState, dependencies = [] }) {
   const state = JSON.parse(resumeState ?? 'null');
-  const isSection = ([name, entries]) => ['steps', 'cursors', 'waits'].includes(name) && isObject(entries);
+  const isSection = ([name, entries]) => sectionNames.includes(name) && isObject(entries);
   if (!isObject(state) || !Object.entries(state).every(isSection) || !Object.values(state.waits ?? {}).every(isRange))
     return null;
+  if (!Object.values(state.failures ?? {}).every(isFailureList)) return null;
   const { steps = '{}', cursors = '{}' } = Object.fromEntries(inside(resumeState).map(([name, json]) => [name, compact(json)]));
   return {
     steps: inside(steps),
     cursors: inside(cursors),
-    waits: Object.entries(state.waits ?? {}).map(([name, { first, count }]) => [name, dependencies.slice(first, first + count)]),
+    waits: Object.entries(state.waits ?? {}).map(([name, { first, count }]) => [
+      name,
+      count === 0 ? null : dependencies.slice(first, first + count),
+    ]),
+    failures: Object.entries(state.failures ?? {}).map(([name, list]) => [name, `${list.at(-1).type}: ${list.at(-1).message}`]),
   };
 }
 
@@ -51,6 +58,7 @@ export function ResumeState({ job, path, refresh }) {
         sections
           ? html`
           <${Section} title="Finished steps" rows=${values(sections.steps)} />
+          <${Section} title="Caught failures" rows=${sections.failures} />
           <${Section} title="Cursors" rows=${values(sections.cursors)} />
           <${Section} title="Waits" rows=${sections.waits.map(([name, jobs]) => [name, summaryOf(jobs)])} />`
           : html`<pre tabindex="0" aria-label="Resume state as JSON">${pretty(job.resumeState)}</pre>`
@@ -65,6 +73,7 @@ export function ResumeState({ job, path, refresh }) {
 }
 
 function summaryOf(jobs) {
+  if (jobs === null) return 'No jobs';
   if (jobs.length === 0) return 'Its jobs are no longer dependencies of this job.';
   const open = jobs.filter((job) => job.open).length;
   return [open > 0 && `${count(open)} open`, stateCounts(jobs.filter((job) => !job.open))].filter(Boolean).join(', ');

@@ -8,7 +8,7 @@ import { sectionsOf } from './state.js';
 
 /** Returns the name and the dependencies of the wait that blocks the job, if its resume state has one. */
 export const openWaitOf = (job) =>
-  job.state === 'blocked' ? sectionsOf(job)?.waits.find(([, jobs]) => jobs.some((other) => other.open)) : undefined;
+  job.state === 'blocked' ? sectionsOf(job)?.waits.find(([, jobs]) => jobs?.some((other) => other.open)) : undefined;
 
 export function CurrentWait({ job, flow }) {
   const open = (job.state === 'blocked' && job.dependencies?.filter((other) => other.open)) || [];

@@ -8,8 +8,8 @@ namespace RaftQueue.Commands;
 internal static class ResumeStateLines
 {
     /// <summary>
-    /// Returns one line for each finished step, cursor and wait if the state has the shape that the client libraries write, and
-    /// otherwise one line with its JSON.
+    /// Returns one line for each step, cursor, wait and caught failure if the state has the shape that the client libraries
+    /// write, and otherwise one line with its JSON.
     /// </summary>
     public static IReadOnlyList<(string Name, string? Value)> Of(JsonText? state)
     {
@@ -21,6 +21,7 @@ internal static class ResumeStateLines
             (string Name, string? Value)[] lines =
             [
                 .. from member in document.RootElement.EnumerateObject()
+                where member.Name != "contains"
                 from entry in member.Value.EnumerateObject()
                 select Line(member.Name, entry),
             ];
@@ -42,6 +43,7 @@ internal static class ResumeStateLines
             "steps" => ("step", $"{entry.Name} = {entry.Value.GetRawText()}"),
             "cursors" => ("cursor", $"{entry.Name} = {entry.Value.GetRawText()}"),
             "waits" => ("wait", $"{entry.Name}, for {Words.Count(entry.Value.GetProperty("count").GetInt64(), "job")}"),
+            "failures" => ("caught", $"{entry.Name}: {entry.Value.EnumerateArray().Last().GetProperty("message").GetString()}"),
             _ => throw new FormatException($"The client libraries do not write {kind}."),
         };
 }

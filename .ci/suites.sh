@@ -75,6 +75,7 @@ suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{sys
                                                              docs/operations/three-machines.md
 suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"
 
+suite programs          program "$integration/conformance/run.sh --scenario generated_programs --programs 300" soak
 suite import-current    program $integration/import/current.sh          soak
 suite node-apps         program $integration/node-apps/run.sh           soak
 suite opentofu          program $integration/opentofu/run.sh            soak

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs the same scenarios against the .NET, Python and TypeScript clients on a three-node cluster. README.md describes them.
 #
-# Options, which can be repeated: --language NAME and --scenario NAME. Uses 200 ports, starting at RAFTQUEUE_CONFORMANCE_PORT.
+# Options, which can be repeated: --language NAME and --scenario NAME. --programs N and --seed N select the generated programs.
+# Uses 200 ports, starting at RAFTQUEUE_CONFORMANCE_PORT.
 # Needs node, npm and the Debian package python3-aiohttp. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh

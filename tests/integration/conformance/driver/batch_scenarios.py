@@ -91,4 +91,31 @@ def batch_job_cancelled(t):
     t.await_state(kept, "succeeded")
 
 
-SCENARIOS = [batch_job_cancelled, batch_max_wait, batch_full_and_shutdown, batch_outcomes]
+def batch_permanent_error(t):
+    """Each job has one attempt, so the healthy ones cannot rely on a retry."""
+    follow_ups = t.new_queue("then", shard=0)
+    jobs = [t.job(then=[follow_ups], options={"maxAttempts": 1}) for _ in range(19)]
+    ids = t.enqueue_all([*jobs[:10], t.job(outcome="deadAll"), *jobs[10:]])
+    t.worker(concurrency=20, options=batch(20))
+    t.await_state(ids.pop(10), "dead")
+    for job_id in ids:
+        t.expect_one_attempt(job_id)
+    expect("the parents of the follow-up jobs", sorted(job["parent"] for job in t.cluster.jobs(follow_ups)), sorted(ids))
+
+
+def batches_share_slots(t):
+    """Neither batch can become full, and each would wait for an hour."""
+    ids = t.enqueue_all([t.job(job_type=job_type) for job_type in ["task", "newer", "task", "newer", "task"]])
+    t.worker(types=["task", "newer"], concurrency=5, options=batch(5))
+    for job_id in ids[::2]:
+        t.expect_one_attempt(job_id)
+
+
+SCENARIOS = [
+    batch_job_cancelled,
+    batch_max_wait,
+    batch_full_and_shutdown,
+    batch_outcomes,
+    batch_permanent_error,
+    batches_share_slots,
+]

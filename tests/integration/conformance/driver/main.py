@@ -14,12 +14,15 @@ import handler_scenarios
 import prefetch_scenarios
 import producer_scenarios
 import quota_scenarios
+import response_scenarios
 import sick_node_scenarios
 import timing_scenarios
 import worker_scenarios
 from cluster import Cluster
 from failover_scenario import LeaderKiller, leader_killed
 from processes import kill_all
+from programs import examples
+from programs.comparison import generated_programs, mistakes_lose_no_work
 from trial import Trial
 from waiting import Failure
 
@@ -32,6 +35,8 @@ SCENARIOS = [
     *prefetch_scenarios.SCENARIOS,
     *batch_scenarios.SCENARIOS,
     *handler_scenarios.SCENARIOS,
+    *response_scenarios.SCENARIOS,
+    *examples.SCENARIOS,
 ]
 
 # Scenarios mostly wait, but each starts processes, so a higher number would overload two cores.
@@ -53,8 +58,10 @@ def parse_arguments():
     parser.add_argument("--scratch", type=Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--port", type=int, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--language", action="append", choices=list(commands(Path())))
-    names = [scenario.__name__ for scenario in [*SCENARIOS, *timing_scenarios.SCENARIOS, leader_killed]]
-    parser.add_argument("--scenario", action="append", choices=names)
+    scenarios = [*SCENARIOS, *timing_scenarios.SCENARIOS, mistakes_lose_no_work, generated_programs, leader_killed]
+    parser.add_argument("--scenario", action="append", choices=[scenario.__name__ for scenario in scenarios])
+    parser.add_argument("--programs", type=int, default=10, help="the number of generated programs")
+    parser.add_argument("--seed", type=int, default=1, help="the seed of the first generated program")
     return parser.parse_args()
 
 
@@ -68,8 +75,8 @@ def run_all(arguments):
         title = f"{language}: {scenario.__name__}"
         trial = Trial(f"{language}.{scenario.__name__}", programs[language], cluster, arguments.scratch, ports)
         try:
-            scenario(trial, *extra)
-            return f"ok      {title}"
+            summary = scenario(trial, *extra)
+            return f"ok      {title}" + (f" ({summary})" if isinstance(summary, str) else "")
         except Exception as error:
             reason = [str(error)] if isinstance(error, Failure) else traceback.format_exc().splitlines()
             return "\n        ".join([f"FAILED  {title}", *reason, *trial.diagnostics()])
@@ -84,6 +91,8 @@ def run_all(arguments):
 
     run_concurrently(SCENARIOS, CONCURRENT_TRIALS)
     run_concurrently(timing_scenarios.SCENARIOS, 1)
+    run_concurrently([mistakes_lose_no_work], len(languages))
+    run_concurrently([generated_programs], 2, range(arguments.seed, arguments.seed + arguments.programs))
     run_concurrently([leader_killed], len(languages), LeaderKiller(cluster, len(languages)))
 
 

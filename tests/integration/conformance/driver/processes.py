@@ -68,6 +68,9 @@ class Program:
     def await_event(self, kind, **fields):
         return self.await_events(1, kind, **fields)[0]
 
+    def send(self, message):
+        self._process.stdin.write(json.dumps(message) + "\n")
+
     def signal(self, number):
         self._process.send_signal(number)
 
@@ -88,7 +91,7 @@ class Program:
 class Producer(Program):
     def submit(self, calls):
         """Starts one concurrent enqueue call for each item."""
-        self._process.stdin.write(json.dumps(calls) + "\n")
+        self.send(calls)
 
     def enqueue(self, calls):
         """Makes the calls concurrently, and returns their `result` events in the same order."""

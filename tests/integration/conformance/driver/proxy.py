@@ -145,6 +145,18 @@ class Proxy:
                 self._connections.discard(connection)
 
 
+def _without_details(value):
+    """Replaces the text of every error, which may change between releases, so no client may depend on it."""
+    if isinstance(value, list):
+        return [_without_details(item) for item in value]
+    if not isinstance(value, dict):
+        return value
+    return {
+        name: "Replaced by the proxy." if name in ("detail", "title") else item if name == "jobs" else _without_details(item)
+        for name, item in value.items()
+    }
+
+
 class _Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -203,7 +215,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             node.close()
 
     def _respond(self, status, body):
-        content = json.dumps(body).encode()
+        content = json.dumps(_without_details(body)).encode()
         self.send_response_only(status)
         self.send_header("Content-Type", "application/json" if status < 400 else "application/problem+json")
         self.send_header("Content-Length", str(len(content)))

@@ -146,6 +146,11 @@ class Trial:
 
         return until("another worker starts the job", started)[0]
 
+    def delete_jobs(self, queue):
+        self._jobs.clear()
+        self.cluster.call("POST", "/v1/jobs/bulk", {"filter": {"queue": queue}, "action": "delete"})
+        until("the jobs are deleted", lambda: not self.cluster.jobs(queue))
+
     def count(self, queue, state):
         return self.cluster.call("GET", f"/v1/queues/{queue}")["counts"][state]
 

@@ -1,0 +1,1 @@
+"""Generated handler programs, their sequential model, and the scenarios that interrupt them."""

@@ -46,6 +46,10 @@ async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan 
             builder.Services.AddJobHandler<Script, TaskHandler>(queue, Configure, ["task"]);
         if (types.Contains("newer"))
             builder.Services.AddJobHandler<Script, NewerHandler>(queue, Configure, ["newer"]);
+        if (types.Contains("program"))
+            builder.Services.AddJobHandler<HandlerProgram, ProgramHandler>(queue, Configure, ["program"]);
+        if (types.Contains("child"))
+            builder.Services.AddJobHandler<JsonElement, ChildHandler>(queue, Configure, ["child"]);
     }
 
     await builder.Build().RunAsync();

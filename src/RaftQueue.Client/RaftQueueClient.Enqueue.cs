@@ -73,9 +73,9 @@ public sealed partial class RaftQueueClient
     /// <summary>
     /// Attaches the follow-up jobs that the handler requested for this outcome, after passing them through the middleware.
     /// </summary>
-    internal async ValueTask<JobOutcome> WithFollowUpsAsync(RunningJob run, JobOutcome outcome)
+    internal async ValueTask<JobOutcome> WithFollowUpsAsync(RunningJob running, JobOutcome outcome)
     {
-        if (run.FollowUpsFor(outcome) is not { Count: > 0 } requested)
+        if (running.FollowUpsFor(outcome) is not { Count: > 0 } requested)
             return outcome;
         var followUps = new List<NewJob>();
         try
@@ -92,7 +92,7 @@ public sealed partial class RaftQueueClient
         }
         catch (Exception exception) when (outcome is JobOutcome.Failure)
         {
-            return await WithRejectedFollowUpsAsync(run, outcome, $"{exception.GetType()}: {exception.Message}")
+            return await WithRejectedFollowUpsAsync(running, outcome, $"{exception.GetType()}: {exception.Message}")
                 .ConfigureAwait(false);
         }
 
@@ -106,12 +106,12 @@ public sealed partial class RaftQueueClient
     /// Returns the outcome to report after the follow-up jobs of <paramref name="outcome"/> were rejected. A success becomes a
     /// failed attempt, and a failure stays a failure. In both cases, the reason for the rejection is included in the job's error.
     /// </summary>
-    internal ValueTask<JobOutcome> WithRejectedFollowUpsAsync(RunningJob run, JobOutcome outcome, string reason)
+    internal ValueTask<JobOutcome> WithRejectedFollowUpsAsync(RunningJob running, JobOutcome outcome, string reason)
     {
         string error = $"A follow-up job was rejected: {reason}";
         return outcome is JobOutcome.Failure failure
             ? new(failure with { Error = $"{error}\n{failure.Error}", FollowUps = null })
-            : WithFollowUpsAsync(run, JobOutcome.Failed(error));
+            : WithFollowUpsAsync(running, JobOutcome.Failed(error));
     }
 
     /// <summary>

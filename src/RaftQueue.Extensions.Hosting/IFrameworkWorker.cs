@@ -8,5 +8,5 @@ internal interface IFrameworkWorker
     /// <summary>Returns whether the job is in one of the worker's queues, and is one that the worker can run.</summary>
     bool Accepts(Job job);
 
-    Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken);
+    Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken);
 }

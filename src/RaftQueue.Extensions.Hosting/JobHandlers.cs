@@ -99,13 +99,13 @@ internal sealed class JobHandlers
     public static async Task<JobOutcome> HandleAsync(
         Registration handler,
         IServiceProvider services,
-        RunningJob run,
+        RunningJob running,
         CancellationToken cancellationToken
     )
     {
-        using IDisposable capture = JobLoggerProvider.BeginCapture(run);
+        using IDisposable capture = JobLoggerProvider.BeginCapture(running);
         await using AsyncServiceScope scope = services.CreateAsyncScope();
-        var context = new JobContext(run, scope.ServiceProvider, handler.ClientName);
+        var context = new JobContext(running, scope.ServiceProvider, handler.ClientName);
         int? followUpsBefore = null;
         Func<Task> handle = BuildPipeline(
             services,
@@ -119,21 +119,21 @@ internal sealed class JobHandlers
         // and, if it threw, only those requested with ThenIfDead.
         async Task CallHandlerAsync()
         {
-            int count = followUpsBefore ??= run.FollowUpCount;
-            run.DiscardFollowUps(count, keepIfDead: false);
-            run.Resumable?.ForgetNames();
+            int count = followUpsBefore ??= running.FollowUpCount;
+            running.DiscardFollowUps(count, keepIfDead: false);
+            running.Resumable?.ForgetNames();
             try
             {
                 await handler.HandleAsync(context, cancellationToken).ConfigureAwait(false);
             }
-            catch (OperationCanceledException) when (run.Resumable?.Outcome is JobOutcome.Return release)
+            catch (OperationCanceledException) when (running.Resumable?.Outcome is JobOutcome.Return release)
             {
                 // A wait or a shutdown is not a failure, so middleware must not log or retry it as one.
                 context.Outcome = release;
             }
             catch
             {
-                run.DiscardFollowUps(count, keepIfDead: true);
+                running.DiscardFollowUps(count, keepIfDead: true);
                 throw;
             }
         }

@@ -21,7 +21,7 @@ internal sealed class JobLoggerProvider : ILoggerProvider
     public void Dispose() { }
 
     /// <summary>Captures the lines of the calling asynchronous method and the tasks that it starts, until disposal.</summary>
-    public static IDisposable BeginCapture(RunningJob run) => Current.Value = new Capture { Run = run };
+    public static IDisposable BeginCapture(RunningJob running) => Current.Value = new Capture { Run = running };
 
     /// <summary>A task or timer that outlives its run keeps this object, which then no longer references the job.</summary>
     private sealed class Capture : IDisposable
@@ -48,10 +48,10 @@ internal sealed class JobLoggerProvider : ILoggerProvider
             Func<TState, Exception?, string> formatter
         )
         {
-            if (logLevel == LogLevel.None || Current.Value?.Run is not { } run)
+            if (logLevel == LogLevel.None || Current.Value?.Run is not { } running)
                 return;
             string message = formatter(state, exception);
-            run.Log(exception is null ? message ?? "" : $"{message}\n{exception}", NameOf(logLevel));
+            running.Log(exception is null ? message ?? "" : $"{message}\n{exception}", NameOf(logLevel));
         }
 
         private static string? NameOf(LogLevel level) =>

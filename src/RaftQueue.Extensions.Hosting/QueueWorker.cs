@@ -83,17 +83,17 @@ internal sealed class QueueWorker(
         return TimeSpan.FromTicks(Math.Clamp(elapsedTicks / 2, MinReleaseDelay.Ticks, MaxReleaseDelay.Ticks));
     }
 
-    private async Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
+    private async Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken)
     {
-        if (handlers.Find(run.Job.Type) is not { } handler)
-            return ReleaseUnhandled(run.Job);
+        if (handlers.Find(running.Job.Type) is not { } handler)
+            return ReleaseUnhandled(running.Job);
         using IDisposable? scope = logger.BeginScope(
             "Job {Queue}/{JobId}, attempt {Attempt}",
-            run.Job.Queue,
-            run.Job.Id,
-            run.Job.Attempt
+            running.Job.Queue,
+            running.Job.Id,
+            running.Job.Attempt
         );
-        return await JobHandlers.HandleAsync(handler, services, run, cancellationToken).ConfigureAwait(false);
+        return await JobHandlers.HandleAsync(handler, services, running, cancellationToken).ConfigureAwait(false);
     }
 
     private JobOutcome ReleaseUnhandled(Job job)
@@ -129,9 +129,9 @@ internal sealed class QueueWorker(
             logger.Log(level, "The worker for queue {Queue} continues after an error: {Error}", handlers.Queue, error.Message);
     }
 
-    private void LogFinished(RunningJob run, JobOutcome outcome, LeaseResult result)
+    private void LogFinished(RunningJob running, JobOutcome outcome, LeaseResult result)
     {
-        Job job = run.Job;
+        Job job = running.Job;
         var failure = outcome as JobOutcome.Failure;
         Exception? exception = failure?.Exception;
         if (result.Status != LeaseStatus.Ok)
@@ -145,13 +145,13 @@ internal sealed class QueueWorker(
                 result.Status
             );
         }
-        else if (failure is not null && run.IsCancelRequested)
+        else if (failure is not null && running.IsCancelRequested)
         {
             logger.LogInformation("Job {Queue}/{JobId} was cancelled while running", job.Queue, job.Id);
         }
         else if (failure is not null)
         {
-            bool isDead = run.IsPermanentFailure(failure);
+            bool isDead = running.IsPermanentFailure(failure);
             logger.Log(
                 isDead ? LogLevel.Error : LogLevel.Warning,
                 exception,
@@ -160,7 +160,7 @@ internal sealed class QueueWorker(
                 job.Id,
                 isDead ? "is dead" : "failed and will be retried",
                 job.Attempt,
-                run.AttemptLimit,
+                running.AttemptLimit,
                 exception?.Message ?? failure.Error
             );
         }

@@ -99,11 +99,11 @@ internal sealed class JobForwarder : IDisposable
                 or ErrorCode.InvalidMsg
                 or ErrorCode.Local_QueueFull;
 
-    private async Task<JobOutcome> ForwardAsync(RunningJob run, CancellationToken cancellationToken)
+    private async Task<JobOutcome> ForwardAsync(RunningJob running, CancellationToken cancellationToken)
     {
         try
         {
-            Task delivery = _producer.ProduceAsync(_topic, RecordOf(run.Job), cancellationToken);
+            Task delivery = _producer.ProduceAsync(_topic, RecordOf(running.Job), cancellationToken);
             try
             {
                 await delivery.WaitAsync(Patience, cancellationToken);
@@ -116,7 +116,7 @@ internal sealed class JobForwarder : IDisposable
         }
         catch (KafkaException exception)
         {
-            return await OnRejectedAsync(run.Job, _kafka.FatalError ?? exception.Error);
+            return await OnRejectedAsync(running.Job, _kafka.FatalError ?? exception.Error);
         }
 
         _kafka.LastError = null;

@@ -43,8 +43,8 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
 
     /// <summary>Stores the progress of the running job, which a worker would send only after a delay.</summary>
     public Task ReportProgressAsync() =>
-        _running is { Progress: { } progress } run
-            ? client.ExtendAsync(new Extend(run.Token, Lease, progress))
+        _running is { Progress: { } progress } running
+            ? client.ExtendAsync(new Extend(running.Token, Lease, progress))
             : Task.CompletedTask;
 
     private async Task<bool> TryRunNextAsync(
@@ -72,7 +72,7 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
             );
         }
 
-        var worker = new Worker(client, options, (run, token) => HandleAsync(handler, run, token));
+        var worker = new Worker(client, options, (running, token) => HandleAsync(handler, running, token));
         await worker.RunLeasedAsync(job, cancellationToken).ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         return true;
@@ -83,18 +83,18 @@ internal sealed class TestWorker(RaftQueueClient client, IReadOnlyList<JobHandle
         if (services.GetServices<IFrameworkWorker>().FirstOrDefault(worker => worker.Accepts(job)) is { } framework)
             return framework.HandleAsync;
         return handlers?.Find(job.Type) is { } handler
-            ? (run, token) => JobHandlers.HandleAsync(handler, services, run, token)
+            ? (running, token) => JobHandlers.HandleAsync(handler, services, running, token)
             : null;
     }
 
-    private async Task<JobOutcome> HandleAsync(JobHandler handler, RunningJob run, CancellationToken cancellationToken)
+    private async Task<JobOutcome> HandleAsync(JobHandler handler, RunningJob running, CancellationToken cancellationToken)
     {
-        _running = run;
+        _running = running;
         try
         {
-            JobOutcome outcome = await handler(run, cancellationToken).ConfigureAwait(false);
+            JobOutcome outcome = await handler(running, cancellationToken).ConfigureAwait(false);
             if (outcome is JobOutcome.Return { Wait: null, Delay: null or { Ticks: <= 0 } })
-                _stuckQueues.Add(run.Job.Queue);
+                _stuckQueues.Add(running.Job.Queue);
             return outcome;
         }
         finally

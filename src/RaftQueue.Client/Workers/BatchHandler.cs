@@ -4,9 +4,9 @@ namespace RaftQueue.Client;
 /// Processes several leased jobs in one call, and returns their outcomes in the same order. If the handler throws, or returns
 /// another number of outcomes, the attempts of all these jobs fail.
 /// </summary>
-/// <param name="runs">The jobs and their leases. There is at least one.</param>
+/// <param name="jobs">The jobs and their leases. There is at least one.</param>
 /// <param name="cancellationToken">
 /// Signaled when the worker is aborted, or when every job has been cancelled or has lost its lease. For a single job, check
 /// <see cref="RunningJob.IsCancelRequested"/> and <see cref="RunningJob.IsLeaseLost"/>.
 /// </param>
-public delegate Task<IReadOnlyList<JobOutcome>> BatchHandler(IReadOnlyList<RunningJob> runs, CancellationToken cancellationToken);
+public delegate Task<IReadOnlyList<JobOutcome>> BatchHandler(IReadOnlyList<RunningJob> jobs, CancellationToken cancellationToken);

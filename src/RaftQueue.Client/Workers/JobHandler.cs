@@ -4,8 +4,8 @@ namespace RaftQueue.Client;
 /// Processes a leased job. If the handler throws, the attempt fails, and the exception's type, message and stack trace become the
 /// job's error.
 /// </summary>
-/// <param name="run">The job and its lease.</param>
+/// <param name="job">The job and its lease.</param>
 /// <param name="cancellationToken">
 /// Signaled when the lease is lost, cancellation of the job is requested, or the worker is aborted.
 /// </param>
-public delegate Task<JobOutcome> JobHandler(RunningJob run, CancellationToken cancellationToken);
+public delegate Task<JobOutcome> JobHandler(RunningJob job, CancellationToken cancellationToken);

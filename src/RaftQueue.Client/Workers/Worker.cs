@@ -86,24 +86,24 @@ public sealed class Worker
         ArgumentNullException.ThrowIfNull(handler);
         var batcher = new JobBatcher<BatchItem>(batchOptions, async (items, cancellationToken) =>
         {
-            IReadOnlyList<JobOutcome> outcomes = await handler([.. items.Select(item => item.Run)], cancellationToken)
+            IReadOnlyList<JobOutcome> outcomes = await handler([.. items.Select(item => item.RunningJob)], cancellationToken)
                 .ConfigureAwait(false);
             if (outcomes?.Count != items.Count || outcomes.Contains(null))
                 throw new InvalidOperationException($"The handler must return one outcome for each of its {items.Count} jobs.");
             foreach ((BatchItem item, JobOutcome outcome) in items.Zip(outcomes))
                 item.Outcome = outcome;
         });
-        return async (run, cancellationToken) =>
+        return async (running, cancellationToken) =>
         {
-            var item = new BatchItem(run);
-            await batcher.RunAsync(item, run, cancellationToken).ConfigureAwait(false);
+            var item = new BatchItem(running);
+            await batcher.RunAsync(item, running, cancellationToken).ConfigureAwait(false);
             return item.Outcome!;
         };
     }
 
-    private sealed class BatchItem(RunningJob run)
+    private sealed class BatchItem(RunningJob running)
     {
-        public RunningJob Run => run;
+        public RunningJob RunningJob => running;
 
         public JobOutcome? Outcome { get; set; }
     }

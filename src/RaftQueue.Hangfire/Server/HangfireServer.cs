@@ -64,8 +64,8 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
     public bool Accepts(QueueJob job) =>
         _options.Queues.Contains(job.Queue, StringComparer.Ordinal) && StoredJob.DataOf(job).LoadException is null;
 
-    public Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken) =>
-        _executor.HandleAsync(run, cancellationToken);
+    public Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken) =>
+        _executor.HandleAsync(running, cancellationToken);
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -188,12 +188,12 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             _logger.Log(level, "The server for queues {Queues} continues after an error: {Error}", QueueNames, error.Message);
     }
 
-    private void LogUnconfirmed(RunningJob run, JobOutcome outcome, LeaseResult result)
+    private void LogUnconfirmed(RunningJob running, JobOutcome outcome, LeaseResult result)
     {
         if (result.Status != LeaseStatus.Ok)
             _logger.LogWarning(
                 "The outcome of job {JobId} was not confirmed ({Status}), so it may run again",
-                run.Job.Id,
+                running.Job.Id,
                 result.Status
             );
     }

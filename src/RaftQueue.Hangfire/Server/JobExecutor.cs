@@ -64,16 +64,16 @@ internal sealed class JobExecutor : IDisposable
 
     public string ServerId { get; }
 
-    public async Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
+    public async Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken)
     {
-        JobPayload? payload = JobPayload.Parse(run.Job.Payload?.Text);
-        JobData data = StoredJob.DataOf(run.Job, payload);
+        JobPayload? payload = JobPayload.Parse(running.Job.Payload?.Text);
+        JobData data = StoredJob.DataOf(running.Job, payload);
         if (payload is null || data.LoadException is not null)
-            return ReleaseUnloadable(run.Job, payload, data.LoadException.InnerException!);
-        var leased = new LeasedJob(run, payload, data);
+            return ReleaseUnloadable(running.Job, payload, data.LoadException.InnerException!);
+        var leased = new LeasedJob(running, payload, data);
         if (await CheckParentAsync(leased, data.Job).ConfigureAwait(false) is { } withoutRun)
             return withoutRun;
-        using IDisposable capture = JobLoggerProvider.BeginCapture(run);
+        using IDisposable capture = JobLoggerProvider.BeginCapture(running);
         _storage.Running[leased.JobId] = leased;
         try
         {
@@ -94,7 +94,7 @@ internal sealed class JobExecutor : IDisposable
         }
 
         // A failure turns the cancellation request of a deleted job into its final state.
-        return leased.IsAborted ? JobOutcome.Failed("cancelled") : await OutcomeOfAsync(run, leased).ConfigureAwait(false);
+        return leased.IsAborted ? JobOutcome.Failed("cancelled") : await OutcomeOfAsync(running, leased).ConfigureAwait(false);
     }
 
     public void Dispose() => _threads.Dispose();
@@ -155,7 +155,7 @@ internal sealed class JobExecutor : IDisposable
         }
     }
 
-    private async Task<JobOutcome> OutcomeOfAsync(RunningJob run, LeasedJob leased)
+    private async Task<JobOutcome> OutcomeOfAsync(RunningJob running, LeasedJob leased)
     {
         StateChange change = leased.LastChange!;
         IState state = change.State!;
@@ -164,14 +164,14 @@ internal sealed class JobExecutor : IDisposable
         WarnOfIgnoredSettings(leased.Job, change);
         return state switch
         {
-            SucceededState => await SucceedAsync(run, ResultOf(state)).ConfigureAwait(false),
+            SucceededState => await SucceedAsync(running, ResultOf(state)).ConfigureAwait(false),
             FailedState => JobOutcome.Dead(text),
             DeletedState => await DeleteAsync(leased.Job, text).ConfigureAwait(false),
             EnqueuedState or ScheduledState => failure is null
                 ? JobOutcome.Release(StateChange.DelayOf(state), text)
                 : JobOutcome.Failed(text, StateChange.DelayOf(state)),
             ProcessingState => JobOutcome.Failed(leased.Parameters.AppendTo("The job threw a JobAbortedException.")),
-            _ => JobOutcome.Dead($"{Unsupported.State(state.Name, "after a job has run").Message}\n{failure?.Exception}"),
+            _ => JobOutcome.Dead($"{Unsupported.State(state.Name, "after a job has running").Message}\n{failure?.Exception}"),
         };
     }
 
@@ -181,20 +181,20 @@ internal sealed class JobExecutor : IDisposable
         : JsonText.FromString(result);
 
     /// <summary>An ack cannot carry the run's parameters, and a short run has not reported them as progress.</summary>
-    private async Task<JobOutcome> SucceedAsync(RunningJob run, JsonText? result)
+    private async Task<JobOutcome> SucceedAsync(RunningJob running, JsonText? result)
     {
-        if (run.Progress is { } parameters && await TryReportAsync(run, parameters).ConfigureAwait(false) is { } error)
-            _logger.LogWarning("The parameters that job {JobId} has set may be lost: {Error}", run.Job.Id, error);
+        if (running.Progress is { } parameters && await TryReportAsync(running, parameters).ConfigureAwait(false) is { } error)
+            _logger.LogWarning("The parameters that job {JobId} has set may be lost: {Error}", running.Job.Id, error);
         return new JobOutcome.Success(result) { FallbackResult = JobParameters.DiscardedResult };
     }
 
     /// <summary>Returns why the progress was not confirmed, or null if it was.</summary>
-    private async Task<string?> TryReportAsync(RunningJob run, JsonText progress)
+    private async Task<string?> TryReportAsync(RunningJob running, JsonText progress)
     {
         try
         {
             LeaseResult result = await _storage
-                .Client.ExtendAsync(new Extend(run.Token, AckLease, progress))
+                .Client.ExtendAsync(new Extend(running.Token, AckLease, progress))
                 .ConfigureAwait(false);
             return result.Status == LeaseStatus.Ok ? null : result.Detail ?? result.Status.ToString();
         }

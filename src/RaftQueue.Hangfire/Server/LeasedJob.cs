@@ -11,7 +11,7 @@ namespace RaftQueue.Hangfire;
 /// One attempt of a job, as Hangfire's worker sees it. The states that the worker and its filters set are kept in memory, and
 /// the last of them becomes the outcome of the lease.
 /// </summary>
-internal sealed class LeasedJob(RunningJob run, JobPayload payload, JobData loaded) : IFetchedJob
+internal sealed class LeasedJob(RunningJob running, JobPayload payload, JobData loaded) : IFetchedJob
 {
     /// <summary>The waiting state of a job that a schedule fired, which has had no state for the filters.</summary>
     private const string Created = "Created";
@@ -30,17 +30,17 @@ internal sealed class LeasedJob(RunningJob run, JobPayload payload, JobData load
         set => s_ofThread = value;
     }
 
-    public QueueJob Job => run.Job;
+    public QueueJob Job => running.Job;
 
-    public string JobId => run.Job.Id;
+    public string JobId => running.Job.Id;
 
-    public JobParameters Parameters { get; } = new(run.Job, payload);
+    public JobParameters Parameters { get; } = new(running.Job, payload);
 
     /// <summary>The last state change that was committed, or null before the first one of this attempt.</summary>
     public StateChange? LastChange => _change;
 
     /// <summary>Whether the job was deleted or its lease was lost, so that this attempt must not change its state.</summary>
-    public bool IsAborted => _isDeleted || run.IsCancelRequested || run.IsLeaseLost;
+    public bool IsAborted => _isDeleted || running.IsCancelRequested || running.IsLeaseLost;
 
     public JobData Data =>
         new()
@@ -85,7 +85,7 @@ internal sealed class LeasedJob(RunningJob run, JobPayload payload, JobData load
         lock (_progressLock)
         {
             Parameters.Set(name, value);
-            run.Progress = Parameters.ToProgress(Job.Attempt);
+            running.Progress = Parameters.ToProgress(Job.Attempt);
         }
     }
 

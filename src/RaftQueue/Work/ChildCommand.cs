@@ -35,10 +35,10 @@ internal sealed class ChildCommand(IReadOnlyList<string> command, AttemptFiles f
     /// <summary>Runs the command for a job.</summary>
     /// <exception cref="Win32Exception">The command cannot be started.</exception>
     /// <exception cref="OperationCanceledException">The command and its descendants were terminated.</exception>
-    public async Task<ChildResult> RunAsync(RunningJob run, string? statePath, CancellationToken cancellationToken)
+    public async Task<ChildResult> RunAsync(RunningJob running, string? statePath, CancellationToken cancellationToken)
     {
-        Job job = run.Job;
-        LineSplitter? log = sendsLogs ? new LineSplitter(line => run.Log(line)) : null;
+        Job job = running.Job;
+        LineSplitter? log = sendsLogs ? new LineSplitter(line => running.Log(line)) : null;
         byte[] input = Input(job, out string placeholder);
         using Process process = Start(job, placeholder, statePath);
         var output = new ByteHead(MaxOutputBytes);

@@ -22,11 +22,12 @@ internal sealed class ResumeStateFile
     /// <summary>The worker sends a change up to a second after this class has found it.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly RunningJob _run;
+    private readonly RunningJob _running;
     private JsonText? _state;
     private string? _reported;
 
-    private ResumeStateFile(RunningJob run, string path) => (_run, Path, _state) = (run, path, run.Job.ResumeState);
+    private ResumeStateFile(RunningJob running, string path) =>
+        (_running, Path, _state) = (running, path, running.Job.ResumeState);
 
     public string Path { get; }
 
@@ -37,14 +38,14 @@ internal sealed class ResumeStateFile
     /// Creates the file, which is empty if the job has no state. Returns null if such a job runs without temporary files.
     /// </summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public static ResumeStateFile? Create(RunningJob run, AttemptFiles files)
+    public static ResumeStateFile? Create(RunningJob running, AttemptFiles files)
     {
-        if (files.PathOf(run.Job, Variable) is not { } path)
-            return run.Job.ResumeState is null
+        if (files.PathOf(running.Job, Variable) is not { } path)
+            return running.Job.ResumeState is null
                 ? null
                 : throw new IOException($"{Variable} needs a writable temporary directory.");
-        File.WriteAllText(path, run.Job.ResumeState?.Text);
-        return new ResumeStateFile(run, path);
+        File.WriteAllText(path, running.Job.ResumeState?.Text);
+        return new ResumeStateFile(running, path);
     }
 
     /// <summary>Passes the file's changes to the worker until the command has ended, and then its final content.</summary>
@@ -64,7 +65,7 @@ internal sealed class ResumeStateFile
         if (Problem is null || Problem == _reported || !(isFinal || Problem == previous))
             return;
         _reported = Problem;
-        Colored.WriteError($"{_run.Job.Id}: {Problem}");
+        Colored.WriteError($"{_running.Job.Id}: {Problem}");
     }
 
     /// <summary>Passes a changed state to the worker. Returns the reason if the file does not hold a valid state.</summary>
@@ -104,7 +105,7 @@ internal sealed class ResumeStateFile
         if (state.IsNull)
             return "it is null. To start over, write your initial state.";
         if (state != _state)
-            _run.SetResumeState(state);
+            _running.SetResumeState(state);
         _state = state;
         return null;
     }

@@ -36,12 +36,12 @@ internal sealed class WorkRun(
     /// <summary>Gets the reason why the command cannot be started at all. If it is set, the worker has stopped.</summary>
     public string? CannotStart { get; private set; }
 
-    public async Task<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
+    public async Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref Running);
         try
         {
-            return await AddFollowUpsAsync(run, await RunCommandAsync(run, cancellationToken));
+            return await AddFollowUpsAsync(running, await RunCommandAsync(running, cancellationToken));
         }
         catch (Win32Exception exception)
             when (exception.NativeErrorCode is NotFound or NotAllowed && !name.Contains("{}", StringComparison.Ordinal))
@@ -58,12 +58,12 @@ internal sealed class WorkRun(
         }
         finally
         {
-            files.Delete(run.Job);
+            files.Delete(running.Job);
             Interlocked.Decrement(ref Running);
         }
     }
 
-    public void Finished(RunningJob run, JobOutcome outcome, LeaseResult result)
+    public void Finished(RunningJob running, JobOutcome outcome, LeaseResult result)
     {
         string word = result.Status switch
         {
@@ -80,10 +80,10 @@ internal sealed class WorkRun(
             JsonLine.Write(
                 new JsonObject
                 {
-                    ["id"] = run.Job.Id,
-                    ["queue"] = run.Job.Queue,
-                    ["attempt"] = run.Job.Attempt,
-                    ["fence"] = run.Fence,
+                    ["id"] = running.Job.Id,
+                    ["queue"] = running.Job.Queue,
+                    ["attempt"] = running.Job.Attempt,
+                    ["fence"] = running.Fence,
                     ["outcome"] = word,
                     ["error"] = error,
                 }
@@ -91,7 +91,7 @@ internal sealed class WorkRun(
         else
             Colored.WriteLine(
                 Console.Out,
-                $"{run.Job.Id} ",
+                $"{running.Job.Id} ",
                 word,
                 word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red,
                 error is null ? "" : ": " + Headline(error)
@@ -102,35 +102,35 @@ internal sealed class WorkRun(
     /// Runs the command while its resume state is stored. An invalid final state does not fail a command that succeeded, because
     /// success clears the state.
     /// </summary>
-    private async Task<JobOutcome> RunCommandAsync(RunningJob run, CancellationToken cancellationToken)
+    private async Task<JobOutcome> RunCommandAsync(RunningJob running, CancellationToken cancellationToken)
     {
-        var state = ResumeStateFile.Create(run, files);
-        Task<ChildResult> running = command.RunAsync(run, state?.Path, cancellationToken);
+        var state = ResumeStateFile.Create(running, files);
+        Task<ChildResult> child = command.RunAsync(running, state?.Path, cancellationToken);
         if (state is not null)
-            await state.WatchAsync(running);
-        JobOutcome outcome = ToOutcome(run.Job, await running);
+            await state.WatchAsync(child);
+        JobOutcome outcome = ToOutcome(running.Job, await child);
         return state?.Problem is { } problem && outcome.ErrorMessage is { } error
             ? JobOutcome.Failed($"{problem}\n{error}")
             : outcome;
     }
 
     /// <summary>
-    /// Reads the follow-up jobs that the worker's command wrote to files, and adds them to <c>run</c>. Those for the case that
+    /// Reads the follow-up jobs that the worker's command wrote to files, and adds them to <c>running</c>. Those for the case that
     /// the job becomes dead are read even after a success, because the worker chooses between the two lists by the outcome that
     /// it finally reports. An invalid file fails the attempt.
     /// </summary>
-    private async Task<JobOutcome> AddFollowUpsAsync(RunningJob run, JobOutcome outcome)
+    private async Task<JobOutcome> AddFollowUpsAsync(RunningJob running, JobOutcome outcome)
     {
         if (outcome.IsRelease)
             return outcome;
         try
         {
-            foreach (NewJob job in await files.ReadFollowUpsAsync(run.Job, AttemptFiles.ThenIfDead))
-                run.ThenIfDead(job.Queue!, job);
+            foreach (NewJob job in await files.ReadFollowUpsAsync(running.Job, AttemptFiles.ThenIfDead))
+                running.ThenIfDead(job.Queue!, job);
             if (!outcome.IsSuccess)
                 return outcome;
-            foreach (NewJob job in await files.ReadFollowUpsAsync(run.Job, AttemptFiles.Then))
-                run.Then(job.Queue!, job);
+            foreach (NewJob job in await files.ReadFollowUpsAsync(running.Job, AttemptFiles.Then))
+                running.Then(job.Queue!, job);
             return outcome;
         }
         catch (FormatException exception)

@@ -14,12 +14,12 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
     /// Adds a job to the open batch, and completes or fails with the call for that batch. If the token is signaled before that
     /// call, the job leaves the batch.
     /// </summary>
-    public async Task RunAsync(TItem item, RunningJob run, CancellationToken cancellationToken)
+    public async Task RunAsync(TItem item, RunningJob running, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
 
         // Jobs that failed together tend to be retried together, so one bad job could otherwise make the others dead.
-        if (run.Job.Failures > 0 && run.Job.Failures + 1 >= run.Job.MaxAttempts)
+        if (running.Job.Failures > 0 && running.Job.Failures + 1 >= running.Job.MaxAttempts)
         {
             await handle([item], cancellationToken).ConfigureAwait(false);
             return;
@@ -36,7 +36,7 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
         }
 
         using CancellationTokenRegistration leave = cancellationToken.Register(() => Leave(batch, member, cancellationToken));
-        using CancellationTokenRegistration flush = run.FlushBatch.Register(() => Close(batch));
+        using CancellationTokenRegistration flush = running.FlushBatch.Register(() => Close(batch));
         await member.Task.ConfigureAwait(false);
     }
 

@@ -36,18 +36,26 @@ internal sealed partial class JobRun : IDisposable
     private long _checkFrom;
 
     /// <summary>Starts to keep the lease of a job that has just been granted.</summary>
-    public JobRun(RunningJob run, RaftQueueClient client, WorkerOptions options, LeaseKeeper keeper, CancellationToken abortToken)
+    public JobRun(
+        RunningJob running,
+        RaftQueueClient client,
+        WorkerOptions options,
+        LeaseKeeper keeper,
+        CancellationToken abortToken
+    )
     {
-        (Run, _client, _options, _keeper) = (run, client, options, keeper);
+        (RunningJob, _client, _options, _keeper) = (running, client, options, keeper);
         _cancelHandler = CancellationTokenSource.CreateLinkedTokenSource(abortToken);
-        _duration = options.Lease ?? run.Job.Lease!.Remaining ?? DefaultDuration;
-        _expiresAt = BlockingCalls.DeadlineAfter(run.Job.Lease!.Remaining ?? _duration);
-        run.Owner = this;
+        _duration = options.Lease ?? running.Job.Lease!.Remaining ?? DefaultDuration;
+        _expiresAt = BlockingCalls.DeadlineAfter(running.Job.Lease!.Remaining ?? _duration);
+        running.Owner = this;
         ScheduleExtension();
         keeper.Add(this);
     }
 
-    public RunningJob Run { get; }
+    public RunningJob RunningJob { get; }
+
+    private RunningJob Run => RunningJob;
 
     public RaftQueueClient Client => _client;
 
@@ -97,9 +105,9 @@ internal sealed partial class JobRun : IDisposable
     public Task ReportFinalStateAsync(CancellationToken cancellationToken)
     {
         bool isNeeded = Outcome!.IsRelease
-            ? Run.Logs?.FinalBatch() is not null
-            : _reportedProgress is not null && Run.Progress != _reportedProgress;
-        return isNeeded && !Run.IsLeaseLost ? SendFinalStateAsync(cancellationToken) : Task.CompletedTask;
+            ? RunningJob.Logs?.FinalBatch() is not null
+            : _reportedProgress is not null && RunningJob.Progress != _reportedProgress;
+        return isNeeded && !RunningJob.IsLeaseLost ? SendFinalStateAsync(cancellationToken) : Task.CompletedTask;
     }
 
     public bool NeedsExtension(long now)
@@ -109,7 +117,12 @@ internal sealed partial class JobRun : IDisposable
         if (CheckAt >= _extendAt || now >= _extendAt)
             return true;
         if (
-            !_isHandled && (Run.Progress != _reportedProgress || Run.Logs?.HasUnconfirmed == true || Run.State?.IsPending == true)
+            !_isHandled
+            && (
+                RunningJob.Progress != _reportedProgress
+                || RunningJob.Logs?.HasUnconfirmed == true
+                || RunningJob.State?.IsPending == true
+            )
         )
             return true;
         ScheduleCheck(now);
@@ -126,10 +139,10 @@ internal sealed partial class JobRun : IDisposable
         lock (_lock)
         {
             if (_isHandled)
-                return new Extend(Run.Token, _duration);
+                return new Extend(RunningJob.Token, _duration);
             _extending = extending;
-            _reportedProgress = Run.Progress; // If the call fails, the progress is sent with the next extension.
-            return WithState(new Extend(Run.Token, _duration, _reportedProgress) { Logs = Run.Logs?.NextBatch() });
+            _reportedProgress = RunningJob.Progress; // If the call fails, the progress is sent with the next extension.
+            return WithState(new Extend(RunningJob.Token, _duration, _reportedProgress) { Logs = RunningJob.Logs?.NextBatch() });
         }
     }
 
@@ -142,12 +155,12 @@ internal sealed partial class JobRun : IDisposable
         lock (_lock)
         {
             if (!_isHandled && result.Status == LeaseStatus.Ok)
-                Run.Logs?.Confirm();
+                RunningJob.Logs?.Confirm();
             CancelIfRequested(result);
         }
 
         if (IsPostponed && result.CancelRequested)
-            Run.RequestCancel();
+            RunningJob.RequestCancel();
         ContinueIf(result.Status != LeaseStatus.LeaseLost || result.MayFinish);
     }
 
@@ -188,11 +201,11 @@ internal sealed partial class JobRun : IDisposable
         timeout.CancelAfter(_keeper.CallTimeoutOf([this]));
         try
         {
-            var extend = new Extend(Run.Token, _duration, Run.Progress) { Logs = Run.Logs?.NextBatch() };
+            var extend = new Extend(RunningJob.Token, _duration, RunningJob.Progress) { Logs = RunningJob.Logs?.NextBatch() };
             LeaseResult result = await _client.ExtendAsync(extend, timeout.Token).ConfigureAwait(false);
             ReportIfInvalid(result);
             if (result.Status == LeaseStatus.Ok)
-                Run.Logs?.Confirm();
+                RunningJob.Logs?.Confirm();
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -212,9 +225,9 @@ internal sealed partial class JobRun : IDisposable
     {
         if (result.Status != LeaseStatus.Invalid)
             return;
-        string message = $"The lease of job {Run.Job.Id} was not extended: {result.Detail}";
+        string message = $"The lease of job {RunningJob.Job.Id} was not extended: {result.Detail}";
         _options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", message));
-        Run.Progress = null;
+        RunningJob.Progress = null;
     }
 
     private void ContinueIf(bool isKept)
@@ -231,16 +244,16 @@ internal sealed partial class JobRun : IDisposable
             // The job's own outcome may have ended the lease, so only the response to that outcome counts.
             if (_isHandled)
                 return;
-            Run.LoseLease();
+            RunningJob.LoseLease();
             CancelHandler();
         }
     }
 
     private void CancelIfRequested(LeaseResult result)
     {
-        if (_isHandled || !result.CancelRequested || Run.IsCancelRequested)
+        if (_isHandled || !result.CancelRequested || RunningJob.IsCancelRequested)
             return;
-        Run.RequestCancel();
+        RunningJob.RequestCancel();
         CancelHandler();
     }
 

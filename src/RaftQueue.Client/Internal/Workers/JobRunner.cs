@@ -54,13 +54,13 @@ internal sealed class JobRunner(
         if (jobs.Any(job => job.Lease?.Token is null))
             throw new RaftQueueException("bad_reply", "The server returned a leased job without a lease.");
         CancellationToken flushBatch = slots is null ? new CancellationToken(canceled: true) : ended;
-        return [.. jobs.Select(job => new JobRun(CreateRun(job), client, options, KeeperOf(job), abortToken))];
+        return [.. jobs.Select(job => new JobRun(ForHandler(job), client, options, KeeperOf(job), abortToken))];
 
-        RunningJob CreateRun(Job job) => new(job, job.Lease!.Token!) { FlushBatch = flushBatch, Stopping = ended };
+        RunningJob ForHandler(Job job) => new(job, job.Lease!.Token!) { FlushBatch = flushBatch, Stopping = ended };
     }
 
     /// <summary>Runs a job that has been given a slot.</summary>
-    public void Start(JobRun job) => _ = RunAsync(job);
+    public void Start(JobRun run) => _ = RunAsync(run);
 
     private LeaseKeeper KeeperOf(Job job) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_keepers, job.Queue, out _) ??= new LeaseKeeper(client);
@@ -70,7 +70,7 @@ internal sealed class JobRunner(
     /// considered abandoned: the lease has expired, and no node has responded for a further lease duration. Never throws,
     /// but sets <see cref="Failure"/>.
     /// </summary>
-    public async Task RunAsync(JobRun job)
+    public async Task RunAsync(JobRun run)
     {
         ShutdownTimeout timeout = _abortTimeout;
         long startedAt = Stopwatch.GetTimestamp();
@@ -79,38 +79,40 @@ internal sealed class JobRunner(
         {
             // The handler may block before its first await, which must not delay the other jobs.
             await Task.Yield();
-            await ProcessAsync(job).ConfigureAwait(false);
+            await ProcessAsync(run).ConfigureAwait(false);
 
             // A release that may carry finished work gets as much time as an ack.
-            bool isPlainRelease = job.Outcome!.IsRelease && job.Run is { Resumable: null, State: null };
+            bool isPlainRelease = run.Outcome!.IsRelease && run.RunningJob is { Resumable: null, State: null };
             if (isPlainRelease || abortToken.IsCancellationRequested)
                 timeout = new ShutdownTimeout(isPlainRelease ? ended : abortToken);
             PendingOutcome? pending =
-                job.Run.IsLeaseLost || job.Outcome.IsRelease || slots is null ? null : new(job.Run.Token, ItemOf(job));
+                run.RunningJob.IsLeaseLost || run.Outcome.IsRelease || slots is null
+                    ? null
+                    : new(run.RunningJob.Token, ItemOf(run));
             hasSlot = false;
-            FreeSlot(job, pending, startedAt);
+            FreeSlot(run, pending, startedAt);
             LeaseResult? result =
-                job.Run.IsLeaseLost ? new LeaseResult { Token = job.Run.Token, Status = LeaseStatus.LeaseLost }
+                run.RunningJob.IsLeaseLost ? new LeaseResult { Token = run.RunningJob.Token, Status = LeaseStatus.LeaseLost }
                 : pending is null ? null
                 : await pending.Task.ConfigureAwait(false);
             for (TimeSpan pause = Worker.ErrorDelay; ; result = null)
             {
                 try
                 {
-                    result ??= await SendAsync(ItemOf(job), timeout.Token).ConfigureAwait(false);
+                    result ??= await SendAsync(ItemOf(run), timeout.Token).ConfigureAwait(false);
                 }
                 catch (OperationCanceledException) when (timeout.Token.IsCancellationRequested)
                 {
-                    result = new LeaseResult { Token = job.Run.Token, Status = LeaseStatus.Unknown };
+                    result = new LeaseResult { Token = run.RunningJob.Token, Status = LeaseStatus.Unknown };
                 }
                 catch (RaftQueueException exception)
                 {
-                    result = OnReportFailed(job.Run.Token, exception);
+                    result = OnReportFailed(run.RunningJob.Token, exception);
                 }
 
-                if (!TryPrepareRetry(job, result, ref pause, timeout.Token, out Task prepared))
+                if (!TryPrepareRetry(run, result, ref pause, timeout.Token, out Task prepared))
                 {
-                    options.OnFinished?.Invoke(job.Run, job.Outcome, result);
+                    options.OnFinished?.Invoke(run.RunningJob, run.Outcome, result);
                     return;
                 }
 
@@ -124,46 +126,46 @@ internal sealed class JobRunner(
         }
         finally
         {
-            job.Dispose();
+            run.Dispose();
             if (timeout != _abortTimeout)
                 timeout.Dispose();
             if (hasSlot)
-                FreeSlot(job, outcome: null, startedAt);
-            slots?.OnReported(job);
+                FreeSlot(run, outcome: null, startedAt);
+            slots?.OnReported(run);
         }
     }
 
-    private void FreeSlot(JobRun job, PendingOutcome? outcome, long startedAt)
+    private void FreeSlot(JobRun run, PendingOutcome? outcome, long startedAt)
     {
-        if (job.Outcome is JobOutcome.Return { Delay.Ticks: > 0 })
+        if (run.Outcome is JobOutcome.Return { Delay.Ticks: > 0 })
             Volatile.Write(ref _pullAheadFrom, Environment.TickCount64 + PullAheadPauseMs);
-        TimeSpan? duration = job.Outcome is JobOutcome.Return { Started: false } ? null : Stopwatch.GetElapsedTime(startedAt);
+        TimeSpan? duration = run.Outcome is JobOutcome.Return { Started: false } ? null : Stopwatch.GetElapsedTime(startedAt);
         if (slots?.OnHandled(outcome, duration) is { } next)
             Start(next);
     }
 
     /// <summary>Runs the handler and sets the job's outcome.</summary>
-    private async Task ProcessAsync(JobRun job)
+    private async Task ProcessAsync(JobRun run)
     {
         JobOutcome outcome =
-            ended.IsCancellationRequested || job.Run.IsLeaseLost ? JobOutcome.ReleaseUnstarted()
-            : Telemetry.RecordsHandlers ? await HandleAndRecordAsync(job.Run, job.HandlerToken).ConfigureAwait(false)
-            : await HandleAsync(job.Run, job.HandlerToken).ConfigureAwait(false);
-        await job.OnHandledAsync(outcome).ConfigureAwait(false);
-        await job.ReportFinalStateAsync(outcome.IsRelease ? _abortTimeout.Token : abortToken).ConfigureAwait(false);
+            ended.IsCancellationRequested || run.RunningJob.IsLeaseLost ? JobOutcome.ReleaseUnstarted()
+            : Telemetry.RecordsHandlers ? await HandleAndRecordAsync(run.RunningJob, run.HandlerToken).ConfigureAwait(false)
+            : await HandleAsync(run.RunningJob, run.HandlerToken).ConfigureAwait(false);
+        await run.OnHandledAsync(outcome).ConfigureAwait(false);
+        await run.ReportFinalStateAsync(outcome.IsRelease ? _abortTimeout.Token : abortToken).ConfigureAwait(false);
     }
 
-    private ValueTask<JobOutcome> HandleAndRecordAsync(RunningJob run, CancellationToken cancellationToken) =>
-        Telemetry.ProcessAsync(run.Job, () => HandleAsync(run, cancellationToken));
+    private ValueTask<JobOutcome> HandleAndRecordAsync(RunningJob running, CancellationToken cancellationToken) =>
+        Telemetry.ProcessAsync(running.Job, () => HandleAsync(running, cancellationToken));
 
-    private async ValueTask<JobOutcome> HandleAsync(RunningJob run, CancellationToken cancellationToken)
+    private async ValueTask<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken)
     {
         JobOutcome outcome;
         try
         {
-            outcome = await handler(run, cancellationToken).ConfigureAwait(false);
-            if (run.Resumable is null || (run.Resumable.Outcome is null && outcome is not JobOutcome.Failure))
-                return await client.WithFollowUpsAsync(run, outcome).ConfigureAwait(false);
+            outcome = await handler(running, cancellationToken).ConfigureAwait(false);
+            if (running.Resumable is null || (running.Resumable.Outcome is null && outcome is not JobOutcome.Failure))
+                return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
         }
         catch (OperationCanceledException exception)
             when (abortToken.IsCancellationRequested || exception is JobInterruptedException)
@@ -173,26 +175,26 @@ internal sealed class JobRunner(
         }
         catch (Exception exception)
         {
-            string error = run.IsCancelRequested ? "cancelled" : exception.ToString();
+            string error = running.IsCancelRequested ? "cancelled" : exception.ToString();
             outcome = new JobOutcome.Failure(error, Delay: null, Final: false) { Exception = exception };
         }
 
-        if (run.Resumable is { } resumable)
+        if (running.Resumable is { } resumable)
             outcome = await resumable.FinishAsync(outcome).ConfigureAwait(false);
-        return await client.WithFollowUpsAsync(run, outcome).ConfigureAwait(false);
+        return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Returns false if the result of a report is final. Otherwise <paramref name="prepared"/> completes when the job's outcome,
     /// which may have been replaced, should be reported again.
     /// </summary>
-    private bool TryPrepareRetry(JobRun job, LeaseResult result, ref TimeSpan pause, CancellationToken timeout, out Task prepared)
+    private bool TryPrepareRetry(JobRun run, LeaseResult result, ref TimeSpan pause, CancellationToken timeout, out Task prepared)
     {
         prepared = Task.CompletedTask;
-        JobOutcome outcome = job.Outcome!;
+        JobOutcome outcome = run.Outcome!;
         if (result.IsPostponed && !timeout.IsCancellationRequested)
         {
-            prepared = PostponeAsync(job, result);
+            prepared = PostponeAsync(run, result);
             return true;
         }
 
@@ -200,11 +202,11 @@ internal sealed class JobRunner(
 
         // A rejected token is unrelated to the outcome, and a missing permission can only concern the follow-up jobs.
         bool isInvalid = result is { Status: LeaseStatus.Invalid, Code: not "unauthorized" };
-        if (isInvalid && TryDropWaitOrState(job, result, out prepared))
+        if (isInvalid && TryDropWaitOrState(run, result, out prepared))
             return true;
         if (isInvalid && isFollowUpRejected)
         {
-            prepared = DropFollowUpsAsync(job, $"{result.Code}: {result.Detail}");
+            prepared = DropFollowUpsAsync(run, $"{result.Code}: {result.Detail}");
             return true;
         }
 
@@ -215,15 +217,15 @@ internal sealed class JobRunner(
             options.OnError?.Invoke(
                 new RaftQueueException(
                     result.Code ?? "invalid_request",
-                    $"The result of job {job.Run.Job.Id} was discarded: {result.Detail}"
+                    $"The result of job {run.RunningJob.Job.Id} was discarded: {result.Detail}"
                 )
             );
-            job.Outcome = JobOutcome.Done(success.FallbackResult) with { FollowUps = outcome.FollowUps };
+            run.Outcome = JobOutcome.Done(success.FallbackResult) with { FollowUps = outcome.FollowUps };
             return true;
         }
 
         bool isUnresolved = result.Status is LeaseStatus.NotApplied or LeaseStatus.Unknown;
-        if (!isUnresolved || job.IsAbandoned || timeout.IsCancellationRequested)
+        if (!isUnresolved || run.IsAbandoned || timeout.IsCancellationRequested)
             return false;
         prepared = DelayAsync(pause, timeout);
         if (result.Code is "unauthorized" or "forbidden")
@@ -235,35 +237,35 @@ internal sealed class JobRunner(
     /// Returns true if the server has rejected an outcome because of its wait, which then fails the attempt, or because of its
     /// resume state, without which the outcome is reported again.
     /// </summary>
-    private bool TryDropWaitOrState(JobRun job, LeaseResult result, out Task prepared)
+    private bool TryDropWaitOrState(JobRun run, LeaseResult result, out Task prepared)
     {
         prepared = Task.CompletedTask;
-        if (job.Outcome is JobOutcome.Return { Wait: { } wait })
+        if (run.Outcome is JobOutcome.Return { Wait: { } wait })
         {
-            prepared = FailAsync(job, $"The wait \"{wait.Name}\" was rejected: {result.Code}: {result.Detail}");
+            prepared = FailAsync(run, $"The wait \"{wait.Name}\" was rejected: {result.Code}: {result.Detail}");
             return true;
         }
 
-        bool mayBeCause = job.Outcome!.FollowUps is null && !result.IsForbidden;
-        if (!mayBeCause || job.Outcome.IsSuccess || job.Run.State is not { IsPending: true } state)
+        bool mayBeCause = run.Outcome!.FollowUps is null && !result.IsForbidden;
+        if (!mayBeCause || run.Outcome.IsSuccess || run.RunningJob.State is not { IsPending: true } state)
             return false;
         state.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));
         options.OnError?.Invoke(state.Rejection!);
         return true;
     }
 
-    private async Task FailAsync(JobRun job, string error) =>
-        job.Outcome = await client.WithFollowUpsAsync(job.Run, JobOutcome.Failed(error)).ConfigureAwait(false);
+    private async Task FailAsync(JobRun run, string error) =>
+        run.Outcome = await client.WithFollowUpsAsync(run.RunningJob, JobOutcome.Failed(error)).ConfigureAwait(false);
 
     /// <summary>
     /// Waits before a postponed outcome is reported again, while the keeper extends the lease. The outcome is replaced if the job
     /// is cancelled or the worker is aborted, because the wait has no other end.
     /// </summary>
-    private async Task PostponeAsync(JobRun job, LeaseResult result)
+    private async Task PostponeAsync(JobRun run, LeaseResult result)
     {
-        Job waiting = job.Run.Job;
-        bool isFirst = !job.IsPostponed && slots?.OnPostponed(waiting.Queue) != false;
-        job.IsPostponed = true;
+        Job waiting = run.RunningJob.Job;
+        bool isFirst = !run.IsPostponed && slots?.OnPostponed(waiting.Queue) != false;
+        run.IsPostponed = true;
         if (isFirst)
         {
             string message =
@@ -276,22 +278,22 @@ internal sealed class JobRunner(
 
         await DelayAsync(result.RetryAfter > MinPostponement ? result.RetryAfter.Value : MinPostponement, abortToken)
             .ConfigureAwait(false);
-        if (job.Run.IsCancelRequested)
+        if (run.RunningJob.IsCancelRequested)
         {
-            job.Outcome = JobOutcome.Failed("cancelled");
+            run.Outcome = JobOutcome.Failed("cancelled");
         }
         else if (abortToken.IsCancellationRequested)
         {
-            job.Outcome = JobOutcome.Release(reason: "The worker shut down while the job's follow-up jobs waited for a quota.");
-            await job.ReportFinalStateAsync(_abortTimeout.Token).ConfigureAwait(false);
+            run.Outcome = JobOutcome.Release(reason: "The worker shut down while the job's follow-up jobs waited for a quota.");
+            await run.ReportFinalStateAsync(_abortTimeout.Token).ConfigureAwait(false);
         }
     }
 
     private static async Task DelayAsync(TimeSpan length, CancellationToken timeout) =>
         await Task.Delay(length, timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private async Task DropFollowUpsAsync(JobRun job, string reason) =>
-        job.Outcome = await client.WithRejectedFollowUpsAsync(job.Run, job.Outcome!, reason).ConfigureAwait(false);
+    private async Task DropFollowUpsAsync(JobRun run, string reason) =>
+        run.Outcome = await client.WithRejectedFollowUpsAsync(run.RunningJob, run.Outcome!, reason).ConfigureAwait(false);
 
     private LeaseResult OnReportFailed(string token, RaftQueueException exception)
     {
@@ -311,7 +313,7 @@ internal sealed class JobRunner(
         };
     }
 
-    private static object ItemOf(JobRun job) => OutcomeItems.Of(job.Run, job.Outcome!);
+    private static object ItemOf(JobRun run) => OutcomeItems.Of(run.RunningJob, run.Outcome!);
 
     private Task<LeaseResult> SendAsync(object item, CancellationToken cancellationToken) =>
         item switch

@@ -19,36 +19,36 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     private readonly GrowingTimeout _callTimeout = new(TimeSpan.FromMilliseconds(MinCallTimeoutMs), TimeSpan.FromSeconds(60));
 
     // Also the monitor that guards the other fields.
-    private readonly HashSet<JobRun> _jobs = [];
+    private readonly HashSet<JobRun> _runs = [];
     private bool _hasThread;
     private bool _isDisposed;
     private long _wakeAt;
 
-    public void Add(JobRun job)
+    public void Add(JobRun run)
     {
-        lock (_jobs)
+        lock (_runs)
         {
-            _jobs.Add(job);
+            _runs.Add(run);
             if (!_hasThread)
                 new Thread(Run) { IsBackground = true, Name = "RaftQueue keeper" }.UnsafeStart();
-            else if (job.CheckAt < _wakeAt)
-                Monitor.Pulse(_jobs);
+            else if (run.CheckAt < _wakeAt)
+                Monitor.Pulse(_runs);
             _hasThread = true;
         }
     }
 
-    public void Remove(JobRun job)
+    public void Remove(JobRun run)
     {
-        lock (_jobs)
-            _jobs.Remove(job);
+        lock (_runs)
+            _runs.Remove(run);
     }
 
     public void Dispose()
     {
-        lock (_jobs)
+        lock (_runs)
         {
             _isDisposed = true;
-            Monitor.Pulse(_jobs);
+            Monitor.Pulse(_runs);
         }
     }
 
@@ -56,10 +56,10 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     /// Returns the timeout of a request that extends these jobs' leases. Its growth does not delay the cancellation of a handler
     /// whose lease is abandoned.
     /// </summary>
-    public TimeSpan CallTimeoutOf(JobRun[] jobs)
+    public TimeSpan CallTimeoutOf(JobRun[] runs)
     {
-        double minMs = Math.Max(MinCallTimeoutMs, jobs.Min(job => job.IntervalMs));
-        double grownMs = Math.Min(_callTimeout.Current.TotalMilliseconds, jobs.Min(job => job.UntilAbandonedMs));
+        double minMs = Math.Max(MinCallTimeoutMs, runs.Min(run => run.IntervalMs));
+        double grownMs = Math.Min(_callTimeout.Current.TotalMilliseconds, runs.Min(run => run.UntilAbandonedMs));
         return TimeSpan.FromMilliseconds(Math.Max(minMs, grownMs));
     }
 
@@ -70,7 +70,7 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
             var round = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             try
             {
-                Extend[] extends = [.. due.Select(job => job.BeginExtension(round.Task))];
+                Extend[] extends = [.. due.Select(run => run.BeginExtension(round.Task))];
                 for (int start = 0, count; start < due.Length; start += count)
                 {
                     count = client.Extensions.CountThatFit(extends.Skip(start));
@@ -80,8 +80,8 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
             catch (Exception exception)
             {
                 // The client was disposed, or a callback threw. The worker fails with the exception, instead of the process.
-                foreach (JobRun job in due)
-                    job.Fail(exception);
+                foreach (JobRun run in due)
+                    run.Fail(exception);
             }
             finally
             {
@@ -93,17 +93,17 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     /// <summary>Returns the jobs that need an extension, or null if the thread should end.</summary>
     private JobRun[]? WaitUntilDue()
     {
-        lock (_jobs)
+        lock (_runs)
         {
-            for (bool wasIdle = false; !_isDisposed && !(wasIdle && _jobs.Count == 0); )
+            for (bool wasIdle = false; !_isDisposed && !(wasIdle && _runs.Count == 0); )
             {
                 long now = Environment.TickCount64;
-                JobRun[] due = [.. _jobs.Where(job => job.NeedsExtension(now))];
+                JobRun[] due = [.. _runs.Where(run => run.NeedsExtension(now))];
                 if (due.Length > 0)
                     return due;
-                wasIdle = _jobs.Count == 0;
-                _wakeAt = _jobs.Select(job => job.CheckAt).Append(now + IdleMs).Min();
-                wasIdle &= !Monitor.Wait(_jobs, (int)Math.Max(0, _wakeAt - now));
+                wasIdle = _runs.Count == 0;
+                _wakeAt = _runs.Select(run => run.CheckAt).Append(now + IdleMs).Min();
+                wasIdle &= !Monitor.Wait(_runs, (int)Math.Max(0, _wakeAt - now));
             }
 
             _hasThread = false;
@@ -112,32 +112,32 @@ internal sealed class LeaseKeeper(RaftQueueClient client) : IDisposable
     }
 
     /// <summary>Sends one request, and splits it if its content is rejected, so that only one job is affected.</summary>
-    private void Send(JobRun[] jobs, Extend[] extends)
+    private void Send(JobRun[] runs, Extend[] extends)
     {
         long sentAt = Environment.TickCount64;
         try
         {
             IReadOnlyList<LeaseResult> results = BlockingCalls.Run(
-                timeout => client.Extensions.SendAsync(extends, canBeSplit: jobs.Length > 1, timeout),
-                CallTimeoutOf(jobs)
+                timeout => client.Extensions.SendAsync(extends, canBeSplit: runs.Length > 1, timeout),
+                CallTimeoutOf(runs)
             );
             _callTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - sentAt));
-            foreach ((JobRun job, Extend extend, LeaseResult result) in jobs.Zip(extends, results))
-                job.OnExtended(extend, result, sentAt);
+            foreach ((JobRun run, Extend extend, LeaseResult result) in runs.Zip(extends, results))
+                run.OnExtended(extend, result, sentAt);
         }
-        catch (RaftQueueException exception) when (jobs.Length > 1 && exception.ShouldSplitIdempotentItems)
+        catch (RaftQueueException exception) when (runs.Length > 1 && exception.ShouldSplitIdempotentItems)
         {
-            int half = jobs.Length / 2;
-            Send(jobs[..half], extends[..half]);
-            Send(jobs[half..], extends[half..]);
+            int half = runs.Length / 2;
+            Send(runs[..half], extends[..half]);
+            Send(runs[half..], extends[half..]);
         }
         catch (Exception exception) when (exception is RaftQueueException or OperationCanceledException)
         {
             // After a timeout, the next extension uses another connection and server, and has more time.
             if (exception is OperationCanceledException)
                 _callTimeout.Record(TimeSpan.FromMilliseconds(Environment.TickCount64 - sentAt));
-            foreach ((JobRun job, Extend extend) in jobs.Zip(extends))
-                job.OnNotExtended(extend, exception as RaftQueueException);
+            foreach ((JobRun run, Extend extend) in runs.Zip(extends))
+                run.OnNotExtended(extend, exception as RaftQueueException);
         }
     }
 }

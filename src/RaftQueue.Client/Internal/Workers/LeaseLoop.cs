@@ -82,12 +82,12 @@ internal sealed class LeaseLoop(
             if (_unanswered is not null)
                 HandBack(step);
             LeaseRequest request = _unanswered?.Request ?? CreateRequest(step);
-            if (Lease(request, _unanswered is null ? step.Outcomes : []) is not { } jobs)
+            if (Lease(request, _unanswered is null ? step.Outcomes : []) is not { } runs)
                 continue;
-            foreach (JobRun job in slots.Add(jobs, request.MaxJobs))
-                runner.Start(job);
-            _remaining -= jobs.Length;
-            if (jobs.Length > 0 || step.Outcomes.Count > 0 || !options.StopWhenEmpty)
+            foreach (JobRun run in slots.Add(runs, request.MaxJobs))
+                runner.Start(run);
+            _remaining -= runs.Length;
+            if (runs.Length > 0 || step.Outcomes.Count > 0 || !options.StopWhenEmpty)
                 continue;
 
             // The outcome of a job may make further jobs ready, so ask again after each one.
@@ -108,9 +108,9 @@ internal sealed class LeaseLoop(
         if (step.ToRelease.Length == 0)
             return;
         string reason = step.IsLast ? "The worker shut down." : "The worker prefetched the job, but its handlers were busy.";
-        Release[] releases = [.. step.ToRelease.Select(job => new Release(job.Run.Token) { Reason = reason })];
-        foreach (JobRun job in step.ToRelease)
-            job.Dispose();
+        Release[] releases = [.. step.ToRelease.Select(run => new Release(run.RunningJob.Token) { Reason = reason })];
+        foreach (JobRun run in step.ToRelease)
+            run.Dispose();
         using var timeout = new ShutdownTimeout(ended);
         try
         {
@@ -205,10 +205,10 @@ internal sealed class LeaseLoop(
     {
         try
         {
-            JobRun[] jobs = Send(request, outcomes);
+            JobRun[] runs = Send(request, outcomes);
             _backoff = null;
             options.OnLeaseRequest?.Invoke(null);
-            return jobs;
+            return runs;
         }
         catch (OperationCanceledException exception) when (ended.IsCancellationRequested)
         {

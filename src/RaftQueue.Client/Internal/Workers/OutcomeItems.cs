@@ -4,14 +4,14 @@ namespace RaftQueue.Client;
 internal static class OutcomeItems
 {
     /// <summary>Returns an <see cref="Ack"/>, <see cref="Nack"/>, <see cref="Release"/> or <see cref="Reschedule"/>.</summary>
-    public static object Of(RunningJob run, JobOutcome outcome)
+    public static object Of(RunningJob running, JobOutcome outcome)
     {
-        IReadOnlyList<NewLogLine>? logs = run.Logs?.FinalBatch();
-        (JsonText State, long Sequence, bool? Progressed)? unsent = outcome.IsSuccess ? null : run.State?.Next();
+        IReadOnlyList<NewLogLine>? logs = running.Logs?.FinalBatch();
+        (JsonText State, long Sequence, bool? Progressed)? unsent = outcome.IsSuccess ? null : running.State?.Next();
         return outcome switch
         {
-            JobOutcome.Success success => new Ack(run.Token, success.Result) { Then = outcome.FollowUps, Logs = logs },
-            JobOutcome.Failure failure => new Nack(run.Token, failure.Error)
+            JobOutcome.Success success => new Ack(running.Token, success.Result) { Then = outcome.FollowUps, Logs = logs },
+            JobOutcome.Failure failure => new Nack(running.Token, failure.Error)
             {
                 Delay = failure.Delay,
                 Dead = failure.Final ? true : null,
@@ -24,17 +24,17 @@ internal static class OutcomeItems
             },
 
             // Without a sequence number, the state is stored whatever was sent before.
-            JobOutcome.Return { Wait: { } wait } waiting => new Release(run.Token)
+            JobOutcome.Return { Wait: { } wait } waiting => new Release(running.Token)
             {
                 Reason = waiting.Reason,
                 Started = true,
                 Then = outcome.FollowUps,
                 DependsOn = wait.DependsOn,
                 OnDependencyFailure = wait.OnFailure,
-                ResumeState = run.Resumable!.StateWith(wait),
+                ResumeState = running.Resumable!.StateWith(wait),
                 Progressed = unsent?.Progressed,
             },
-            JobOutcome.Return back => new Release(run.Token)
+            JobOutcome.Return back => new Release(running.Token)
             {
                 Delay = back.Delay,
                 Reason = back.Reason,
@@ -43,7 +43,7 @@ internal static class OutcomeItems
                 ResumeSequence = unsent?.Sequence,
                 Progressed = unsent?.Progressed,
             },
-            JobOutcome.Repeat again => new Reschedule(run.Token)
+            JobOutcome.Repeat again => new Reschedule(running.Token)
             {
                 Delay = again.Delay,
                 Payload = again.Payload,

@@ -22,7 +22,7 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
     private readonly Dictionary<string, int> _postponed = new(StringComparer.Ordinal);
 
     // Null while the lease loop is busy, so that no outcome waits for a request in flight.
-    private List<PendingOutcome>? _outcomes;
+    private List<PendingOutcome>? _pendingOutcomes;
     private long _firstOutcomeAt;
     private long _grantedAt;
     private int _prefetched;
@@ -35,11 +35,11 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
     private bool _awaitsThreadPool;
 
     /// <summary>
-    /// Without prefetching, a job keeps its slot until its outcome is confirmed or travels with the lease request. With it, a
+    /// Without prefetching, a job keeps its slot until its outcome is confirmed or is sent with the lease request. With it, a
     /// bounded number of outcomes may be unconfirmed.
     /// </summary>
     private int FreeSlots =>
-        concurrency - _running - Math.Max(0, _reporting - _outcomes!.Count - (_limit.Jobs > 0 ? maxPrefetch : 0));
+        concurrency - _running - Math.Max(0, _reporting - _pendingOutcomes!.Count - (_limit.Jobs > 0 ? maxPrefetch : 0));
 
     /// <summary>
     /// The queues to lease from. One that has as many postponed outcomes as the worker has slots is left out, so that the worker
@@ -56,20 +56,20 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
     /// Adds the jobs of a lease response, and returns those to start. The first <paramref name="reserved"/> jobs were requested
     /// for free slots, and must not wait.
     /// </summary>
-    public JobRun[] Add(JobRun[] jobs, int reserved)
+    public JobRun[] Add(JobRun[] runs, int reserved)
     {
         lock (_waiting)
         {
-            int count = Math.Min(jobs.Length, Math.Max(reserved, concurrency - _running));
-            foreach (JobRun job in jobs.AsSpan(count))
-                _waiting.Enqueue(job);
+            int count = Math.Min(runs.Length, Math.Max(reserved, concurrency - _running));
+            foreach (JobRun run in runs.AsSpan(count))
+                _waiting.Enqueue(run);
             _running += count;
             (_grantedAt, _prefetched) = (Stopwatch.GetTimestamp(), _waiting.Count);
-            _outcomes ??= [];
+            _pendingOutcomes ??= [];
             _awaitsThreadPool = count > 0;
             if (_awaitsThreadPool)
                 ThreadPool.UnsafeQueueUserWorkItem(static slots => slots.OnThreadPoolRan(), this, preferLocal: false);
-            return jobs[..count];
+            return runs[..count];
         }
     }
 
@@ -85,10 +85,10 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
             _reporting++;
             if (duration is { } elapsed)
                 _limit.OnHandled(elapsed);
-            if (_outcomes is null)
+            if (_pendingOutcomes is null)
                 outcome?.SetResult(null);
             else if (outcome is not null)
-                Collect(_outcomes, outcome);
+                Collect(_pendingOutcomes, outcome);
 
             JobRun? next = _waiting.Count > 0 && !_isStopped && TimeUntilRelease > TimeSpan.Zero ? _waiting.Dequeue() : null;
             if (next is null)
@@ -113,14 +113,14 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
         }
     }
 
-    public void OnReported(JobRun job)
+    public void OnReported(JobRun run)
     {
         lock (_waiting)
         {
-            if (job.IsPostponed)
+            if (run.IsPostponed)
             {
                 _postponedCount--;
-                _postponed[job.Run.Job.Queue]--;
+                _postponed[run.RunningJob.Job.Queue]--;
             }
             else
             {
@@ -148,10 +148,10 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
     {
         lock (_waiting)
         {
-            for (_outcomes ??= []; ; )
+            for (_pendingOutcomes ??= []; ; )
             {
                 TimeSpan timeout = Timeout.InfiniteTimeSpan;
-                int held = _running + _reporting + _postponedCount - _outcomes.Count;
+                int held = _running + _reporting + _postponedCount - _pendingOutcomes.Count;
                 if (_isStopped || (_waiting.Count > 0 && (timeout = TimeUntilRelease) <= TimeSpan.Zero))
                     return new WorkerStep(TakeOutcomes()) { ToRelease = TakeWaiting(), IsLast = _isStopped };
                 bool mayLease = _waiting.Count == 0 && !_awaitsThreadPool && held < heldJobs;
@@ -163,7 +163,7 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
                         Prefetch = _limit.Jobs,
                         HeldJobs = held,
                     };
-                if (_outcomes.Count > 0)
+                if (_pendingOutcomes.Count > 0)
                 {
                     TimeSpan left = MaxOutcomeWait - Stopwatch.GetElapsedTime(_firstOutcomeAt);
                     if ((_waiting.Count == 0 && !_awaitsThreadPool) || left <= TimeSpan.Zero)
@@ -206,18 +206,18 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
 
     private List<PendingOutcome> TakeOutcomes()
     {
-        List<PendingOutcome> taken = _outcomes!;
-        _outcomes = null;
+        List<PendingOutcome> taken = _pendingOutcomes!;
+        _pendingOutcomes = null;
         return taken;
     }
 
     private JobRun[] TakeWaiting()
     {
-        JobRun[] jobs = [.. _waiting];
+        JobRun[] runs = [.. _waiting];
         _waiting.Clear();
-        if (jobs.Length > 0)
-            _limit.OnDrained(_prefetched - jobs.Length, Stopwatch.GetElapsedTime(_grantedAt));
-        return jobs;
+        if (runs.Length > 0)
+            _limit.OnDrained(_prefetched - runs.Length, Stopwatch.GetElapsedTime(_grantedAt));
+        return runs;
     }
 }
 

@@ -21,7 +21,7 @@ def import_file(job: raftqueue.RunningJob) -> dict[str, Any]:
     # After a wait or a crash, the handler runs again from here, and its finished steps return their stored results.
     path = job.payload["file"]
     lines = job.step("count", count_lines, path)
-    job.step("validate", validate, path, job.cursor("line", 0))
+    job.step("validate", validate, job, path)
 
     chunks = [raftqueue.NewJob({"file": path, "offset": offset}, type="chunk") for offset in range(0, lines, CHUNK_LINES)]
     total = sum(chunk.result for chunk in job.wait_for_jobs("chunks", chunks))
@@ -50,8 +50,9 @@ def count_lines(path: str) -> int:
         return sum(1 for _ in file)
 
 
-def validate(path: str, cursor: raftqueue.Cursor[int]) -> None:
+def validate(job: raftqueue.RunningJob, path: str) -> None:
     print("step validate", flush=True)
+    cursor = job.cursor("line", 0)
     with open(path) as file:
         remaining = islice(file, cursor.value, None)
         while chunk := list(islice(remaining, CHUNK_LINES)):

@@ -130,6 +130,12 @@ def test_a_later_run_is_not_another_attempt(node, signals, task, how):
     assert signals == ["READY", "RUNNING", "RUNNING", "SUCCESSFUL"]
 
 
+@both_kinds
+def test_a_task_that_skips_its_stored_wait_reports_a_failure(node, signals, task):
+    assert finished(node, task.enqueue("skip the wait")).status == "FAILED"
+    assert signals == ["READY", "RUNNING", "RUNNING", "FAILED"]
+
+
 def test_a_nested_exception_class_is_found(node):
     classes = []
 

@@ -1,6 +1,7 @@
 """Batch handlers."""
 
 import asyncio
+import concurrent.futures
 import threading
 
 from support import NEVER_AGAIN, Case, api, new_name, until
@@ -137,6 +138,46 @@ class BatchTests(Case):
         jobs = await self.client.enqueue_many(self.queue, [raftqueue.NewJob(type=name) for name in "abcab"])
         self.run_worker(worker)
         self.assertEqual(["aa", "bb", "c", "aa", "bb"], [await self.result(job.id) for job in jobs])
+
+    async def test_a_permanent_error_of_a_call_kills_only_the_job_that_causes_it(self):
+        def in_thread(jobs):
+            for job in jobs:
+                job.then(job.queue, f"after {job.payload}", delay=3600)
+                if job.payload == "bad":
+                    raise raftqueue.PermanentError("Broken.")
+            return [job.attempt for job in jobs]
+
+        async def on_loop(jobs):
+            async with asyncio.TaskGroup() as group:
+                call = group.create_task(asyncio.to_thread(in_thread, jobs))
+            return call.result()
+
+        for function, middleware in [(in_thread, []), (on_loop, [raftqueue.Middleware()]), (lambda jobs: on_loop(jobs), [])]:
+            self.queue = new_name()
+            first, bad, last = await self.enqueue_all(["a", "bad", "b"])
+            self.start_batches(function, 3, middleware=middleware)
+            self.assertEqual(
+                [1, 1, "Broken."], [await self.result(first), await self.result(last), (await self.death(bad)).error]
+            )
+            self.assertCountEqual(["after a", "after b"], self.payloads()[3:])
+
+    async def test_an_entry_that_was_not_awaited_is_no_success(self):
+        async def handle(jobs):
+            return [asyncio.create_task(asyncio.sleep(0)), concurrent.futures.Future()]
+
+        self.start_batches(handle, 2)
+        for job_id in await self.enqueue_all([1, 2]):
+            self.assertIn("Await it", (await self.death(job_id)).error)
+
+    async def test_open_batches_do_not_wait_for_slots_that_they_hold(self):
+        for concurrency, types, size in [(None, "ab" * 10, 10), (10, "a" * 6 + "b" * 4, 6)]:
+            with self.subTest(concurrency):
+                worker = raftqueue.Worker(queue := new_name(), lease=600, concurrency=concurrency)
+                for name in "ba":
+                    worker.batch_handler(name, max_size=10, max_wait=3600)(lambda jobs: [len(jobs)] * len(jobs))
+                jobs = await self.client.enqueue_many(queue, [raftqueue.NewJob(type=name) for name in types])
+                self.run_worker(worker)
+                self.assertEqual(size, await self.result(jobs[0].id))
 
     async def test_invalid_options_are_rejected(self):
         worker = raftqueue.Worker(self.queue, concurrency=99)

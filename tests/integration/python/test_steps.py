@@ -196,14 +196,15 @@ class ShutdownTests(Case):
         self.assertEqual({"steps": {"first": None}}, await self.state_after_stop(handle))
 
     async def test_a_loop_stops_at_its_cursor_and_its_step_is_unfinished_even_if_it_catches_that(self):
-        def loop(cursor):
+        def loop(job):
+            cursor = job.cursor("row", 0)
             with contextlib.suppress(raftqueue.JobSuspended):
                 for row in range(10):
                     if row == 3:
                         self.worker.stop()
                     cursor.advance(row + 1)
 
-        state = await self.state_after_stop(lambda job: job.step("loop", loop, job.cursor("row", 0)))
+        state = await self.state_after_stop(lambda job: job.step("loop", loop, job))
         self.assertEqual({"cursors": {"row": 4}}, state)
 
     async def test_a_concurrent_step_finishes_before_the_job_is_released(self):

@@ -43,7 +43,10 @@ class FanOutTests(Case):
         self.assertEqual(["once"], await until(lambda: self.payloads(follow_ups)))
         self.assertEqual(3, len((await self.client.get_job_log(job_id)).lines))
         states = [item["resumeState"] for request in proxy.sent_to("/release") for item in request.body["releases"]]
-        self.assertIn({"waits": {"first": {"first": 0, "count": 2}, "second": {"first": 2, "count": 2}}}, states)
+        ranges = {
+            name: (wait["first"], wait["count"]) for name, wait in max((state["waits"] for state in states), key=len).items()
+        }
+        self.assertEqual({"none": (0, 0), "first": (0, 2), "second": (2, 2)}, ranges)
 
     async def test_a_dead_job_kills_the_waiting_one_by_default(self):
         self.start_parent(lambda job: job.wait_for_jobs("all", self.children("die")))
@@ -55,7 +58,7 @@ class FanOutTests(Case):
         self.assertEqual(sizes, await self.result(await self.enqueue(type="parent", max_attempts=1)))
         self.assertTrue(proxy.sent_to("/dependencies"))
 
-    async def test_a_rejected_wait_fails_the_attempt_and_is_not_stored(self):
+    async def test_an_invalid_wait_makes_the_job_dead_and_is_not_stored(self):
         def parent(job):
             job.cursor("row", 0).advance(1)
             if job.payload == "invalid job":
@@ -65,7 +68,7 @@ class FanOutTests(Case):
         self.start_parent(parent)
         for payload, detail in [("invalid job", "priority"), (await self.enqueue(delay=3600), "external")]:
             job_id = await self.enqueue(payload, type="parent", retry=NEVER_AGAIN)
-            job = await self.job_where(job_id, lambda job: job["state"] == "scheduled")
+            job = await self.job_where(job_id, lambda job: job["state"] == "dead")
             self.assertIn(detail, job["attempts"][0]["error"])
             self.assertEqual({"cursors": {"row": 1}}, job["resumeState"])
 
@@ -170,7 +173,7 @@ class EventTests(Case):
 
     async def test_only_an_external_job_may_already_hold_the_key(self):
         holder = await self.enqueue(external=True, unique="shared")
-        self.start(lambda job: job.create_external("event", unique=job.payload))
+        self.start(lambda job: job.create_external("event", unique=job.payload, shared=True))
         self.assertEqual(holder, await self.result(await self.enqueue("shared")))
         job_id = await self.enqueue("own", unique="own", retry=NEVER_AGAIN)
         job = await self.job_where(job_id, lambda job: job["attempt"] and job["state"] != "leased")
@@ -181,7 +184,7 @@ class EventTests(Case):
         def handle(job):
             event = job.wait_for_event("event", event_id)
             job.step("pay" if event.succeeded else "cancel", int)
-            raise raftqueue.PermanentError(f"{event.state} {event.result}")
+            raise raftqueue.PermanentError(f"{event.state} {event.result} {event.reason} {event.error}")
 
         event_id = await self.enqueue(external=True)
         await self.client.complete_job(event_id, error="Denied.")
@@ -190,8 +193,13 @@ class EventTests(Case):
         api("POST", f"jobs/{event_id}/retry")
         await self.client.complete_job(event_id, "approved")
         api("POST", f"jobs/{job_id}/retry")
-        job, wait = await self.death(job_id), {"first": 0, "count": 1, "failed": {"0": "dead"}}
-        self.assertEqual(("dead None", {"steps": {"cancel": 0}, "waits": {"event": wait}}), (job.error, job.resume_state))
+        job, wait = (
+            await self.death(job_id),
+            {"first": 0, "count": 1, "failed": {"0": "dead"}, "reason": "external", "error": "Denied."},
+        )
+        self.assertEqual(
+            ("dead None external Denied.", {"steps": {"cancel": 0}, "waits": {"event": wait}}), (job.error, job.resume_state)
+        )
 
     async def test_an_external_job_that_cannot_be_created_fails_the_attempt(self):
         self.start(lambda job: job.create_external("event", **job.payload))

@@ -129,7 +129,7 @@ class OutcomeTests(Case):
         for text, job_id in zip(cases, ids, strict=True):
             self.assertIn(text, (await self.death(job_id)).error)
 
-    async def test_a_rejected_result_is_not_retried_but_a_rejected_follow_up_is(self):
+    async def test_a_rejected_result_or_an_invalid_follow_up_is_not_retried(self):
         deep = []
         for _ in range(300):
             deep = [deep]
@@ -142,11 +142,10 @@ class OutcomeTests(Case):
             return results[name]
 
         self.start(handle, lease=600)
-        cases = [*((name, priority, 1) for name in list(results)[:-1] for priority in (None, 1)), ("valid", 10, 2)]
-        for name, priority, attempts in cases:
+        for name, priority in [*((name, priority) for name in list(results)[:-1] for priority in (None, 1)), ("valid", 10)]:
             with self.subTest(name, priority=priority):
                 job = await self.death(await self.enqueue([name, priority], max_attempts=2, retry=raftqueue.Backoff("fixed", 0)))
-                self.assertEqual(attempts, job.attempt, job.error)
+                self.assertEqual(1, job.attempt, job.error)
                 self.assertIn("rejected", job.error)
 
     async def test_a_long_chained_traceback_keeps_the_frame_of_the_handler(self):

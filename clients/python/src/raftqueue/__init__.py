@@ -22,8 +22,9 @@ from ._middleware.middleware import Middleware
 from ._middleware.outgoing_job import OutgoingJob
 from ._models import Dependency, EnqueuedJob, Job, JobLog, LogLine, Schedule
 from ._options import Backoff, Duration, JobOptions, NewJob, Unique
+from ._outcomes import Reschedule, RetryError
 from ._resuming.cursor import Cursor
-from ._running_job import Reschedule, RetryError, RunningJob
+from ._running_job import RunningJob
 from ._sync_client import Client
 from ._tasks.enqueued_task import EnqueuedTask
 from ._tasks.task import Task, current_job, task

@@ -52,8 +52,10 @@ class BatchHandler:
         self._max_wait_seconds = max_wait_seconds
         self._open: _Batch | None = None
 
-    def start(self, invoker: Invoker) -> None:
+    def start(self, invoker: Invoker, all_handlers: Sequence["BatchHandler"], concurrency: int) -> None:
         self._invoker = invoker
+        self._all_handlers = all_handlers
+        self._concurrency = concurrency
         self._is_stopping = False
 
     def stop(self) -> None:
@@ -72,6 +74,8 @@ class BatchHandler:
             self._run(batch)
         elif len(batch.jobs) >= self.max_size:
             self._call()
+        elif sum(map(BatchHandler._waiting_jobs, self._all_handlers)) >= self._concurrency:
+            max(self._all_handlers, key=BatchHandler._waiting_jobs)._call()  # No batch can grow until a slot is free.
         try:
             await batch.ended.wait()
         except asyncio.CancelledError:
@@ -86,6 +90,9 @@ class BatchHandler:
         if isinstance(entry, BaseException):
             raise entry.with_traceback(traceback)  # Jobs can share an exception, whose traceback would grow with each of them.
         return entry
+
+    def _waiting_jobs(self) -> int:
+        return len(self._open.jobs) if self._open else 0
 
     def _open_batch(self) -> _Batch:
         self._open = _Batch()

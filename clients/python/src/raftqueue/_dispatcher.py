@@ -6,11 +6,14 @@ from collections import deque
 
 from ._invocation import Invoker
 from ._job_run import STOPPED_REASON, Handler, JobRun, release_delay_ms
-from ._leases import Lease, LeaseApi
+from ._leasing import active_jobs
+from ._leasing.lease_api import LeaseApi
+from ._leasing.lease_keeper import LeaseKeeper
+from ._leasing.pending_outcomes import PendingOutcomes
+from ._leasing.prefetch import Prefetch
 from ._logs import LogCapture, logger
 from ._models import Json
-from ._outbox import Outbox
-from ._prefetch import Prefetch
+from ._resuming.waits import has_seen_suspension
 from ._state import WorkerState
 from ._transport import Transport
 
@@ -19,6 +22,7 @@ Handlers = dict[str, dict[str | None, Handler]]
 
 _MAX_WAIT_SECONDS = 0.1
 _PULL_AHEAD_PAUSE_SECONDS = 1.0
+_STILL_RUNNING_DELAY_MS = 5000
 _BUSY_REASON = "The worker prefetched the job, but its handlers were busy."
 
 
@@ -35,7 +39,7 @@ class Dispatcher:
         concurrency: int,
         max_prefetch: int,
     ) -> None:
-        self.api = LeaseApi(transport, Outbox(self._notify))
+        self.api = LeaseApi(transport, PendingOutcomes(self._notify))
         self.prefetch = Prefetch(max_prefetch, concurrency)
         self.aborting = asyncio.Event()
         self._invoker = invoker
@@ -52,6 +56,7 @@ class Dispatcher:
         self._started_since_response = 0
         self._started_in_turn = 0
         self._pull_ahead_from = 0.0
+        invoker.context.run(has_seen_suspension.set, False)
 
     @property
     def is_stopping(self) -> bool:
@@ -69,11 +74,11 @@ class Dispatcher:
 
     @property
     def free_slots(self) -> int:
-        """How many jobs a lease request may ask for if it is sent now, with the outcomes in the outbox."""
+        """How many jobs a lease request may ask for if it is sent now, with the pending outcomes."""
         if self._waiting or (self._postponed and self.blocked_queues.issuperset(self._handlers)):
             return 0
         # Unconfirmed outcomes occupy slots, so that a worker cannot take ever more jobs while their acks fail.
-        unconfirmed = len(self._runs) - self._running - len(self.api.outbox) - sum(map(len, self._postponed.values()))
+        unconfirmed = len(self._runs) - self._running - len(self.api.pending_outcomes) - sum(map(len, self._postponed.values()))
         allowance = self.prefetch.maximum if self.prefetch.limit else 0
         return self._concurrency - self._running - max(0, unconfirmed - allowance)
 
@@ -94,7 +99,7 @@ class Dispatcher:
             self._start_waiting()
 
     def stop(self) -> None:
-        self.api.outbox.close()
+        self.api.pending_outcomes.close()
         self._release_waiting()
 
     async def abort(self, timeout_seconds: float) -> None:
@@ -117,7 +122,7 @@ class Dispatcher:
         self._start_waiting()
         self._notify()
 
-    def on_lost(self, lease: Lease) -> None:
+    def on_lost(self, lease: LeaseKeeper) -> None:
         self._state.record_error(lease.denied)
 
     def on_postponed(self, run: JobRun, result: Json) -> None:
@@ -197,6 +202,9 @@ class Dispatcher:
                 )
             self._pull_ahead_from = time.monotonic() + _PULL_AHEAD_PAUSE_SECONDS
             run.release({"reason": f"The worker has no handler for jobs {kind}.", "delayMs": release_delay_ms(job)})
+        elif not active_jobs.try_add(job, run):
+            self._pull_ahead_from = time.monotonic() + _PULL_AHEAD_PAUSE_SECONDS
+            run.release({"reason": "An earlier attempt is still running in this process.", "delayMs": _STILL_RUNNING_DELAY_MS})
         else:
             context = self._invoker.context.copy()
             if self._capture:

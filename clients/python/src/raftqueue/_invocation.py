@@ -14,6 +14,28 @@ Ending = tuple[Any, BaseException | None]
 """What a handler returned, and what it raised."""
 
 
+def call_ending(function: Callable[..., Any], *arguments: object) -> Ending:
+    try:
+        return function(*arguments), None
+    except BaseException as error:
+        return None, error
+
+
+async def await_ending(function: Callable[..., Any], *arguments: object) -> Ending:
+    try:
+        value = function(*arguments)
+        return await value if inspect.isawaitable(value) else value, None
+    except BaseException as error:
+        return None, error
+
+
+def unwrap(ending: Ending) -> Any:
+    value, error = ending
+    if error is not None:
+        raise error
+    return value
+
+
 class Invoker:
     """Starts the handlers of one worker. `context` has the context variables that each of them inherits."""
 
@@ -39,6 +61,7 @@ class Invocation:
         on_ended: Callable[[Ending], None],
     ) -> None:
         self.seconds = 0.0
+        self.is_in_thread = False
         self._invoker = invoker
         self._context = context
         self._on_ended = on_ended
@@ -60,11 +83,13 @@ class Invocation:
 
     def _run_in_thread(self, function: Callable[[Any], Any], argument: object) -> None:
         began_at = time.perf_counter()
+        self.is_in_thread = True
         ending: Ending
         try:
             ending = self._context.run(function, argument), None
         except BaseException as error:
             ending = None, error
+        self.is_in_thread = False
         self.seconds = time.perf_counter() - began_at
         with contextlib.suppress(RuntimeError):  # The loop is closed if the handler has outlived its worker.
             self._invoker.loop.call_soon_threadsafe(self._on_returned, ending, context=self._invoker.context)

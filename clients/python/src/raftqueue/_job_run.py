@@ -3,23 +3,24 @@
 import asyncio
 import contextlib
 import contextvars
-import itertools
 import logging
-import traceback
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine
 from datetime import datetime
 from typing import Any, Protocol
 
 from ._client import read_pages
+from ._error_text import describe
 from ._errors import JobSuspended, PermanentError
 from ._invocation import Ending, Invocation, Invoker
-from ._leases import Lease, LeaseApi
-from ._logs import logger, valid_text
+from ._leasing import active_jobs
+from ._leasing.lease_api import LeaseApi
+from ._leasing.lease_keeper import LeaseKeeper
+from ._leasing.outcome_action import OutcomeAction, outcome_action, rejection_error
+from ._logs import logger
 from ._models import Json, parse_dependency
-from ._options import encode
-from ._outbox import is_postponed
-from ._resuming.resumption import Resumption
-from ._running_job import Reschedule, RetryError, RunningJob, result_error
+from ._outcomes import Reschedule, RetryError, deciding_error, result_error
+from ._resuming.resumable_run import ResumableRun
+from ._running_job import RunningJob
 
 Handler = Callable[[RunningJob], Any]
 
@@ -28,9 +29,6 @@ CLEANUP_SECONDS = 1.0
 
 STOPPED_REASON = "The worker stopped."
 
-_MAX_ERROR_BYTES = 4096
-_MAX_RESULT_BYTES = 1 << 20
-_MAX_RESULT_DEPTH = 64
 _MIN_POSTPONEMENT_SECONDS = 0.05
 
 
@@ -44,7 +42,7 @@ class RunObserver(Protocol):
     def on_handler_ended(self, seconds: float | None) -> None:
         """The run no longer needs its slot. `seconds` is the handler's duration, or None if it was not called."""
 
-    def on_lost(self, lease: Lease) -> None: ...
+    def on_lost(self, lease: LeaseKeeper) -> None: ...
 
     def on_postponed(self, run: "JobRun", result: Json) -> None:
         """The run's follow-up jobs wait for a quota."""
@@ -65,10 +63,11 @@ class JobRun:
         self._api = api
         self._invoker = invoker
         self._observer = observer
-        self._lease = Lease(api, self.job, received_at)
+        self._lease = LeaseKeeper(api, self.job, received_at)
         self._call: Invocation | None = None
         self._keeper: asyncio.TimerHandle | asyncio.Task[None] | None = None
         self._reporter: asyncio.Task[None] | None = None
+        self._overdue_call: Invocation | None = None
         self._started = False
         self._aborted = False
 
@@ -83,6 +82,10 @@ class JobRun:
     @property
     def is_cancelled(self) -> bool:
         return self.job.cancelled
+
+    @property
+    def may_be_running(self) -> bool:
+        return not self.loop.is_closed() or (self._overdue_call is not None and self._overdue_call.is_in_thread)
 
     def start(self, handler: Handler, context: contextvars.Context) -> None:
         def call_handler(loaded: Ending = (None, None)) -> None:
@@ -106,9 +109,9 @@ class JobRun:
     def abort(self) -> None:
         """Cancels the handler if it is still running, and releases the job even if the handler does not stop."""
         if self._call:
-            self._aborted = True
+            self._aborted, self._overdue_call = True, self._call
             self._cancel_handler()
-            self._invoker.loop.call_later(CLEANUP_SECONDS, self._end, (None, None))
+            self._invoker.loop.call_later(CLEANUP_SECONDS, self._close, (None, None))
 
     def abandon(self) -> None:
         """Stops trying to report the outcome."""
@@ -129,8 +132,8 @@ class JobRun:
         self.job._cancelled = True
         if self._call:
             self._call.cancel()
-        if self.job._resumption:
-            self.job._resumption.cancel_remaining_steps()
+        if self.job._resumable:
+            self.job._resumable.cancel_remaining_steps()
 
     async def _load_dependencies(self, job: RunningJob) -> None:
         pages = await read_pages(self._api.transport, f"/v1/jobs/{job.id}/dependencies", "dependencies")
@@ -138,10 +141,17 @@ class JobRun:
 
     def _end(self, ending: Ending) -> None:
         self.job._run = None
-        if resumption := self.job._resumption:
-            if not self._aborted and resumption.defer(lambda: self._end(ending), has_failed=ending[1] is not None):
+        if resumable := self.job._resumable:
+            resumable.end(ending[1])
+            if not self._aborted and resumable.defer(lambda: self._end(ending)):
                 return
-            resumption.close()
+        active_jobs.remove(self.job, self)  # The job can be leased again before the response to its outcome arrives.
+        self._close(ending)
+
+    def _close(self, ending: Ending) -> None:
+        self.job._run = None
+        if resumable := self.job._resumable:
+            resumable.close()
         call, keeper, self._call, self._keeper = self._call, self._keeper, None, None
         if call is None or keeper is None:  # An aborted handler ends twice: by itself, and when its time to clean up is over.
             return
@@ -170,8 +180,8 @@ class JobRun:
             return
         if self._lease.has_unsent_progress:
             await self._lease.extend(final=True)
-        if (resumption := self.job._resumption) and (resumption.failure or resumption.is_suspended):
-            error = await self._suspend(resumption, error)
+        if (resumable := self.job._resumable) and (resumable.failure or resumable.is_suspended):
+            error = await self._suspend(resumable, error)
         elif error is None:
             error = await self._succeed(value)
         if error is not None:
@@ -186,15 +196,15 @@ class JobRun:
         if self.job._logs or self._lease.has_unsent_progress:  # A release cannot carry either.
             await self._lease.extend(final=True)
 
-    async def _suspend(self, resumption: Resumption, error: BaseException | None) -> BaseException | None:
+    async def _suspend(self, resumable: ResumableRun, error: BaseException | None) -> BaseException | None:
         """Ends the run as a step, a cursor or a wait has decided. Returns the error that fails the attempt, if any."""
         if isinstance(error, BaseExceptionGroup):
-            error = error.split(lambda each: isinstance(each, JobSuspended) or each is resumption.failure)[1]
-        if isinstance(error, Exception) and error is not resumption.failure:
+            error = error.split(lambda each: isinstance(each, JobSuspended) or each is resumable.failure)[1]
+        if isinstance(error, Exception) and error is not resumable.failure:
             logger.warning("The handler of job %s raised an exception while its run was ending.", self.job.id, exc_info=error)
-        wait = resumption.waiting_release()
-        if resumption.failure:
-            return resumption.failure
+        wait = resumable.waiting_release()
+        if resumable.failure:
+            return resumable.failure
         if wait is None:
             await self._release({"reason": STOPPED_REASON})
             return None
@@ -225,7 +235,7 @@ class JobRun:
             verb, fields = "reschedule", dict(value._fields)
         else:
             verb, fields = "ack", {} if value is None else {"result": value}
-        if error := result_error(value):
+        if error := self.job._check_return() or result_error(value):
             return error
         if self.job._follow_ups:
             fields["then"] = self.job._follow_ups
@@ -234,16 +244,16 @@ class JobRun:
     async def _finish(self, verb: str, fields: Json, rejection: str) -> BaseException | None:
         """Sends an outcome that may have follow-up jobs. Returns the error that fails the attempt, if any."""
         result = await self._lease.finish(verb, fields)
-        if is_postponed(result):
-            result = await self._repeat_postponed(verb, fields, result)
-        if is_postponed(result):
+        if (action := outcome_action(result)) is OutcomeAction.POSTPONE:
+            action = outcome_action(result := await self._repeat_postponed(verb, fields, result))
+        if action is OutcomeAction.DONE:
+            return None
+        if action is OutcomeAction.POSTPONE:
             if self.job.cancel_requested:
                 return asyncio.CancelledError()
             await self._release({"reason": "The worker stopped while the job's follow-up jobs waited for a quota."})
-        elif result["status"] == "invalid":
-            if _is_result_rejected(fields, result):
-                return PermanentError(f"The handler's result was rejected: {result.get('detail')}")
-            return ValueError(f"{rejection}: {result.get('detail')}")
+        elif action in (OutcomeAction.FAIL_PERMANENTLY, OutcomeAction.FAIL_ATTEMPT):
+            return rejection_error(rejection, result)
         else:
             self._check(result)
         return None
@@ -253,23 +263,20 @@ class JobRun:
         self._observer.on_postponed(self, result)
         keeper = self._invoker.loop.create_task(self._lease.hold())
         try:
-            while is_postponed(result):
+            while outcome_action(result) is OutcomeAction.POSTPONE:
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(max(result["retryAfterMs"] / 1000, _MIN_POSTPONEMENT_SECONDS)):
                         await self._observer.aborting.wait()
                 if self.job.cancel_requested or self._observer.aborting.is_set():
                     break
-                result = await self._lease.finish(verb, fields, may_travel=False)
+                result = await self._lease.finish(verb, fields, with_lease_request=False)
             return result
         finally:
             keeper.cancel()
 
     async def _fail(self, error: BaseException) -> None:
-        job = self.job
-        # A task group wraps the exceptions of its tasks.
-        while isinstance(error, BaseExceptionGroup) and error.split((PermanentError, RetryError))[1] is None:
-            error = error.exceptions[0]
-        fields: Json = {"error": "cancelled" if job.cancel_requested else _describe(error)}
+        job, error = self.job, deciding_error(error)
+        fields: Json = {"error": "cancelled" if job.cancel_requested else describe(error)}
         if isinstance(error, PermanentError):
             fields["dead"] = True
         elif isinstance(error, RetryError):
@@ -301,55 +308,3 @@ def release_delay_ms(job: RunningJob) -> int:
         starts.append(datetime.fromisoformat(attempt["startedAt"]))
     elapsed_seconds = (starts[0] - starts[-1]).total_seconds() if starts else 0
     return round(min(max(elapsed_seconds / 2, 1), 300) * 1000)
-
-
-def _is_result_rejected(fields: Json, rejection: Json) -> bool:
-    """Another attempt would repeat finished work in vain. An operator can remove the obstacle to a follow-up job, however."""
-    if "result" not in fields:
-        return False
-    if "then" not in fields or rejection.get("pointer") == "/result":
-        return True
-    # The rejection of a request that is too large or too deep names no field.
-    return len(encode(fields["result"])) > _MAX_RESULT_BYTES or _is_deeper(fields["result"], _MAX_RESULT_DEPTH)
-
-
-def _is_deeper(value: object, levels: int) -> bool:
-    if not isinstance(value, dict | list | tuple):
-        return False
-    return levels == 0 or any(_is_deeper(item, levels - 1) for item in (value.values() if isinstance(value, dict) else value))
-
-
-def _describe(error: BaseException) -> str:
-    """Puts the exception before its traceback, because the cluster truncates errors and groups dead jobs by them."""
-    if isinstance(error, PermanentError | RetryError) and error.__cause__ is None and str(error):
-        return valid_text(str(error), _MAX_ERROR_BYTES)
-    summary = "".join(traceback.format_exception_only(type(error), error)).strip()
-    frames = error.__traceback__
-    # The first frames are the worker's.
-    while frames and str(frames.tb_frame.f_globals.get("__package__")).partition(".")[0] == __package__:
-        frames = frames.tb_next
-    exception = traceback.TracebackException(type(error), error, frames)
-    whole, own = "".join(exception.format()), "".join(exception.format(chain=False))
-    if whole.strip() == summary:
-        return valid_text(summary, _MAX_ERROR_BYTES)
-    # The handler's frames are in the last traceback of a chain, so the causes get only the room that it leaves.
-    causes, own = (whole.removesuffix(own), own) if whole.endswith(own) else ("", whole)
-    room = _MAX_ERROR_BYTES - _size(summary) - 1
-    own = _omit_middle(own, room - min(_size(causes), room // 4))
-    return valid_text(f"{summary}\n{_omit_middle(causes, room - _size(own))}{own}".strip(), _MAX_ERROR_BYTES)
-
-
-def _omit_middle(text: str, max_bytes: int) -> str:
-    """Keeps as many of the first and the last lines as fit."""
-    if _size(text) <= max_bytes:
-        return text
-    lines, gap = text.splitlines(keepends=True), "  ...\n"
-
-    def fitting(candidates: Iterable[str]) -> int:
-        return sum(total <= (max_bytes - len(gap)) // 2 for total in itertools.accumulate(map(_size, candidates)))
-
-    return "".join([*lines[: fitting(lines)], gap, *lines[len(lines) - fitting(reversed(lines)) :]])
-
-
-def _size(text: str) -> int:
-    return len(text.encode(errors="backslashreplace"))

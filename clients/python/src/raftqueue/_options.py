@@ -12,6 +12,8 @@ from ._models import Json
 Duration = timedelta | float
 """A `timedelta`, or a number of seconds."""
 
+ENCODING_ERRORS = (TypeError, ValueError, RecursionError)
+
 _ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 
 

@@ -1,12 +1,11 @@
-"""What a handler receives, and what it can return or raise."""
+"""What a handler receives."""
 
 import asyncio
 import contextvars
-import hashlib
+import inspect
 import json
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from datetime import datetime, timedelta
 from typing import Any, Literal, ParamSpec, TypeVar, Unpack, overload
 
 from ._errors import PermanentError
@@ -14,58 +13,19 @@ from ._logs import LogBuffer
 from ._middleware.enqueuing import defer, enqueuing
 from ._middleware.middleware import Middleware
 from ._models import Dependency, Job, Json, job_fields
-from ._options import Duration, JobOptions, NewJob, encode, job_json, milliseconds, payload_json, timestamp
+from ._options import ENCODING_ERRORS, JobOptions, NewJob, encode
 from ._resuming.cursor import Cursor
-from ._resuming.resumption import Resumption, Run
+from ._resuming.resumable_run import ResumableRun
+from ._resuming.run_control import Run
+from ._resuming.state import StateError, parse_state
 from ._resuming.step_result import step_result
+from ._resuming.waits import Waits, digest_of, unreached_wait
 from ._tasks.task_call import TaskCall, resolve
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
 
-# An event that arrives long before the handler waits for it must still be there.
-_KEEP_EXTERNAL = timedelta(days=14)
-
-_MAX_KEY_BYTES = 256
-
-_resumption_lock = threading.Lock()
-
-
-class RetryError(Exception):
-    """Raise this in a handler to fail the attempt, and retry after `delay` instead of the job's backoff."""
-
-    def __init__(self, message: str, delay: Duration) -> None:
-        super().__init__(message)
-        self.delay = delay
-        self._delay_ms = milliseconds(delay)
-
-    def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (str(self), self.delay)
-
-
-class Reschedule:
-    """Return this from a handler to complete the run and run the same job again, after `delay` or at `run_at`.
-
-    The job keeps its id and unique key, and its attempts start over. It keeps its payload and priority unless they are given.
-    """
-
-    def __init__(
-        self,
-        delay: Duration | None = None,
-        *,
-        run_at: datetime | None = None,
-        payload: Any = ...,
-        content_type: str | None = None,
-        priority: int | None = None,
-    ) -> None:
-        if (delay is None) == (run_at is None):
-            raise TypeError("Pass either delay or run_at.")
-        if payload is None:
-            raise TypeError("None cannot replace a payload. Omit it, or use a value such as {}.")
-        self._fields: Json = {"delayMs": milliseconds(delay)} if run_at is None else {"runAt": timestamp(run_at)}
-        self._fields |= job_json(None, {"content_type": content_type, "priority": priority})
-        if payload is not ...:
-            self._fields |= payload_json(payload)
+_resumable_lock = threading.Lock()
 
 
 class RunningJob(Job):
@@ -76,7 +36,7 @@ class RunningJob(Job):
     """
 
     _run: Run | None = None
-    _resumption: Resumption | None = None
+    _resumable: ResumableRun | None = None
     _middleware: Sequence[Middleware] = ()
     _batch_context: contextvars.Context | None = None
 
@@ -111,12 +71,17 @@ class RunningJob(Job):
         """Enqueues a job if and only if this run succeeds or is rescheduled, in the same step. The limit is 1,000 jobs.
 
         The result of `Task.bind` replaces the queue and the payload. A job can depend on earlier ones by their `ref`.
-        Calling this inside a step makes the job dead.
+        Calling this inside a step or in an iteration of a cursor makes the job dead, because later runs skip those.
         """
-        if self._resumption:
-            self._resumption.check_follow_up()
         queue, job = resolve(queue, payload, options)
-        self._follow_ups.append(_snapshot(self._deferred({"queue": queue, **job})))
+        job = self._deferred({"queue": queue, **job})
+        try:
+            job = _snapshot(job)
+        except ENCODING_ERRORS as error:
+            raise PermanentError(f"The follow-up job for the queue {queue!r} is not valid JSON: {error}") from None
+        if self._resumable:
+            self._resumable.add_follow_up()
+        self._follow_ups.append(job)
 
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
         """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.
@@ -125,9 +90,12 @@ class RunningJob(Job):
         lacks, the result is converted as a task's is. Otherwise it is returned as JSON returns it, so a tuple becomes a list.
         In an `async def` handler, use `step_async`.
 
+        If the handler catches the function's exception and continues, later runs raise a copy of it without calling the
+        function. A step that has failed may be called again with the same name.
+
         Raises:
             JobSuspended: The step would have to run, but the worker is stopping.
-            PermanentError: The name was already used in this run, the result is not JSON, or the job's state exceeds 64 KiB.
+            PermanentError: The name was already used, the result is not JSON, or the job's state exceeds 64 KiB.
             asyncio.CancelledError: The handler is cancelled, for example because its lease is lost.
         """
         result: _T = self._resume().step(name, lambda: function(*args, **kwargs), step_result(function))
@@ -150,75 +118,130 @@ class RunningJob(Job):
         return self._resume().cursor(name, initial)
 
     def wait_for_jobs(
-        self, name: str, jobs: Iterable[NewJob], *, queue: str | None = None, on_failure: Literal["die", "run"] = "die"
+        self,
+        name: str,
+        jobs: Iterable[NewJob] | Callable[[], Iterable[NewJob]],
+        *,
+        queue: str | None = None,
+        on_failure: Literal["die", "run"] = "die",
     ) -> list[Dependency]:
         """Enqueues up to 1,000 jobs exactly once, and returns their outcomes in the same order.
 
         The first call raises `JobSuspended`, unless there are no jobs. The job then waits without a worker or an attempt.
-        When the jobs have finished, the handler runs again from its beginning, and this call returns without reading `jobs`.
+        When the jobs have finished, the handler runs again from its beginning, and this call returns. A wait inside a step,
+        or concurrent with a step or another wait, makes the job dead.
 
         Args:
+            jobs: A function that returns the jobs, which is not called once the wait is stored. The jobs can also be passed
+                directly if their queues, types and payloads are the same in every run. A difference makes this job dead.
             queue: The queue of the jobs, which must be in the shard of this job's queue. The default is a task's own
                 queue, or else this job's.
             on_failure: If one of the jobs dies or is cancelled, this job either dies too or still runs.
         """
+        waits = self._waits()
+        children = [] if callable(jobs) else self._children(jobs, queue)
+        digest = None if callable(jobs) else digest_of(children)
+        if (outcomes := waits.resume(name, digest=digest)) is not None:
+            return outcomes
+        if callable(jobs):
+            with waits.building(name):
+                if inspect.iscoroutine(built := jobs()):
+                    built.close()
+                    self._resume().reject(f"The function of the wait {name!r} is asynchronous. Await job.wait_for_jobs_async.")
+                children = self._children(built, queue)
+        return waits.start_children(name, children, digest, on_failure, self._deferred)
 
-        def release_fields() -> Json:
-            then = []
-            for index, job in enumerate(jobs):
-                target = (job._queue or self.queue) if queue is None else queue
-                then.append(self._deferred({"queue": target, "ref": f"wait-{index}", **json.loads(job._encoded_for(target))}))
-            return {"then": then, "dependsOn": [f"#{job['ref']}" for job in then], "onDependencyFailure": on_failure}
+    async def wait_for_jobs_async(
+        self,
+        name: str,
+        jobs: Callable[[], Awaitable[Iterable[NewJob]]],
+        *,
+        queue: str | None = None,
+        on_failure: Literal["die", "run"] = "die",
+    ) -> list[Dependency]:
+        """Like `wait_for_jobs`, with an `async def` function that returns the jobs."""
+        waits = self._waits()
+        if (outcomes := waits.resume(name)) is not None:
+            return outcomes
+        with waits.building(name):
+            children = self._children(await jobs(), queue)
+        return waits.start_children(name, children, None, on_failure, self._deferred)
 
-        return self._resume().wait(name, release_fields)
-
-    def create_external(self, name: str, payload: Any = None, *, queue: str | None = None, **options: Unpack[JobOptions]) -> str:
+    def create_external(
+        self, name: str, payload: Any = None, *, queue: str | None = None, shared: bool = False, **options: Unpack[JobOptions]
+    ) -> str:
         """A step that enqueues an external job and returns its id. Trigger the event in a later step, then `wait_for_event`.
 
         In an `async def` handler, use `create_external_async`.
 
         Args:
             queue: The default is this job's queue.
-            options: `expire_after` is the event's timeout, and `unique` lets the sender find the job with `find_job`.
-                `unique` defaults to `ID:RUNS:NAME` of this job and step, and `keep` to 14 days.
+            shared: The event belongs to no job, and all jobs that pass the same `unique` key wait for it.
+            options: `expire_after` is the event's timeout, and defaults to that of the queue. `unique` lets the sender find
+                the job with `find_job`, and defaults to `ID:RUNS:NAME` of this job and step. `keep` defaults to 14 days.
 
         Raises:
-            PermanentError: A job that is not external holds the unique key.
+            PermanentError: The job is invalid, or its unique key belongs to an ordinary job, to another event of this job,
+                or, without `shared`, to an event that this job did not create.
         """
-        job, target = _external_job(self, name, payload, options), self.queue if queue is None else queue
+        run = self._resume()
 
         def create() -> str:
-            with enqueuing(self._middleware, target, [job]) as [outgoing]:
-                outgoing.id = self._resume().enqueue(target, encode(job))
+            with enqueuing(self._middleware, event.queue, [event.job]) as [outgoing]:
+                outgoing.id = run.call(run.events.enqueue(event))
                 return outgoing.id
 
-        return self.step(name, create)
+        with run.events.creating(self, name, queue, payload, shared, options) as event:
+            event.id = self.step(name, create)
+        return event.id
 
     async def create_external_async(
-        self, name: str, payload: Any = None, *, queue: str | None = None, **options: Unpack[JobOptions]
+        self, name: str, payload: Any = None, *, queue: str | None = None, shared: bool = False, **options: Unpack[JobOptions]
     ) -> str:
         """Like `create_external`, for an `async def` handler."""
-        job, target = _external_job(self, name, payload, options), self.queue if queue is None else queue
+        run = self._resume()
 
         async def create() -> str:
-            with enqueuing(self._middleware, target, [job]) as [outgoing]:
-                outgoing.id = await self._resume().enqueue_async(target, encode(job))
+            with enqueuing(self._middleware, event.queue, [event.job]) as [outgoing]:
+                outgoing.id = await run.call_async(run.events.enqueue(event))
                 return outgoing.id
 
-        return await self.step_async(name, create)
+        with run.events.creating(self, name, queue, payload, shared, options) as event:
+            event.id = await self.step_async(name, create)
+        return event.id
 
     def wait_for_event(self, name: str, external_id: str) -> Dependency:
         """Returns the outcome of an external job, which has not `succeeded` if it failed, timed out or was cancelled.
 
         The first call raises `JobSuspended`, as `wait_for_jobs` does.
         """
-        return self._resume().wait(name, lambda: {"dependsOn": [external_id], "onDependencyFailure": "run"})[0]
+        return self._waits().event(name, external_id)
 
     @property
     def _attempt_limit(self) -> int:
         """The number of the attempt whose failure makes the job dead, assuming that progress can still reset its failures."""
-        has_progressed = self._resumption is not None and self._resumption.state.has_progressed
+        has_progressed = self._resumable is not None and self._resumable.state.has_progressed
         return self.attempt - 1 + self.max_attempts - (0 if has_progressed else self.failures)
+
+    def _check_return(self) -> Exception | None:
+        """Returns the error that fails the attempt although the handler has returned, if any."""
+        if self._resumable:
+            self._resumable.end(None)
+            return self._resumable.failure
+        if (stored := self.raw.get("resumeState")) is None:
+            return None
+        try:
+            message = unreached_wait(parse_state(stored), ())
+        except StateError:  # The state has the handler's own format.
+            return None
+        return PermanentError(message) if message else None
+
+    def _children(self, jobs: Iterable[NewJob], queue: str | None) -> list[Json]:
+        targets = ((job, (job._queue or self.queue) if queue is None else queue) for job in jobs)
+        return [{"queue": target, **json.loads(job._encoded_for(target))} for job, target in targets]
+
+    def _waits(self) -> Waits:
+        return self._resume().waits
 
     def _deferred(self, job: Json) -> Json:
         if self._batch_context is not None:
@@ -227,39 +250,14 @@ class RunningJob(Job):
             defer(self._middleware, job["queue"], job)
         return job
 
-    def _resume(self) -> Resumption:
-        with _resumption_lock:
-            if self._resumption is None:
+    def _resume(self) -> ResumableRun:
+        with _resumable_lock:
+            if self._resumable is None:
                 if (run := self._run) is None:
                     self.raise_if_cancelled()
                     raise RuntimeError("Steps, cursors and waits are not available in a batch handler, or after a handler ends.")
-                self._resumption = Resumption(run, self.raw.get("resumeState"), self.dependencies)
-            return self._resumption
-
-
-def result_error(value: object) -> PermanentError | None:
-    """Returns an error if a handler's return value cannot be sent. A retry would repeat finished work and fail again."""
-    try:
-        if value is not None:
-            encode(value._fields if isinstance(value, Reschedule) else value)
-    except (TypeError, ValueError, RecursionError) as error:
-        return PermanentError(f"The handler's result is not valid JSON: {error}")
-    return None
-
-
-def _external_job(parent: Job, name: str, payload: object, options: JobOptions) -> Json:
-    if "external" in options:
-        raise TypeError("The job is always external, so do not pass that option.")
-    if options.get("timeout") is not None:
-        raise TypeError("An external job has no attempts for timeout to limit. Its timeout is expire_after.")
-    job: Json = _snapshot({"keepMs": milliseconds(_KEEP_EXTERNAL), **job_json(payload, options), "external": True})
-    job |= {"parent": parent.id, "parentRevision": parent.raw.get("revision", 0)}
-    if "unique" not in job:  # A queue's `uniqueBy` would otherwise derive the same key for the events of different jobs.
-        key = f"{parent.id}:{parent.runs}:{name}"
-        if len(key.encode()) > _MAX_KEY_BYTES:
-            key = f"{parent.id}:{parent.runs}:{hashlib.sha256(name.encode()).hexdigest()}"
-        job["unique"] = {"key": key}
-    return job
+                self._resumable = ResumableRun(run, self.raw.get("resumeState"), self.dependencies)
+            return self._resumable
 
 
 def _snapshot(value: object) -> Any:

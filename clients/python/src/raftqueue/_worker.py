@@ -14,9 +14,10 @@ from ._dispatcher import Dispatcher, Handlers
 from ._errors import AccessDeniedError, OutcomeUnknownError, RaftQueueError
 from ._invocation import Invoker
 from ._job_run import CLEANUP_SECONDS, Handler
-from ._lease_loop import LeaseLoop
+from ._leasing.lease_loop import LeaseLoop
 from ._logs import LogCapture, log_to_standard_error, logger
 from ._middleware.handling import wrap_batch_function, wrap_handler
+from ._middleware.isolation import isolate_permanent_errors
 from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
 from ._process.importing import refuse_during_import
@@ -43,7 +44,7 @@ class Worker:
         tasks: The tasks to run. If `queues` is given, each task runs in all of them, except where another task has declared
             that queue and the same type.
         servers, token, ca_file: As for `AsyncClient`.
-        concurrency: The maximum number of jobs that run at the same time. The default is 10, or the largest `max_size` of
+        concurrency: The maximum number of jobs that run at the same time. The default is 10, or the total `max_size` of
             the batch handlers if that is more.
         max_prefetch: The maximum number of leased jobs that wait for a slot, or 0 for none. The worker holds only as many as
             it expects to start within about 50 milliseconds. If it crashes, they lose an attempt.
@@ -130,7 +131,8 @@ class Worker:
 
         It is called when `max_size` jobs are ready, `max_wait` after the first of them was, or when the worker stops. It
         returns None if all jobs succeeded, or a list with one entry for each job: an exception fails that job, and anything
-        else is treated as a handler's return value. If it raises an exception, all jobs of the call fail.
+        else is treated as a handler's return value. If it raises an exception, all jobs of the call fail. After a
+        `PermanentError`, however, it is called again for each job alone.
         """
         queues = self._queues_for(job_type, queue)
         if not isinstance(max_size, int) or max_size < 1 or not 0 <= seconds(max_wait) < math.inf:
@@ -142,7 +144,8 @@ class Worker:
             _refuse_task(function)
             if self._loop is not None:
                 raise RuntimeError("A batch handler must be registered before the worker runs.")
-            batches = BatchHandler(wrap_batch_function(function, self._middleware), max_size, seconds(max_wait))
+            wrapped = wrap_batch_function(isolate_permanent_errors(function), self._middleware)
+            batches = BatchHandler(wrapped, max_size, seconds(max_wait))
             self._register(queues, job_type, batches.handle)
             self._batch_handlers.append(batches)
             return function
@@ -204,7 +207,7 @@ class Worker:
 
     @property
     def _concurrency(self) -> int:
-        return self._chosen_concurrency or max([_DEFAULT_CONCURRENCY, *(batches.max_size for batches in self._batch_handlers)])
+        return self._chosen_concurrency or max(_DEFAULT_CONCURRENCY, sum(batches.max_size for batches in self._batch_handlers))
 
     def _queues_for(self, job_type: object, queue: str | None) -> list[str]:
         if callable(job_type):
@@ -235,7 +238,7 @@ class Worker:
         dispatcher = Dispatcher(transport, invoker, state, self._handlers, self._capture, concurrency, self._max_prefetch)
         leases = LeaseLoop(dispatcher, state, {"worker": f"{socket.gethostname()}-{os.getpid()}", **self._request})
         for batches in self._batch_handlers:
-            batches.start(invoker)
+            batches.start(invoker, self._batch_handlers, concurrency)
         if self._capture:
             self._capture.install()
         logger.info("Processing %s with concurrency %d.", ", ".join(self._queues), concurrency)

@@ -45,7 +45,7 @@ def end(context, how):
         raise raftqueue.PermanentError("Declined: no funds")
     if how == "reschedule" and context.job.runs == 0:
         return raftqueue.Reschedule(0)
-    if how == "wait":
+    if how == "wait" or (how == "skip the wait" and not context.job.dependencies):
         context.job.wait_for_jobs("parts", [raftqueue.NewJob({"args": [1]}, type=add.module_path)])
     return {"datetime": datetime.now(), "nan": float("nan")}.get(how, context.attempt)
 

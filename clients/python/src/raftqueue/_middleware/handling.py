@@ -7,8 +7,9 @@ from contextlib import ExitStack
 from typing import Any, TypeVar
 
 from .._batch_handler import BatchFunction, batch_entries
-from .._invocation import Ending
-from .._running_job import RunningJob, result_error
+from .._invocation import Ending, await_ending, call_ending, unwrap
+from .._outcomes import result_error
+from .._running_job import RunningJob
 from .middleware import Middleware
 
 _T = TypeVar("_T")
@@ -20,7 +21,7 @@ _Begun = tuple[Callable[[], Any], Callable[[Ending], Ending]]
 def wrap_handler(handler: Callable[[RunningJob], Any], middleware: Sequence[Middleware]) -> Callable[[RunningJob], Any]:
     def begin(job: RunningJob) -> _Begun:
         scope = _Scope(job, middleware)
-        return lambda: _unwrap((None, scope.entry_error)) if scope.entry_error else handler(job), scope.exit
+        return lambda: unwrap((None, scope.entry_error)) if scope.entry_error else handler(job), scope.exit
 
     return _wrap(handler, begin) if middleware else handler
 
@@ -50,13 +51,13 @@ class _Scope:
     def exit(self, ending: Ending) -> Ending:
         value, error = ending
         # The middleware must also see the failures that the worker would otherwise find only after the handler has ended.
-        if (resumption := self._job._resumption) and (resumption.failure or resumption.is_suspended):
-            error = resumption.failure or error
+        if (resumable := self._job._resumable) and (resumable.failure or resumable.is_suspended):
+            error = resumable.failure or error
         elif error is None and not self._job.cancelled:
-            error = result_error(value)
+            error = self._job._check_return() or result_error(value)
         try:
             with self._stack:
-                return _unwrap((value, error)), None
+                return unwrap((value, error)), None
         except BaseException as final:
             return None, final
         return None, None
@@ -92,30 +93,13 @@ def _wrap(function: Callable[[_T], Any], begin: Callable[[_T], _Begun]) -> Calla
 
     def in_thread(argument: _T) -> Any:
         call, end = begin(argument)
-        ending: Ending
-        try:
-            ending = call(), None
-        except BaseException as error:
-            ending = None, error
+        ending = call_ending(call)
         if inspect.isawaitable(ending[0]):  # A decorator hid that the handler is a coroutine function.
             return _finish(lambda: ending[0], end)
-        return _unwrap(end(ending))
+        return unwrap(end(ending))
 
     return on_loop if inspect.iscoroutinefunction(function) else in_thread
 
 
 async def _finish(call: Callable[[], Any], end: Callable[[Ending], Ending]) -> Any:
-    ending: Ending
-    try:
-        value = call()
-        ending = await value if inspect.isawaitable(value) else value, None
-    except BaseException as error:
-        ending = None, error
-    return _unwrap(end(ending))
-
-
-def _unwrap(ending: Ending) -> Any:
-    value, error = ending
-    if error is not None:
-        raise error
-    return value
+    return unwrap(end(await await_ending(call)))

@@ -1,21 +1,20 @@
 """The form in which all clients store steps, cursors and waits in a job's `resumeState`."""
 
 import json
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from .._models import Json
-from .._options import encode
+from .._options import ENCODING_ERRORS, encode
 
-Kind = Literal["step", "cursor", "wait"]
+Kind = Literal["step", "cursor", "wait", "failure"]
 
 MAX_BYTES = 64 * 1024
 
-_ENCODING_ERRORS = (TypeError, ValueError, RecursionError)
-
 
 class StateError(Exception):
-    """The state cannot be read or changed, and another attempt would not help."""
+    """The state cannot be read or changed, or the handler could not resume from it. Another attempt would not help."""
 
 
 @dataclass(frozen=True)
@@ -45,34 +44,71 @@ class State:
     def with_entry(self, kind: Kind, name: str, value: object) -> "State":
         try:
             encoded = encode(value)
-        except _ENCODING_ERRORS as error:
+        except ENCODING_ERRORS as error:
             advice = "Use a JSON value" + (", or a function with a supported return annotation" if kind == "step" else "")
             raise StateError(f"The value of the {kind} {name!r} is not valid JSON ({error}). {advice}.") from None
         entries = self.members.get(kind + "s", {})
         members = {**self.members, kind + "s": {**entries, name: json.loads(encoded)}}
         # A cursor is advanced often but rarely grows, so the whole state is measured only if it does.
         has_grown = name not in entries or len(encoded) > len(encode(entries[name]))
-        if has_grown and (size := len(encode(members))) > MAX_BYTES:
-            raise StateError(
-                f"With the {kind} {name!r}, the job's resume state would have {size} bytes, but the limit is {MAX_BYTES}. "
-                "Store large values elsewhere and keep their keys, and use a cursor instead of one step for each item."
-            )
+        if has_grown:
+            _check_size(members, f"the {kind} {name!r}")
         return State(members, self.sequence + 1, self.leased)
+
+    def contained(self, key: str) -> list[str]:
+        """Returns the keys that were used directly in a step's body, or in a cursor's finished iterations."""
+        return list(self.members.get("contains", {}).get(key, ()))
+
+    def with_contained(self, key: str, keys: list[str]) -> "State":
+        if keys == self.contained(key):
+            return self
+        state = self._with_section("contains", self.members.get("contains", {}) | {key: keys})
+        _check_size(state.members, f"the names in {key!r}")
+        return state
+
+    def without_failures(self, keys: set[str]) -> "State":
+        failures = self.members.get("failures", {})
+        kept = {name: entries for name, entries in failures.items() if f"step:{name}" not in keys}
+        return self if len(kept) == len(failures) else self._with_section("failures", kept)
+
+    def _with_section(self, section: str, lists: Json) -> "State":
+        return State(_without_empty(self.members | {section: _without_empty(lists)}), self.sequence + 1, self.leased)
 
 
 def parse_state(stored: object) -> State:
     try:
         members = {} if stored is None else json.loads(encode(stored))
-    except _ENCODING_ERRORS:
+    except ENCODING_ERRORS:
         members = None
     if not (
         isinstance(members, dict)
-        and all(name in ("steps", "cursors", "waits") and isinstance(entries, dict) for name, entries in members.items())
-        and all(_is_wait(wait) for wait in members.get("waits", {}).values())
+        and all(name in _SECTIONS and isinstance(entries, dict) for name, entries in members.items())
+        and all(_SECTIONS[name](entry) for name, entries in members.items() for entry in entries.values())
     ):
         raise StateError("The job's resume state was not written by steps, cursors or waits. Clear it, and retry the job.")
-    members = {name: entries for name, entries in members.items() if entries}
+    members = _without_empty(members)
     return State(members, leased=members)
+
+
+def _without_empty(members: Json) -> Json:
+    return {name: entries for name, entries in members.items() if entries}
+
+
+def _check_size(members: Json, addition: str) -> None:
+    if (size := len(encode(members))) > MAX_BYTES:
+        raise StateError(
+            f"With {addition}, the job's resume state would have {size} bytes, but the limit is {MAX_BYTES}. "
+            "Store large values elsewhere and keep their keys, and use a cursor instead of one step for each item."
+        )
+
+
+def _is_failure(failure: object) -> bool:
+    return (
+        isinstance(failure, dict)
+        and all(isinstance(failure.get(name), str) for name in ("type", "message"))
+        and isinstance(failure.get("data", {}), dict)
+        and ("next" not in failure or (isinstance(failure["next"], dict) and failure["next"].keys() >= {"key", "followUps"}))
+    )
 
 
 def _is_wait(wait: object) -> bool:
@@ -82,3 +118,12 @@ def _is_wait(wait: object) -> bool:
         and isinstance(failed := wait.get("failed", {}), dict)
         and all(state in ("dead", "cancelled") for state in failed.values())
     )
+
+
+_SECTIONS: dict[str, Callable[[object], bool]] = {
+    "steps": lambda _: True,
+    "cursors": lambda _: True,
+    "waits": _is_wait,
+    "failures": lambda failures: isinstance(failures, list) and all(map(_is_failure, failures)),
+    "contains": lambda keys: isinstance(keys, list) and all(isinstance(key, str) for key in keys),
+}

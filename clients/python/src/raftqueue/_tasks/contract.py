@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from types import NoneType, UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
-from .._running_job import Reschedule
+from .._outcomes import Reschedule
 from .conversion import Converters, lossless
 
 

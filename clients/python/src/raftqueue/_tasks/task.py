@@ -8,7 +8,8 @@ from typing import Any, Generic, ParamSpec, Protocol, TypeVar, Unpack, overload
 
 from .._errors import PermanentError
 from .._options import JobOptions, job_json
-from .._running_job import Reschedule, RunningJob
+from .._outcomes import Reschedule
+from .._running_job import RunningJob
 from .contract import Contract
 from .conversion import MismatchError
 from .task_call import TaskCall

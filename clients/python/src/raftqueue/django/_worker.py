@@ -14,7 +14,8 @@ from django.utils.json import normalize_json
 
 from .._errors import PermanentError
 from .._job_run import Handler
-from .._running_job import Reschedule, RunningJob, result_error
+from .._outcomes import Reschedule, result_error
+from .._running_job import RunningJob
 from .._worker import Worker
 from ._backend import TaskBackend, checked_backend
 from ._database import DatabaseMiddleware
@@ -65,7 +66,7 @@ def _handler(task: Task, backend: TaskBackend) -> Handler:
         attempt = _Attempt(task, backend.alias, job)
         task_started.send(type(backend), task_result=attempt.result)
         try:
-            value = _serializable(attempt.call())
+            value = attempt.checked(attempt.call())
         except Exception as error:
             if failed := attempt.failed(error):
                 task_finished.send_robust(type(backend), task_result=failed)
@@ -78,7 +79,7 @@ def _handler(task: Task, backend: TaskBackend) -> Handler:
         attempt = _Attempt(task, backend.alias, job)
         await task_started.asend(type(backend), task_result=attempt.result)
         try:
-            value = _serializable(await attempt.call())
+            value = attempt.checked(await attempt.call())
         except Exception as error:
             if failed := attempt.failed(error):
                 await task_finished.asend_robust(type(backend), task_result=failed)
@@ -101,6 +102,12 @@ class _Attempt:
         task = self.result.task
         context = [JobContext(task_result=self.result, job=self._job)] if task.takes_context else []
         return task.func(*context, *self.result.args, **self.result.kwargs)
+
+    def checked(self, value: object) -> Any:
+        """Raises what the worker would find only after `task_finished` has reported a success."""
+        if failure := self._job._check_return():
+            raise failure
+        return _serializable(value)
 
     def succeeded(self, value: object) -> TaskResult:
         return with_return_value(replace(self.result, status=TaskResultStatus.SUCCESSFUL, finished_at=timezone.now()), value)

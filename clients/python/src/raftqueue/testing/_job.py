@@ -4,14 +4,13 @@ import asyncio
 import base64
 import json
 import uuid
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any, NoReturn
 
 from .._models import Dependency, Json, LogLine, parse_log
 from .._options import encode, job_json, timestamp, without_none
-from .._resuming.resumption import Resumption
 from .._running_job import RunningJob
 from .._threads import background_loop
 
@@ -33,6 +32,9 @@ class FakeJob(RunningJob):
 
     The payload passes through JSON, as it does in a cluster. Steps and cursors work. Waits and `create_external` raise
     `RuntimeError`, because they need a `LocalNode`. Middleware does not run, and no node validates the follow-up jobs.
+
+    Call the handler inside `with job:` to end the run as a worker does. A step that is still running is then an error, and
+    a step whose exception leaves the block runs again in the next run.
     """
 
     def __init__(
@@ -78,7 +80,19 @@ class FakeJob(RunningJob):
         super().__init__(json.loads(encode(without_none(data))))
         self.dependencies = list(dependencies)
         self._local_run = _LocalRun(self)
-        self._resumption = _LocalResumption(self._local_run, self.resume_state, self.dependencies)
+        self._run = self._local_run
+
+    def __enter__(self) -> "FakeJob":
+        return self
+
+    def __exit__(self, error_type: object, error: BaseException | None, traceback: object) -> None:
+        failure = self._check_return() if error is None else None
+        if run := self._resumable:
+            run.end(error)
+            run.close()
+            failure = run.failure
+        if failure and failure is not error:
+            raise failure
 
     @property
     def follow_ups(self) -> list[FollowUp]:
@@ -92,7 +106,7 @@ class FakeJob(RunningJob):
 
     @property
     def stored_state(self) -> Any:
-        """The finished steps and the cursor positions so far. Pass it as the `resume_state` of the next run's job."""
+        """The steps, caught failures and cursor positions so far. Pass it as the `resume_state` of the next run's job."""
         return json.loads(encode(self._resume().state.members)) or None
 
     def cancel(self) -> None:
@@ -102,6 +116,9 @@ class FakeJob(RunningJob):
     def stop_worker(self) -> None:
         """Acts as if the worker were stopping: `Cursor.advance` and the next step that would run raise `JobSuspended`."""
         self._local_run.is_stopping = True
+
+    def _waits(self) -> NoReturn:
+        raise RuntimeError(_NEEDS_NODE)
 
 
 class _LocalRun:
@@ -127,11 +144,6 @@ class _LocalRun:
         return True
 
     async def enqueue(self, queue: str, job: bytes) -> NoReturn:
-        raise RuntimeError(_NEEDS_NODE)
-
-
-class _LocalResumption(Resumption):
-    def wait(self, name: str, release_fields: Callable[[], Json]) -> NoReturn:
         raise RuntimeError(_NEEDS_NODE)
 
 

@@ -1,63 +1,22 @@
-"""The worker's side of the lease protocol."""
+"""Extends and ends the lease of one job."""
 
 import asyncio
-import math
 import time
 from datetime import datetime
 
-from ._batcher import Batcher
-from ._errors import OutcomeUnknownError, PermanentError, RaftQueueError, is_rejection
-from ._failover import GrowingTimeout
-from ._logs import logger
-from ._models import Json
-from ._options import encode, encode_list
-from ._outbox import Outbox, is_definite
-from ._running_job import RunningJob
-from ._transport import Transport, backoff_seconds, new_key, path_of
+from .._errors import OutcomeUnknownError, RaftQueueError, is_rejection
+from .._logs import logger
+from .._models import Json
+from .._options import encode
+from .._running_job import RunningJob
+from .._transport import backoff_seconds, new_key, path_of
+from .lease_api import URGENT_TIMEOUT_SECONDS, LeaseApi
+from .outcome_action import OutcomeAction, invalid_result, outcome_action, rejection_error
 
 _PROGRESS_INTERVAL_SECONDS = 1.0
-_WARNING_INTERVAL_SECONDS = 30.0
-
-# Extensions and releases are small and urgent, so they leave a frozen node sooner than other requests. The timeout is still
-# long enough for the response of a node that has no leader, which shows that the node is alive.
-_URGENT_TIMEOUT_SECONDS = 5.0
 
 
-class LeaseApi:
-    """Batches the calls that extend or end leases."""
-
-    def __init__(self, transport: Transport, outbox: Outbox) -> None:
-        self.transport = transport
-        self.outbox = outbox
-        self.urgent_timeout = GrowingTimeout(_URGENT_TIMEOUT_SECONDS, 60)
-        self._batcher = Batcher(self._send_batch, idempotent=True)
-        self._warned_at = -math.inf
-
-    async def aclose(self) -> None:
-        await self._batcher.abort()
-        await self.transport.aclose()
-
-    async def send(self, verb: str, item: Json) -> Json:
-        """Sends an ack, nack, reschedule, release or extend, and returns its result. Repeating any of them is safe."""
-        encoded = encode(item)
-        result = await self._batcher.submit(verb, encoded)
-        if result.get("code") == "forbidden":  # The cause may be another item of the batch.
-            [result] = await self._send_batch(verb, [encoded], 0)
-        return result
-
-    def warn(self, error: Exception) -> None:
-        """Logs a failed request, but not for every job and every retry of an outage."""
-        if time.monotonic() - self._warned_at >= _WARNING_INTERVAL_SECONDS:
-            self._warned_at = time.monotonic()
-            logger.warning("A request failed and will be retried: %s", str(error) or "No node responded in time.")
-
-    async def _send_batch(self, verb: str, items: list[bytes], elapsed_seconds: float) -> list[Json]:
-        timeout = self.urgent_timeout if verb in ("extend", "release") else None
-        reply = await self.transport.request("POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout=timeout)
-        return list(reply["results"])
-
-
-class Lease:
+class LeaseKeeper:
     """The lease of one job. Calls continue after it expires, because they succeed unless the job was leased again."""
 
     _stored_sequence = 0
@@ -87,10 +46,11 @@ class Lease:
 
     @property
     def _unsent_state(self) -> Json:
-        resumption = self._job._resumption
-        if resumption is None or self._is_state_rejected or resumption.state.sequence <= self._stored_sequence:
+        resumable = self._job._resumable
+        if resumable is None or self._is_state_rejected:
             return {}
-        return resumption.state.fields
+        with resumable.lock:  # A handler's thread may be in the middle of a change.
+            return resumable.state.fields if resumable.state.sequence > self._stored_sequence else {}
 
     @property
     def _is_abandoned(self) -> bool:
@@ -105,7 +65,7 @@ class Lease:
     def _extension_timeout_seconds(self) -> float:
         """Outlasts one attempt, but its growth does not delay the cancellation of a handler whose lease is abandoned."""
         grown = min(1.5 * self._api.urgent_timeout.current_seconds, self._seconds_until_abandoned)
-        return max(1.5 * _URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3, grown)
+        return max(1.5 * URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3, grown)
 
     async def maintain(self) -> bool:
         """Extends the lease if that is due or there is something to report. Returns False if the lease is lost."""
@@ -186,27 +146,28 @@ class Lease:
             logger.warning("The latest resume state of job %s was not stored: %s", self._job.id, result.get("detail"))
         return await self.finish(verb, fields)
 
-    async def finish(self, verb: str, fields: Json, *, may_travel: bool = True) -> Json:
+    async def finish(self, verb: str, fields: Json, *, with_lease_request: bool = True) -> Json:
         """Ends the lease, and returns the last result. Giving up wastes finished work, so it is retried until it is abandoned.
 
-        The caller repeats a call whose result is postponed. With `may_travel`, a lease request may carry the outcome.
+        The caller repeats a call whose result is postponed. With `with_lease_request`, a lease request may carry the outcome.
         """
         item: Json = {"token": self._token, **fields}
         if verb != "release" and (logs := self._job._logs.batch(final=True)):
             item["logs"] = logs
-        if may_travel and (result := await self._api.outbox.carry(verb, self._token, encode(item))):
+        if with_lease_request and (result := await self._api.pending_outcomes.carry(verb, self._token, encode(item))):
             return result
         failures = 0
         while True:
             try:
                 result = await self._send(verb, item)
             except RaftQueueError as error:
-                if error.code in ("unauthorized", "forbidden"):
-                    is_follow_up = error.code == "forbidden" and ("then" in item or "dependsOn" in item)
-                    return {"status": "invalid" if is_follow_up else error.code, "detail": str(error)}
+                if error.code == "forbidden":
+                    return invalid_result(error)
                 self._api.warn(error)
-                result = {"status": "unknown", "detail": str(error)}
-            if is_definite(result) or self._is_abandoned:
+                result = {"status": "unknown", "code": error.code, "detail": str(error)}
+            # A cluster that rejects this token keeps responding, so the lease would never count as abandoned.
+            is_denied = result.get("code") == "unauthorized" and time.monotonic() >= self._expires_at
+            if outcome_action(result) is not OutcomeAction.REPEAT or is_denied or self._is_abandoned:
                 return result
             failures += 1
             await asyncio.sleep(backoff_seconds(failures))
@@ -221,9 +182,9 @@ class Lease:
         if "progress" in item:
             logger.warning("The progress of job %s was rejected: %s", self._job.id, result.get("detail"))
             return await self._send_extension({name: value for name, value in item.items() if name != "progress"})
-        if "resumeState" in item and (resumption := self._job._resumption):
+        if "resumeState" in item and (resumable := self._job._resumable):
             self._is_state_rejected = True
-            resumption.failure = resumption.failure or PermanentError(f"The resume state was rejected: {result.get('detail')}")
+            resumable.failure = resumable.failure or rejection_error("The resume state was rejected", result)
             return await self._send("extend", {name: value for name, value in item.items() if not name.startswith("resume")})
         return result
 
@@ -241,7 +202,7 @@ class Lease:
                     return await self._send(verb, plain)
             if isinstance(error, OutcomeUnknownError):  # The rejected batch was not split, so another item may be the cause.
                 raise
-            return {"status": "invalid", "detail": str(error)}
+            return invalid_result(error)
 
     def _schedule_extension(self, now: float) -> None:
         remaining = self._expires_at - now

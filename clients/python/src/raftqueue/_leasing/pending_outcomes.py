@@ -1,10 +1,11 @@
-"""The outcomes that travel with the next lease request."""
+"""The outcomes that are sent with the next lease request."""
 
 import asyncio
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._models import Json
+from .._models import Json
+from .outcome_action import OutcomeAction, outcome_action
 
 _VERBS = ("ack", "nack", "reschedule")
 _MAX_ITEMS = 1000
@@ -19,7 +20,7 @@ class Outcome(NamedTuple):
     result: asyncio.Future[Json | None]
 
 
-class Outbox:
+class PendingOutcomes:
     """Holds outcomes for a moment. It is open only while a lease request is expected soon."""
 
     def __init__(self, on_offer: Callable[[], None]) -> None:
@@ -68,19 +69,13 @@ def encode_finish(outcomes: list[Outcome]) -> bytes:
     return b"{%b}" % b",".join(b'"%bs":[%b]' % (verb.encode(), items) for verb, items in lists.items() if items)
 
 
-def is_postponed(result: Json) -> bool:
-    """Returns whether the outcome's follow-up jobs wait for a quota, which may take indefinitely."""
-    return result["status"] == "not_applied" and "retryAfterMs" in result
-
-
-def is_definite(result: Json) -> bool:
-    """Returns whether repeating the call at once would be pointless."""
-    return result["status"] not in ("not_applied", "unknown") or is_postponed(result)
-
-
 def settle(outcomes: list[Outcome], results: list[Json]) -> None:
     """Gives each outcome its result if that is definite. The cause of `forbidden` may be another outcome of the request."""
-    definite = {result["token"]: result for result in results if is_definite(result) and result.get("code") != "forbidden"}
+    definite = {
+        result["token"]: result
+        for result in results
+        if outcome_action(result) is not OutcomeAction.REPEAT and result.get("code") != "forbidden"
+    }
     for outcome in outcomes:
         if not outcome.result.done():
             outcome.result.set_result(definite.get(outcome.token))

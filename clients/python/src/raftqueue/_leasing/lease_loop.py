@@ -3,14 +3,14 @@
 import asyncio
 from dataclasses import dataclass
 
-from ._dispatcher import Dispatcher
-from ._errors import OutcomeUnknownError, RaftQueueError, is_rejection
-from ._failover import GrowingTimeout
-from ._models import Json
-from ._options import encode
-from ._outbox import Outcome, encode_finish, settle
-from ._state import WorkerState
-from ._transport import backoff_seconds, new_key
+from .._dispatcher import Dispatcher
+from .._errors import OutcomeUnknownError, RaftQueueError, is_rejection
+from .._failover import GrowingTimeout
+from .._models import Json
+from .._options import encode
+from .._state import WorkerState
+from .._transport import backoff_seconds, new_key
+from .pending_outcomes import Outcome, encode_finish, settle
 
 _MAX_JOBS = 1000
 # A poll on a dead connection times out early enough for its repetition to recover a default lease of 30 seconds.
@@ -57,7 +57,7 @@ class LeaseLoop:
             try:
                 pause_seconds, failures = await self._lease(request, outcomes), 0
             except RaftQueueError as error:
-                self._api.outbox.close()
+                self._api.pending_outcomes.close()
                 # A proxy can reject a request for its outcomes, for example for their size, and would reject every repetition.
                 if is_rejection(error) or (request.finish and 400 <= error.status < 500 and error.status != 429):
                     self._adapt_to(request, error)
@@ -66,7 +66,7 @@ class LeaseLoop:
                 failures += 1
                 pause_seconds = backoff_seconds(failures)
             if pause_seconds and self._state.is_leasing:
-                self._api.outbox.close()
+                self._api.pending_outcomes.close()
                 await asyncio.sleep(pause_seconds)
 
     async def recover(self) -> None:
@@ -83,7 +83,7 @@ class LeaseLoop:
         """Returns False if the worker is stopping."""
         state, dispatcher = self._state, self._dispatcher
         if state.is_leasing and not self._unanswered and not self._was_rejected:
-            self._api.outbox.open()
+            self._api.pending_outcomes.open()
         while state.is_leasing:
             await state.until(lambda: dispatcher.free_slots > 0 or not state.is_leasing)
             await asyncio.sleep(0)  # Handlers that ended together add their outcomes to the same request.
@@ -102,7 +102,7 @@ class LeaseLoop:
             fields.pop("pullAheadMs", None)
         if not self._was_rejected and (prefetch := min(self._dispatcher.prefetch.limit, _MAX_JOBS - max_jobs)):
             fields["prefetch"] = prefetch
-        outcomes = self._api.outbox.take()
+        outcomes = self._api.pending_outcomes.take()
         return _Request(fields, encode_finish(outcomes) if outcomes else None, new_key() if self._keyed else None), outcomes
 
     async def _lease(self, request: _Request, outcomes: list[Outcome]) -> float:
@@ -114,7 +114,7 @@ class LeaseLoop:
         has_all_queues = len(request.fields["queues"]) == len(self._fields["queues"])
         wait_ms = 0 if request.finish else _POLL_MS if request.key and has_all_queues else _SHORT_POLL_MS
         if wait_ms or not self._has_prefetched:
-            self._api.outbox.close()
+            self._api.pending_outcomes.close()
         reply: Json = {}
         try:
             reply = await self._send(request, wait_ms, None, is_new_poll=is_new_poll)

@@ -1,0 +1,1 @@
+"""Leases jobs, extends their leases, and reports their outcomes."""

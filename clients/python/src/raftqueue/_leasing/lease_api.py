@@ -1,0 +1,52 @@
+"""The worker's side of the lease protocol."""
+
+import math
+import time
+
+from .._batcher import Batcher
+from .._failover import GrowingTimeout
+from .._logs import logger
+from .._models import Json
+from .._options import encode, encode_list
+from .._transport import Transport
+from .pending_outcomes import PendingOutcomes
+
+_WARNING_INTERVAL_SECONDS = 30.0
+
+# Extensions and releases are small and urgent, so they leave a frozen node sooner than other requests. The timeout is still
+# long enough for the response of a node that has no leader, which shows that the node is alive.
+URGENT_TIMEOUT_SECONDS = 5.0
+
+
+class LeaseApi:
+    """Batches the calls that extend or end leases."""
+
+    def __init__(self, transport: Transport, pending_outcomes: PendingOutcomes) -> None:
+        self.transport = transport
+        self.pending_outcomes = pending_outcomes
+        self.urgent_timeout = GrowingTimeout(URGENT_TIMEOUT_SECONDS, 60)
+        self._batcher = Batcher(self._send_batch, idempotent=True)
+        self._warned_at = -math.inf
+
+    async def aclose(self) -> None:
+        await self._batcher.abort()
+        await self.transport.aclose()
+
+    async def send(self, verb: str, item: Json) -> Json:
+        """Sends an ack, nack, reschedule, release or extend, and returns its result. Repeating any of them is safe."""
+        encoded = encode(item)
+        result = await self._batcher.submit(verb, encoded)
+        if result.get("code") == "forbidden":  # The cause may be another item of the batch.
+            [result] = await self._send_batch(verb, [encoded], 0)
+        return result
+
+    def warn(self, error: Exception) -> None:
+        """Logs a failed request, but not for every job and every retry of an outage."""
+        if time.monotonic() - self._warned_at >= _WARNING_INTERVAL_SECONDS:
+            self._warned_at = time.monotonic()
+            logger.warning("A request failed and will be retried: %s", str(error) or "No node responded in time.")
+
+    async def _send_batch(self, verb: str, items: list[bytes], elapsed_seconds: float) -> list[Json]:
+        timeout = self.urgent_timeout if verb in ("extend", "release") else None
+        reply = await self.transport.request("POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout=timeout)
+        return list(reply["results"])

@@ -1,0 +1,51 @@
+"""Keeps the permanent error of one job from failing its whole batch."""
+
+import inspect
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from .._batch_handler import BatchFunction, batch_entries
+from .._errors import PermanentError
+from .._invocation import Ending, await_ending, call_ending, unwrap
+from .._outcomes import deciding_error
+from .._running_job import RunningJob
+
+
+def isolate_permanent_errors(function: BatchFunction) -> BatchFunction:
+    """Repeats a call that raises a permanent error for each job alone. Middleware wraps this, so it sees only final outcomes."""
+
+    def call_alone(job: RunningJob) -> Any:
+        job.raise_if_cancelled()
+        return function((job,))
+
+    async def finish_on_loop(call: "_Call", start: Callable[[], Any]) -> Any:
+        if not call.discard_if_permanent(ending := await await_ending(start)):
+            return unwrap(ending)
+        return [batch_entries(await await_ending(call_alone, job), 1)[0] for job in call.jobs]
+
+    async def on_loop(jobs: Sequence[RunningJob]) -> Any:
+        return await finish_on_loop(_Call(jobs), lambda: function(jobs))
+
+    def in_thread(jobs: Sequence[RunningJob]) -> Any:
+        call = _Call(jobs)
+        ending = call_ending(function, jobs)
+        if inspect.isawaitable(ending[0]):  # A decorator hid that the handler is a coroutine function.
+            return finish_on_loop(call, lambda: ending[0])
+        if not call.discard_if_permanent(ending):
+            return unwrap(ending)
+        return [batch_entries(call_ending(call_alone, job), 1)[0] for job in jobs]
+
+    return on_loop if inspect.iscoroutinefunction(function) else in_thread
+
+
+class _Call:
+    def __init__(self, jobs: Sequence[RunningJob]) -> None:
+        self.jobs = jobs
+        self._earlier_follow_ups = [len(job._follow_ups) for job in jobs]
+
+    def discard_if_permanent(self, ending: Ending) -> bool:
+        if len(self.jobs) == 1 or ending[1] is None or not isinstance(deciding_error(ending[1]), PermanentError):
+            return False
+        for job, count in zip(self.jobs, self._earlier_follow_ups, strict=True):
+            del job._follow_ups[count:]
+        return True

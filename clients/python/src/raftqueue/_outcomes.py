@@ -1,0 +1,66 @@
+"""What a handler can return or raise."""
+
+import concurrent.futures
+import inspect
+from datetime import datetime
+from typing import Any
+
+from ._errors import PermanentError
+from ._models import Json
+from ._options import ENCODING_ERRORS, Duration, encode, job_json, milliseconds, payload_json, timestamp
+
+
+class RetryError(Exception):
+    """Raise this in a handler to fail the attempt, and retry after `delay` instead of the job's backoff."""
+
+    def __init__(self, message: str, delay: Duration) -> None:
+        super().__init__(message)
+        self.delay = delay
+        self._delay_ms = milliseconds(delay)
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (str(self), self.delay)
+
+
+class Reschedule:
+    """Return this from a handler to complete the run and run the same job again, after `delay` or at `run_at`.
+
+    The job keeps its id and unique key, and its attempts start over. It keeps its payload and priority unless they are given.
+    """
+
+    def __init__(
+        self,
+        delay: Duration | None = None,
+        *,
+        run_at: datetime | None = None,
+        payload: Any = ...,
+        content_type: str | None = None,
+        priority: int | None = None,
+    ) -> None:
+        if (delay is None) == (run_at is None):
+            raise TypeError("Pass either delay or run_at.")
+        if payload is None:
+            raise TypeError("None cannot replace a payload. Omit it, or use a value such as {}.")
+        self._fields: Json = {"delayMs": milliseconds(delay)} if run_at is None else {"runAt": timestamp(run_at)}
+        self._fields |= job_json(None, {"content_type": content_type, "priority": priority})
+        if payload is not ...:
+            self._fields |= payload_json(payload)
+
+
+def result_error(value: object) -> PermanentError | None:
+    """Returns an error if a handler's return value cannot be sent. A retry would repeat finished work and fail again."""
+    try:
+        if value is not None:
+            encode(value._fields if isinstance(value, Reschedule) else value)
+    except ENCODING_ERRORS as error:
+        if inspect.isawaitable(value) or isinstance(value, concurrent.futures.Future):
+            return PermanentError(f"The handler's result is a {type(value).__name__}. Await it, or return its result().")
+        return PermanentError(f"The handler's result is not valid JSON: {error}")
+    return None
+
+
+def deciding_error(error: BaseException) -> BaseException:
+    """Returns the error that determines how the attempt fails. A task group wraps the exceptions of its tasks."""
+    while isinstance(error, BaseExceptionGroup) and error.split((PermanentError, RetryError))[1] is None:
+        error = error.exceptions[0]
+    return error

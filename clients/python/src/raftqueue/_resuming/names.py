@@ -1,0 +1,65 @@
+"""Keeps the names of steps, cursors and waits unique, including those in the code that a run skips."""
+
+from .failures import Failures
+from .run_control import RunControl
+from .scope import Key, Scope
+from .state import StateError
+
+
+class Names:
+    """The caller holds the run's lock, and is in a transaction unless it only skips."""
+
+    def __init__(self, control: RunControl, failures: Failures) -> None:
+        self._control = control
+        self._failures = failures
+
+    def claim(self, key: Key) -> Scope:
+        """Reserves a name for this run, and returns the caller's scope."""
+        control, (kind, name) = self._control, key
+        control.raise_if_ended()
+        scope = control.scope
+        require_outside_wait(scope, f"The {kind} {name!r}")
+        if not isinstance(name, str) or not name:
+            raise StateError(f"The name of a {kind} must be a string that is not empty, but is {name!r}.")
+        if str(key) in control.used and key not in scope.repeatable:
+            raise StateError(
+                f"The {kind} name {name!r} is used twice. Give each {kind} its own name, in a loop for example "
+                f'f"{name}-{{cursor.value}}". A step that is not part of a loop belongs before the first read of the cursor.'
+            )
+        control.used.add(str(key))
+        scope.keys.setdefault(key, scope.tick())
+        scope.repeatable.discard(key)
+        scope.cancelled.discard(key)
+        self._failures.on_call(key, scope)
+        return scope
+
+    def skip(self, key: Key) -> None:
+        """Marks the names in a replayed step, or in a cursor's finished iterations, as used."""
+        self._control.used |= self._closure(self._control.state.contained(str(key)))
+
+    def free(self, key: Key) -> None:
+        """Lets the body of a failed step use its names again."""
+        self._control.used -= self._closure(self._control.state.contained(str(key)))
+
+    def contain(self, key: Key, keys: list[str], *, is_finished: bool) -> None:
+        """Records the keys of a step's body or of another iteration. Finished code never runs again, so it needs no failures."""
+        control = self._control
+        if is_finished and keys:
+            self._failures.drop(self._closure(keys))
+        earlier = control.state.contained(str(key)) if key.kind == "cursor" else []
+        control.state = control.state.with_contained(str(key), earlier + keys)
+
+    def _closure(self, keys: list[str]) -> set[str]:
+        found, remaining = set(), list(keys)
+        while remaining:
+            if (key := remaining.pop()) not in found:
+                found.add(key)
+                remaining += self._control.state.contained(key)
+        return found
+
+
+def require_outside_wait(scope: Scope, subject: str) -> None:
+    if scope.key and scope.key.kind == "wait":
+        raise StateError(
+            f"{subject} is inside the function of the wait {scope.key.name!r}, which later runs skip. Move it before the wait."
+        )

@@ -1,0 +1,196 @@
+"""Suspends a run until other jobs have finished, and returns their outcomes to the later runs."""
+
+import contextlib
+import contextvars
+import hashlib
+import json
+import sys
+from collections.abc import Callable, Collection, Iterator
+from typing import NoReturn
+
+from .._errors import JobSuspended
+from .._models import Dependency, Json
+from .._options import ENCODING_ERRORS, encode, without_none
+from .failures import Failures
+from .names import Names
+from .run_control import RunControl
+from .scope import Key, Scope
+from .state import State, StateError
+
+_MAX_CHILDREN = 1000
+_MAX_DEPENDENCIES = 10_000
+
+has_seen_suspension: contextvars.ContextVar[bool] = contextvars.ContextVar("raftqueue_has_seen_suspension")
+"""Whether a wait has raised `JobSuspended` in this task or thread. A pool's thread, which runs unrelated calls, has no value."""
+
+
+class Waits:
+    def __init__(self, control: RunControl, names: Names, failures: Failures, dependencies: list[Dependency]) -> None:
+        self.expired_events: set[str] = set()
+        self._control, self._names, self._failures = control, names, failures
+        self._dependencies = tuple(dependencies)
+        self._building: set[Key] = set()
+        self._suspending: tuple[str, Json, Json] | None = None
+
+    def resume(self, name: str, *, digest: str | None = None, event_id: str | None = None) -> list[Dependency] | None:
+        """Returns the outcomes of a stored wait, or None if the caller has to start it."""
+        control, key = self._control, Key("wait", name)
+        with control.transaction():
+            self.require_sequential(key)
+            scope = self._names.claim(key)
+            if scope.key:
+                raise StateError(
+                    f"The wait {name!r} is inside the step {scope.key.name!r}, whose work it would repeat. Wait after the step."
+                )
+            if not control.state.has(*key):
+                self._failures.check_new_work(scope)
+                return None
+            wait = control.state.get(*key)
+            found = self._dependencies[wait["first"] : wait["first"] + wait["count"]]
+            if len(found) < wait["count"]:
+                raise StateError(
+                    f"The job no longer has the dependencies of the wait {name!r}, for example because it was moved. "
+                    "Clear its resume state, and retry the job."
+                )
+            if digest and wait.get("digest", digest) != digest:
+                raise StateError(
+                    f"The jobs of the wait {name!r} differ from those that an earlier run enqueued. Pass a function, which "
+                    f"later runs do not call: job.wait_for_jobs({name!r}, lambda: [NewJob(row) for row in query()])"
+                )
+            if event_id is not None and [job.id for job in found] != [event_id]:
+                raise StateError(
+                    f"The wait {name!r} is for the job {event_id}, but an earlier run waited for another event. "
+                    "Pass an id that job.create_external or another step has returned."
+                )
+            return self._with_recorded_failures(name, wait, list(found), is_event=event_id is not None)
+
+    @contextlib.contextmanager
+    def building(self, name: str) -> Iterator[None]:
+        """Surrounds the function that builds the list. If that fails, the handler may call the wait again."""
+        control, key = self._control, Key("wait", name)
+        with control.lock:
+            self._building.add(key)
+        try:
+            with control.inside(Scope(key, control.root)):
+                yield
+        except BaseException:
+            control.root.repeatable.add(key)
+            raise
+        finally:
+            with control.lock:
+                self._building.remove(key)
+
+    def start_children(
+        self, name: str, children: list[Json], digest: str | None, on_failure: str, middleware: Callable[[Json], Json]
+    ) -> list[Dependency]:
+        """Suspends the run, unless there are no children."""
+        control = self._control
+        wait: Json = {"first": len(self._dependencies), "count": len(children)}
+        wait |= {"digest": digest} if digest else {}
+        if len(children) > _MAX_CHILDREN:
+            control.reject(
+                f"The wait {name!r} has {len(children):,} jobs, but the limit is {_MAX_CHILDREN:,}. "
+                f'Wait for one page at a time: job.wait_for_jobs(f"{name}-{{page}}", next_page)'
+            )
+        if children:
+            then = [middleware({"ref": f"wait-{index}", **child}) for index, child in enumerate(children)]
+            refs = [f"#{job['ref']}" for job in then]
+            self._suspend(name, wait, {"then": then, "dependsOn": refs, "onDependencyFailure": on_failure})
+        with control.transaction():
+            self.require_sequential(Key("wait", name))
+            control.raise_if_ended()
+            self._record(name, wait)
+        return []
+
+    def event(self, name: str, event_id: str) -> Dependency:
+        if (found := self.resume(name, event_id=event_id)) is None:
+            fields: Json = {"dependsOn": [event_id], "onDependencyFailure": "run"}
+            self._suspend(name, {"first": len(self._dependencies), "count": 1}, fields)
+        if found[0].reason == "expired":
+            self.expired_events.add(event_id)
+        return found[0]
+
+    def require_sequential(self, key: Key) -> None:
+        """Rejects a call from a branch that is concurrent with the wait that suspends the run."""
+        if self._suspending and not has_seen_suspension.get(False) and not _is_unwinding():
+            _reject_concurrent(self._suspending[0], key)
+
+    def release_fields(self) -> Json | None:
+        """Returns the fields of the release that starts a wait. Only they record the wait, because it may be rejected."""
+        if self._suspending is None:
+            return None
+        name, wait, fields = self._suspending
+        return fields | self._control.state.with_entry("wait", name, wait).fields
+
+    def _suspend(self, name: str, wait: Json, fields: Json) -> NoReturn:
+        control = self._control
+        with control.transaction():
+            self.require_sequential(Key("wait", name))
+            control.raise_if_ended()
+            if others := [*control.running, *self._building]:
+                _reject_concurrent(name, others[0])
+            if wait["first"] + wait["count"] > _MAX_DEPENDENCIES:
+                raise StateError(
+                    f"With the wait {name!r}, the job would have more than {_MAX_DEPENDENCIES:,} dependencies. "
+                    "Give each child several rows, or let the children wait for children of their own."
+                )
+            try:
+                encode(fields)
+            except ENCODING_ERRORS as error:
+                raise StateError(f"An argument of the wait {name!r} is not valid JSON: {error}") from None
+            self._suspending = name, wait, fields
+            if has_seen_suspension.get(None) is not None:
+                has_seen_suspension.set(True)
+            control.suspend(f"The job waits for {name!r}.")
+
+    def _with_recorded_failures(self, name: str, wait: Json, found: list[Dependency], *, is_event: bool) -> list[Dependency]:
+        """Keeps a failure that the handler has acted on, because an operator may retry that job before the next run."""
+        recorded = wait.get("failed", {})
+        failed = {str(i): "cancelled" if job.state == "cancelled" else "dead" for i, job in enumerate(found) if not job.succeeded}
+        failed |= recorded
+        if failed != recorded:
+            cause = {"reason": found[0].reason, "error": found[0].error} if is_event else {}
+            wait |= without_none(cause) | {"failed": failed}
+            self._record(name, wait)
+        for index, job in enumerate(found):
+            if (state := failed.get(str(index))) and (is_event or state != job.state):
+                found[index] = Dependency(job.id, state, None, False, wait.get("reason"), wait.get("error"))
+        return found
+
+    def _record(self, name: str, wait: Json) -> None:
+        self._control.state = self._control.state.with_entry("wait", name, wait)
+        self._control.decided_sequence = self._control.state.sequence
+
+
+def digest_of(children: list[Json]) -> str:
+    rows = [[job["queue"], job.get("type"), job.get("payloadBase64", job.get("payload"))] for job in children]
+    return hashlib.sha256(json.dumps(rows, ensure_ascii=False, separators=(",", ":"), sort_keys=True).encode()).hexdigest()[:16]
+
+
+def unreached_wait(state: State, used: Collection[str]) -> str | None:
+    """Returns an error message if a handler that has returned ignored the outcomes of a stored wait."""
+    for name in state.members.get("waits", ()):
+        if str(Key("wait", name)) not in used:
+            return (
+                f"The handler returned without reaching the wait {name!r}, which an earlier run started. Read changing data in "
+                f"a step or in the wait's function: job.wait_for_jobs({name!r}, lambda: [NewJob(row) for row in query()])"
+            )
+    return None
+
+
+def _is_unwinding() -> bool:
+    """Returns whether the caller is an `except` or `finally` block that the suspension has reached, maybe from another task."""
+    error = sys.exc_info()[1]
+    while error is not None:
+        if isinstance(error, JobSuspended) or (isinstance(error, BaseExceptionGroup) and error.subgroup(JobSuspended)):
+            return True
+        error = error.__context__
+    return False
+
+
+def _reject_concurrent(name: str, other: Key) -> NoReturn:
+    raise StateError(
+        f"The wait {name!r} runs concurrently with the {other.kind} {other.name!r}, but a wait suspends the whole handler. "
+        "Await the steps first. Pass one list of children to job.wait_for_jobs, or wait for one external job with several "
+        "possible results."
+    )

@@ -37,7 +37,7 @@ app.MapGet("/exports/{id}", async (string id, RaftQueueClient queue) => await qu
         ? Results.Ok(
             new
             {
-                State = job.State.ToString(),
+                State = (job.HasFailed ? JobState.Dead : job.State).ToString(),
                 Progress = job.Progress?.To<int>(),
                 Result = job.Result?.To<ExportResult>(),
                 job.Error,

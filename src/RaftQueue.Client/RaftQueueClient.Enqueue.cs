@@ -90,28 +90,15 @@ public sealed partial class RaftQueueClient
                 followUps.Add(await completing.ConfigureAwait(false));
             }
         }
-        catch (Exception exception) when (outcome is JobOutcome.Failure)
+        catch (Exception exception) when (outcome is JobOutcome.Failure failure)
         {
-            return await WithRejectedFollowUpsAsync(running, outcome, $"{exception.GetType()}: {exception.Message}")
-                .ConfigureAwait(false);
+            return failure.WithoutFollowUps($"{exception.GetType()}: {exception.Message}");
         }
 
         return outcome with
         {
             FollowUps = followUps,
         };
-    }
-
-    /// <summary>
-    /// Returns the outcome to report after the follow-up jobs of <paramref name="outcome"/> were rejected. A success becomes a
-    /// failed attempt, and a failure stays a failure. In both cases, the reason for the rejection is included in the job's error.
-    /// </summary>
-    internal ValueTask<JobOutcome> WithRejectedFollowUpsAsync(RunningJob running, JobOutcome outcome, string reason)
-    {
-        string error = $"A follow-up job was rejected: {reason}";
-        return outcome is JobOutcome.Failure failure
-            ? new(failure with { Error = $"{error}\n{failure.Error}", FollowUps = null })
-            : WithFollowUpsAsync(running, JobOutcome.Failed(error));
     }
 
     /// <summary>

@@ -8,6 +8,10 @@ public sealed partial class RaftQueueClient
     private readonly LeaseVerb<Release> _release;
     private readonly LeaseVerb<Reschedule> _reschedule;
 
+    /// <summary>Returns whether both clients use the same cluster. Test queues differ only in their handlers.</summary>
+    internal bool HasSameServers(RaftQueueClient other) =>
+        _options.Handler == other._options.Handler && _options.Servers.ToHashSet().SetEquals(other._options.Servers);
+
     internal LeaseVerb<Extend> Extensions => _extend;
 
     /// <inheritdoc cref="ApiClient.PrepareBlockingCallsAsync"/>

@@ -140,7 +140,7 @@ public sealed partial class RaftQueueClient : IDisposable
     internal string? NewLeaseKey(LeaseRequest request) =>
         request.Queues.Count == 1 || !_leasesFromSeveralShards ? NewKey() : null;
 
-    /// <summary>Returns a job, or null if it does not exist.</summary>
+    /// <summary>Returns a job, or null if it does not exist. To detect a failure, use <see cref="Job.HasFailed"/>.</summary>
     /// <param name="id">The job id.</param>
     /// <param name="wait">How long the server waits for the job to finish before it responds.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>

@@ -5,8 +5,10 @@ namespace RaftQueue.Extensions.Hosting;
 /// <summary>One of the jobs that an <see cref="IBatchJobHandler{TJob}"/> receives.</summary>
 public sealed class BatchJob<TJob>
 {
+    private readonly JobOutcome _initialOutcome;
+
     internal BatchJob(TJob payload, JobContext context, CancellationToken cancellationToken) =>
-        (Payload, Context, CancellationToken) = (payload, context, cancellationToken);
+        (Payload, Context, CancellationToken, _initialOutcome) = (payload, context, cancellationToken, context.Outcome);
 
     public TJob Payload { get; }
 
@@ -21,5 +23,7 @@ public sealed class BatchJob<TJob>
 
     /// <summary>Adds a line to this job's log. The <c>ILogger</c> of a batch handler belongs to no single job.</summary>
     /// <inheritdoc cref="RunningJob.Log"/>
-    public void Log(string message, string? level = null) => Context.Run.Log(message, level);
+    public void Log(string message, string? level = null) => Context.RunningJob.Log(message, level);
+
+    internal void DiscardOutcome() => Context.Outcome = _initialOutcome;
 }

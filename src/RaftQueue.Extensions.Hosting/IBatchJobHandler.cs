@@ -10,7 +10,7 @@ public interface IBatchJobHandler<TJob>
 {
     /// <summary>
     /// Processes the jobs. Each one succeeds when this method returns, unless the <see cref="JobContext.Outcome"/> of its context
-    /// was changed. An exception fails the attempts of all these jobs.
+    /// was changed. An exception fails the attempts of all these jobs. See also <see cref="PermanentFailureException"/>.
     /// </summary>
     /// <param name="jobs">At least one job, and at most <see cref="BatchHandlerOptions.MaxSize"/>.</param>
     /// <param name="cancellationToken">Signaled when the tokens of all these jobs are.</param>

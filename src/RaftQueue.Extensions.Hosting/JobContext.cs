@@ -31,7 +31,7 @@ public sealed partial class JobContext
     /// <summary>Gets the full job, including its id, tags, headers and previous attempts.</summary>
     public Job Job => _run.Job;
 
-    internal RunningJob Run => _run;
+    internal RunningJob RunningJob => _run;
 
     /// <summary>Gets the attempt number, starting at 1.</summary>
     public int Attempt => _run.Job.Attempt;
@@ -93,7 +93,8 @@ public sealed partial class JobContext
     /// Enqueues a follow-up job if this run succeeds. The payload is serialized as in
     /// <see cref="RaftQueueClient.EnqueueAsync{T}(string, T, NewJob?, CancellationToken)"/>.
     /// </summary>
-    public void Then<T>(string queue, T payload, NewJob? options = null) => _run.Then(queue, Client.ToJob(payload, options));
+    /// <exception cref="PermanentFailureException">The payload cannot be serialized.</exception>
+    public void Then<T>(string queue, T payload, NewJob? options = null) => _run.Then(queue, ToFollowUp(payload, options));
 
     /// <summary>
     /// Enqueues a follow-up job if this run succeeds, in the queue that its type declares with <see cref="JobOptionsAttribute"/>.
@@ -101,7 +102,7 @@ public sealed partial class JobContext
     /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
     public void Then<T>(T payload, NewJob? options = null)
     {
-        (string queue, NewJob job) = Client.Route(payload, options);
+        (string queue, NewJob job) = TypedJobs.Route(ToFollowUp(payload, options), JobTypes.TypeOf(payload));
         _run.Then(queue, job);
     }
 
@@ -112,13 +113,13 @@ public sealed partial class JobContext
 
     /// <inheritdoc cref="RunningJob.ThenIfDead"/>
     public void ThenIfDead<T>(string queue, T payload, NewJob? options = null) =>
-        _run.ThenIfDead(queue, Client.ToJob(payload, options));
+        _run.ThenIfDead(queue, ToFollowUp(payload, options));
 
     /// <inheritdoc cref="RunningJob.ThenIfDead"/>
     /// <exception cref="ArgumentException">The type declares no queue, and <see cref="NewJob.Queue"/> is not set.</exception>
     public void ThenIfDead<T>(T payload, NewJob? options = null)
     {
-        (string queue, NewJob job) = Client.Route(payload, options);
+        (string queue, NewJob job) = TypedJobs.Route(ToFollowUp(payload, options), JobTypes.TypeOf(payload));
         _run.ThenIfDead(queue, job);
     }
 
@@ -128,4 +129,17 @@ public sealed partial class JobContext
     /// <c>JobOutcome.Done(result)</c>.
     /// </summary>
     public JobOutcome Outcome { get; set; } = JobOutcome.Done();
+
+    private NewJob ToFollowUp<T>(T payload, NewJob? options)
+    {
+        RaftQueueClient client = Client;
+        try
+        {
+            return client.ToJob(payload, options);
+        }
+        catch (Exception exception) when (payload is not NewJob)
+        {
+            throw new PermanentFailureException($"A follow-up job cannot be serialized. {exception.Message}", exception);
+        }
+    }
 }

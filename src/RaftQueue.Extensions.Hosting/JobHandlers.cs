@@ -67,6 +67,9 @@ internal sealed class JobHandlers
 
     public int MaxBatchSize => _registrations.Max(handler => handler.BatchSize);
 
+    /// <summary>The number of jobs that fill one batch of every batch handler.</summary>
+    public int TotalBatchSize => _registrations.Where(handler => handler.BatchSize > 1).Sum(handler => handler.BatchSize);
+
     /// <summary>Groups the handlers of one client by queue.</summary>
     public static IReadOnlyList<JobHandlers> Of(IEnumerable<Registration> registrations, string? clientName = null) =>
         [

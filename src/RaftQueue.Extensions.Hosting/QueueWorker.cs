@@ -59,7 +59,7 @@ internal sealed class QueueWorker(
     /// <exception cref="ArgumentException">The configured concurrency is less than the size of a batch.</exception>
     public static WorkerOptions CreateOptions(JobHandlers handlers)
     {
-        int concurrency = Math.Max(DefaultConcurrency, handlers.MaxBatchSize);
+        int concurrency = Math.Max(DefaultConcurrency, handlers.TotalBatchSize);
         WorkerOptions options = handlers.Configure(new WorkerOptions { Queues = [handlers.Queue], Concurrency = concurrency });
         if (handlers.MaxBatchSize > 1)
             options.RequireRoomFor(handlers.MaxBatchSize);

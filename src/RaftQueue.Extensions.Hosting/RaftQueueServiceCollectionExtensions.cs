@@ -96,18 +96,20 @@ public static class RaftQueueServiceCollectionExtensions
             var job = new BatchJob<TJob>(context.Client.ReadPayload<TJob>(context.Job), context, cancellationToken);
             return context
                 .Services.GetRequiredKeyedService<JobBatcher<BatchJob<TJob>>>(key)
-                .RunAsync(job, context.Run, cancellationToken);
+                .RunAsync(job, context.RunningJob, cancellationToken);
         });
-        services.AddKeyedSingleton(key, (root, _) =>
-            new JobBatcher<BatchJob<TJob>>(batchOptions, async (jobs, cancellationToken) =>
-            {
-                await using AsyncServiceScope scope = root.CreateAsyncScope();
-                await scope
-                    .ServiceProvider.GetRequiredService<THandler>()
-                    .HandleAsync(jobs, cancellationToken)
-                    .ConfigureAwait(false);
-            })
-        );
+        services.AddKeyedSingleton(key, (root, _) => new JobBatcher<BatchJob<TJob>>(
+                batchOptions,
+                async (jobs, cancellationToken) =>
+                {
+                    await using AsyncServiceScope scope = root.CreateAsyncScope();
+                    await scope
+                        .ServiceProvider.GetRequiredService<THandler>()
+                        .HandleAsync(jobs, cancellationToken)
+                        .ConfigureAwait(false);
+                },
+                job => job.DiscardOutcome()
+            ));
         return services.AddHandler<THandler>(registration with { ClientName = clientName, BatchSize = batchOptions.MaxSize });
     }
 

@@ -459,6 +459,9 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
         using var client = new RaftQueueClient(cluster.Http(1));
         JobReference letter = (await client.GetJobAsync(id))!.MovedTo!;
         Assert.Equal("letters", letter.Queue);
+        Run.Result waited = await cluster.CommandAsync("job", id, "--wait", "1m");
+        Assert.Equal(1, waited.Code);
+        Assert.Contains("has failed: exit code 1", waited.Error, StringComparison.Ordinal);
         Assert.Equal(new JobReference(id, "dying"), (await client.GetJobAsync(letter.Id))!.Origin);
         Assert.Contains(
             $"moved to:   {letter.Id} in letters",

@@ -113,6 +113,14 @@ public sealed partial class WorkTests(LocalCluster cluster) : IClassFixture<Loca
         );
     }
 
+    [Fact]
+    public async Task AnInvalidFollowUpFileMakesTheJobDead()
+    {
+        await EnqueueAsync("garbled");
+        await cluster.CommandAsync("work", "garbled", "--once", "--", "sh", "-c", "echo nonsense > \"$RAFTQUEUE_THEN\"");
+        Assert.Equal(1, await cluster.CountAsync("garbled", "dead"));
+    }
+
     [Theory]
     [InlineData("succeeds", 1, 0, "shipped")]
     [InlineData("retries", 2, 1, null)]

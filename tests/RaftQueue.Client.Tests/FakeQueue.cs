@@ -38,6 +38,12 @@ internal sealed class FakeQueue
 
     public int RemainingMs { get; init; } = 30_000;
 
+    /// <summary>Returns the id of the job that is leased with a fence.</summary>
+    public Func<long, string> IdOf { get; init; } = fence => $"job{fence}";
+
+    /// <summary>Returns the type of the job that is leased with a fence.</summary>
+    public Func<long, string>? TypeOf { get; init; }
+
     public int Attempt { get; init; } = 1;
 
     public int MaxAttempts { get; init; } = 25;
@@ -132,9 +138,10 @@ internal sealed class FakeQueue
         for (int i = body.GetProperty("maxJobs").GetInt32() + prefetch; i > 0 && _ready.TryDequeue(out string? payload); i--)
         {
             _fence++;
+            string type = TypeOf is null ? "" : $"\"type\":\"{TypeOf(_fence)}\",";
             jobs.Add(
                 $$$"""
-                {"id":"job{{{_fence}}}","queue":"q","state":"leased","priority":0,"attempt":{{{Attempt}}},
+                {"id":"{{{IdOf(_fence)}}}",{{{type}}}"queue":"q","state":"leased","priority":0,"attempt":{{{Attempt}}},
                 "maxAttempts":{{{MaxAttempts}}},"failures":{{{Attempt - 1}}},"runs":0,"version":2,
                  "createdAt":"2026-01-01T00:00:00.000Z","payload":{{{payload}}},
                  "lease":{"token":"t{{{_fence}}}","fence":{{{_fence}}},"expiresAt":"2026-01-01T00:00:30.000Z","remainingMs":{{{RemainingMs}}} }}

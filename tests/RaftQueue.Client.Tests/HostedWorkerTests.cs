@@ -243,11 +243,11 @@ public sealed class HostedWorkerTests
     }
 
     [Fact]
-    public async Task ADiscardedResultIsNotLoggedAsARequestThatIsRetried()
+    public async Task ARejectedResultIsLoggedAsTheCauseOfDeath()
     {
         using IHost host = await RunAsync(new FakeQueue("""{"customer":7,"text":"result"}""") { RejectsResults = true });
         Assert.Equal(
-            "The worker for queue q continues after an error: The result of job job1 was discarded: too long",
+            "Job q/job1 is dead, attempt 1 of 25: The result was rejected: payload_too_large: too long",
             Assert.Single(_log.From(LogLevel.Warning)).Text
         );
     }

@@ -299,6 +299,14 @@ public sealed record Job
     public bool IsFinished => State is JobState.Succeeded or JobState.Dead or JobState.Cancelled;
 
     /// <summary>
+    /// Whether the job has failed permanently, as <see cref="Reason"/> and <see cref="Error"/> describe. This includes a job that
+    /// has moved to a dead-letter queue, whose state is <see cref="JobState.Cancelled"/>.
+    /// </summary>
+    [JsonIgnore]
+    public bool HasFailed =>
+        this is { State: JobState.Dead } or { State: JobState.Cancelled, MovedTo: not null, Reason: not null };
+
+    /// <summary>
     /// The storage of the members that most leased jobs do not have. The deserializer assigns every member, so their accessors
     /// copy this record only if the member has or gets a value.
     /// </summary>

@@ -2,7 +2,7 @@ namespace RaftQueue.Client;
 
 /// <summary>
 /// Processes a leased job. If the handler throws, the attempt fails, and the exception's type, message and stack trace become the
-/// job's error.
+/// job's error. A <see cref="PermanentFailureException"/> makes the job dead.
 /// </summary>
 /// <param name="job">The job and its lease.</param>
 /// <param name="cancellationToken">

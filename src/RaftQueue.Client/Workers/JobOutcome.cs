@@ -5,7 +5,10 @@ public abstract record JobOutcome
 {
     private JobOutcome() { }
 
-    /// <summary>Returns an outcome that completes the job successfully, with an optional result.</summary>
+    /// <summary>
+    /// Returns an outcome that completes the job successfully, with an optional result. If the cluster rejects the result, for
+    /// example as too large, the job is dead.
+    /// </summary>
     public static JobOutcome Done(JsonText? result = null) => result is null ? Success.WithoutResult : new Success(result);
 
     /// <summary>
@@ -63,6 +66,14 @@ public abstract record JobOutcome
     {
         /// <summary>The exception that the handler threw, if that caused the failure.</summary>
         public Exception? Exception { get; init; }
+
+        /// <summary>Returns this failure without its follow-up jobs, and with the reason for their rejection.</summary>
+        public Failure WithoutFollowUps(string reason) =>
+            this with
+            {
+                Error = $"A follow-up job was rejected: {reason}\n{Error}",
+                FollowUps = null,
+            };
     }
 
     internal sealed record Return(TimeSpan? Delay, string? Reason, bool Started) : JobOutcome

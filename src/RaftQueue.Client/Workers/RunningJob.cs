@@ -50,6 +50,8 @@ public sealed partial class RunningJob
     /// <summary>Signaled when the job must not wait for other jobs to join its batch, because none will come.</summary>
     internal CancellationToken FlushBatch { get; init; }
 
+    internal OpenBatches? OpenBatches { get; init; }
+
     /// <summary>The number of the attempt whose failure makes the job dead, given the progress of this run so far.</summary>
     internal int AttemptLimit => Job.Attempt - 1 + Job.MaxAttempts - FailuresSinceProgress;
 

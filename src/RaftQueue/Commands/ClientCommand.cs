@@ -62,14 +62,19 @@ internal sealed record ClientCommand(ParseResult Parsed, RaftQueueClient Client,
     /// <summary>
     /// Fetches and prints the resource at a path: as raw JSON with --json, and otherwise with <paramref name="write"/>.
     /// </summary>
-    public async Task<int> ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> write, TimeSpan wait = default)
+    public async Task<int> ShowAsync<T>(string path, JsonTypeInfo<T> type, Action<T> write)
     {
-        using JsonDocument response = await Client.GetJsonAsync(path, wait);
+        using JsonDocument response = await Client.GetJsonAsync(path);
+        Show(response, type, write);
+        return ExitCode.Success;
+    }
+
+    public void Show<T>(JsonDocument response, JsonTypeInfo<T> type, Action<T> write)
+    {
         if (IsJson)
             JsonLine.Write(response.RootElement);
         else
             write(response.Deserialize(type)!);
-        return ExitCode.Success;
     }
 
     /// <summary>

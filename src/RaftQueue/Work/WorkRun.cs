@@ -117,7 +117,7 @@ internal sealed class WorkRun(
     /// <summary>
     /// Reads the follow-up jobs that the worker's command wrote to files, and adds them to <c>running</c>. Those for the case that
     /// the job becomes dead are read even after a success, because the worker chooses between the two lists by the outcome that
-    /// it finally reports. An invalid file fails the attempt.
+    /// it finally reports. After a success, an invalid file makes the job dead, as a job that the cluster rejects does.
     /// </summary>
     private async Task<JobOutcome> AddFollowUpsAsync(RunningJob running, JobOutcome outcome)
     {
@@ -135,7 +135,9 @@ internal sealed class WorkRun(
         }
         catch (FormatException exception)
         {
-            return JobOutcome.Failed(outcome.ErrorMessage is { } error ? $"{exception.Message}\n{error}" : exception.Message);
+            return outcome.ErrorMessage is { } error
+                ? JobOutcome.Failed($"{exception.Message}\n{error}")
+                : JobOutcome.Dead(exception.Message);
         }
     }
 

@@ -62,14 +62,14 @@ public sealed class WaitTests : QueueFixture
     }
 
     [Fact]
-    public async Task ARejectedWaitFailsTheAttemptAndIsNotStored()
+    public async Task AnInvalidWaitMakesTheJobDeadAndIsNotStored()
     {
         await RunParentAsync(new NewJob(), context =>
         {
             context.Cursor("c", 0).Advance(1);
             return context.WaitForEventAsync("event", context.Job.Id);
         });
-        Assert.Equal((JobState.Scheduled, """{"cursors":{"c":1}}"""), (Parent.State, Parent.ResumeState?.Text));
+        Assert.Equal((JobState.Dead, """{"cursors":{"c":1}}"""), (Parent.State, Parent.ResumeState?.Text));
         Assert.StartsWith("The wait \"event\" was rejected: ", Parent.Error, StringComparison.Ordinal);
     }
 

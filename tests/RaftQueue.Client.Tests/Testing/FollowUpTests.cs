@@ -85,10 +85,10 @@ public sealed class FollowUpTests
     [Theory]
     [InlineData(2, JobState.Scheduled, "")]
     [InlineData(1, JobState.Dead, "apologies")]
-    public async Task ARefusedFollowUpFailsASuccessfulAttempt(int maxAttempts, JobState state, string queues)
+    public async Task AnInvalidFollowUpIsFatalButAMiddlewareErrorIsNot(int maxAttempts, JobState state, string queues)
     {
         (Job job, string followUps) = await RunAsync(new Order("done", Refused: "parcels"), maxAttempts);
-        Assert.Equal((state, queues), (job.State, followUps));
+        Assert.Equal((JobState.Dead, "apologies"), (job.State, followUps));
         (job, followUps) = await RunAsync(new Order("done"), maxAttempts, new RejectingMiddleware("parcels"));
         Assert.Equal((state, queues), (job.State, followUps));
     }

@@ -46,7 +46,7 @@ public sealed class BusyWorkerTests
         var queue = new FakeQueue("1", "2", "3") { RejectsResults = true };
         int rejections = 30;
         queue.Before = request =>
-            request.Path == "/v1/leases/ack" && Interlocked.Decrement(ref rejections) >= 0
+            request.Path == "/v1/leases/nack" && Interlocked.Decrement(ref rejections) >= 0
                 ? FakeServers.Problem(503, "overloaded")
                 : null;
         using RaftQueueClient client = queue.Servers.Client();
@@ -56,7 +56,7 @@ public sealed class BusyWorkerTests
         )
             .RunAsync(CancellationToken.None)
             .WaitAsync(TestTimeout);
-        Assert.Equal(3, queue.Calls("ack").Count);
+        Assert.Equal((2, 1), (queue.Calls("ack").Count, queue.Calls("nack").Count));
     }
 
     /// <summary>

@@ -77,9 +77,11 @@ public sealed class WorkerPermissionTests
     {
         var queue = new FakeQueue("1")
         {
+            ExtendReply = """{"token":"TOKEN","status":"ok","remainingMs":0}""",
+            RemainingMs = 30,
             Before = request => Contains(request, "parcels") ? FakeServers.Problem(401, "unauthorized") : null,
         };
-        await RunAsync(queue, Options with { MaxJobs = 1 }, DoneWithFollowUpAsync);
+        await RunAsync(queue, Options with { MaxJobs = 1, Lease = TimeSpan.FromHours(1) }, DoneWithFollowUpAsync);
         Assert.Empty(queue.Calls("nack"));
         Assert.Equal((true, "unauthorized"), (_finished["job1"].Outcome.IsSuccess, _finished["job1"].Result.Code));
     }

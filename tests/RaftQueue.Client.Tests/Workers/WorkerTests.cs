@@ -221,25 +221,6 @@ public sealed class WorkerTests
         Assert.Single(queue.Calls("ack"));
     }
 
-    /// <summary>
-    /// If the server rejects a job's result, the worker must ack the job without the result, so that finished work is not
-    /// repeated.
-    /// </summary>
-    [Fact]
-    public async Task ARejectedResultIsOmitted()
-    {
-        var queue = new FakeQueue("1") { RejectsResults = true };
-        LeaseResult? reported = null;
-        await RunAsync(
-            queue,
-            1,
-            (_, _) => Task.FromResult(JobOutcome.Done(JsonText.FromString("long"))),
-            (_, _, result) => reported = result
-        );
-        Assert.Equal(["""{"token":"t1"}"""], queue.Calls("ack").Select(Text));
-        Assert.Equal(LeaseStatus.Ok, reported!.Status);
-    }
-
     [Fact]
     public async Task ARequestedCancellationReachesTheHandlerAndEndsTheAttempt()
     {

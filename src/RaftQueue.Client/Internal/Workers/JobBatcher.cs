@@ -5,7 +5,12 @@ namespace RaftQueue.Client;
 /// batch. Thread-safe.
 /// </summary>
 /// <param name="handle">Processes a batch. Its token is signaled when the tokens of all its jobs are.</param>
-internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadOnlyList<TItem>, CancellationToken, Task> handle)
+/// <param name="discardOutcome">Undoes the outcome that a failed call has set, before the job is handled alone.</param>
+internal sealed class JobBatcher<TItem>(
+    BatchHandlerOptions options,
+    Func<IReadOnlyList<TItem>, CancellationToken, Task> handle,
+    Action<TItem>? discardOutcome = null
+)
 {
     private readonly Lock _lock = new();
     private Batch? _open;
@@ -25,16 +30,18 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
             return;
         }
 
-        var member = new Member(item);
+        var member = new Member(item, running, cancellationToken);
         Batch batch;
         lock (_lock)
         {
-            batch = _open ??= new Batch(options.MaxWait, Close);
+            batch = _open ??= new Batch(options.MaxWait, running.OpenBatches, Close);
             batch.Members.Add(member);
+            batch.SetWaiting(batch.Members.Count);
             if (++batch.Interested == options.MaxSize)
                 Close(batch);
         }
 
+        running.OpenBatches?.CloseFullestIfAllSlotsWait();
         using CancellationTokenRegistration leave = cancellationToken.Register(() => Leave(batch, member, cancellationToken));
         using CancellationTokenRegistration flush = running.FlushBatch.Register(() => Close(batch));
         await member.Task.ConfigureAwait(false);
@@ -47,6 +54,7 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
             if (_open != batch)
                 return;
             _open = null;
+            batch.SetWaiting(0);
         }
 
         batch.Timer.Dispose();
@@ -64,6 +72,7 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
             if (_open == batch)
             {
                 batch.Members.Remove(member);
+                batch.SetWaiting(batch.Members.Count);
                 member.SetCanceled(cancellationToken);
                 if (isLast)
                     Close(batch);
@@ -86,19 +95,61 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
         }
         catch (Exception exception)
         {
-            batch.Members.ForEach(member => member.SetException(exception));
+            // A misused step, cursor or wait is also a permanent error, and has decided the outcome of its own job.
+            bool isPermanent =
+                exception is PermanentFailureException
+                || batch.Members.Exists(member => member.Job.Resumable?.Outcome is JobOutcome.Failure { Final: true });
+            foreach (Member member in batch.Members)
+            {
+                if (isPermanent && batch.Members.Count > 1 && member.Job.Resumable?.Outcome is null)
+                    await CallAloneAsync(member).ConfigureAwait(false);
+                else
+                    member.SetException(exception);
+            }
         }
     }
 
-    private sealed class Member(TItem item) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    private async Task CallAloneAsync(Member member)
+    {
+        try
+        {
+            member.Job.DiscardFollowUps(member.EarlierFollowUps, keepIfDead: false);
+            member.Job.Resumable?.ForgetNames();
+            discardOutcome?.Invoke(member.Item);
+            member.CancellationToken.ThrowIfCancellationRequested();
+            await handle([member.Item], member.CancellationToken).ConfigureAwait(false);
+            member.SetResult();
+        }
+        catch (Exception exception)
+        {
+            member.SetException(exception);
+        }
+    }
+
+    private sealed class Member(TItem item, RunningJob job, CancellationToken cancellationToken)
+        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public TItem Item => item;
+
+        public RunningJob Job { get; } = job;
+
+        /// <summary>The number of follow-up jobs that middleware added before the job joined the batch.</summary>
+        public int EarlierFollowUps { get; } = job.FollowUpCount;
+
+        public CancellationToken CancellationToken => cancellationToken;
     }
 
     private sealed class Batch
     {
-        public Batch(TimeSpan maxWait, Action<Batch> close) =>
-            Timer = TimeProvider.System.CreateTimer(_ => close(this), state: null, maxWait, Timeout.InfiniteTimeSpan);
+        private readonly OpenBatches? _openBatches;
+        private readonly Action _close;
+
+        public Batch(TimeSpan maxWait, OpenBatches? openBatches, Action<Batch> close)
+        {
+            _openBatches = openBatches;
+            _close = () => close(this);
+            Timer = TimeProvider.System.CreateTimer(_ => _close(), state: null, maxWait, Timeout.InfiniteTimeSpan);
+        }
 
         public ITimer Timer { get; }
 
@@ -108,5 +159,7 @@ internal sealed class JobBatcher<TItem>(BatchHandlerOptions options, Func<IReadO
 
         /// <summary>The number of jobs whose tokens have not been signaled.</summary>
         public int Interested { get; set; }
+
+        public void SetWaiting(int jobs) => _openBatches?.SetSize(_close, jobs);
     }
 }

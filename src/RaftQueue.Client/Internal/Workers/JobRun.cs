@@ -82,6 +82,8 @@ internal sealed partial class JobRun : IDisposable
     /// </summary>
     public bool IsAbandoned => UntilAbandonedMs <= 0;
 
+    public bool IsExpired => Environment.TickCount64 >= Volatile.Read(ref _expiresAt);
+
     public double UntilAbandonedMs =>
         Math.Max(Volatile.Read(ref _expiresAt), _client.LastResponseAt) + _duration.TotalMilliseconds - Environment.TickCount64;
 
@@ -174,7 +176,7 @@ internal sealed partial class JobRun : IDisposable
         }
 
         // A cluster that rejects this client still serves other workers, which can lease the job once the lease has expired.
-        ContinueIf(error is { IsAccessDenied: true } ? Environment.TickCount64 < _expiresAt : !IsAbandoned);
+        ContinueIf(error is { IsAccessDenied: true } ? !IsExpired : !IsAbandoned);
     }
 
     /// <summary>Gives up the lease, and makes <see cref="OnHandledAsync"/> throw the exception.</summary>

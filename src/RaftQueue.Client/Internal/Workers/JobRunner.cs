@@ -11,7 +11,7 @@ namespace RaftQueue.Client;
 /// <param name="slots">The worker's slots, or null if the caller runs a single job.</param>
 /// <param name="ended">Signaled when the worker is stopped or aborted. Jobs that have not started are then released.</param>
 /// <param name="abortToken">Signaled when the running jobs must be cancelled too.</param>
-internal sealed class JobRunner(
+internal sealed partial class JobRunner(
     RaftQueueClient client,
     WorkerOptions options,
     JobHandler handler,
@@ -22,12 +22,16 @@ internal sealed class JobRunner(
 {
     private const long PullAheadPauseMs = 1000;
 
-    private static readonly TimeSpan MinPostponement = TimeSpan.FromMilliseconds(50);
+    private static readonly JobOutcome StillRunning = JobOutcome.ReleaseUnstarted(
+        TimeSpan.FromSeconds(5),
+        "An earlier attempt is still running in the worker's process."
+    );
 
     /// <summary>The timeout for all outcomes that are already being reported when the worker is aborted.</summary>
     private readonly ShutdownTimeout _abortTimeout = new(abortToken);
 
     private readonly Dictionary<string, LeaseKeeper> _keepers = new(StringComparer.Ordinal);
+    private readonly OpenBatches _openBatches = new(options.Concurrency);
 
     private ExceptionDispatchInfo? _failure;
     private long _pullAheadFrom;
@@ -56,7 +60,13 @@ internal sealed class JobRunner(
         CancellationToken flushBatch = slots is null ? new CancellationToken(canceled: true) : ended;
         return [.. jobs.Select(job => new JobRun(ForHandler(job), client, options, KeeperOf(job), abortToken))];
 
-        RunningJob ForHandler(Job job) => new(job, job.Lease!.Token!) { FlushBatch = flushBatch, Stopping = ended };
+        RunningJob ForHandler(Job job) =>
+            new(job, job.Lease!.Token!)
+            {
+                FlushBatch = flushBatch,
+                OpenBatches = _openBatches,
+                Stopping = ended,
+            };
     }
 
     /// <summary>Runs a job that has been given a slot.</summary>
@@ -107,10 +117,11 @@ internal sealed class JobRunner(
                 }
                 catch (RaftQueueException exception)
                 {
-                    result = OnReportFailed(run.RunningJob.Token, exception);
+                    options.OnError?.Invoke(exception);
+                    result = OutcomeActions.ResultOf(run.RunningJob.Token, exception);
                 }
 
-                if (!TryPrepareRetry(run, result, ref pause, timeout.Token, out Task prepared))
+                if (PrepareRetry(run, result, ref pause, timeout.Token) is not { } prepared)
                 {
                     options.OnFinished?.Invoke(run.RunningJob, run.Outcome, result);
                     return;
@@ -147,10 +158,27 @@ internal sealed class JobRunner(
     /// <summary>Runs the handler and sets the job's outcome.</summary>
     private async Task ProcessAsync(JobRun run)
     {
-        JobOutcome outcome =
-            ended.IsCancellationRequested || run.RunningJob.IsLeaseLost ? JobOutcome.ReleaseUnstarted()
-            : Telemetry.RecordsHandlers ? await HandleAndRecordAsync(run.RunningJob, run.HandlerToken).ConfigureAwait(false)
-            : await HandleAsync(run.RunningJob, run.HandlerToken).ConfigureAwait(false);
+        RunningJob running = run.RunningJob;
+        JobOutcome outcome = StillRunning;
+        if (ended.IsCancellationRequested || running.IsLeaseLost)
+        {
+            outcome = JobOutcome.ReleaseUnstarted();
+        }
+        else if (ActiveHandlers.TryAdd(client, running.Job.Id))
+        {
+            try
+            {
+                outcome = Telemetry.RecordsHandlers
+                    ? await HandleAndRecordAsync(running, run.HandlerToken).ConfigureAwait(false)
+                    : await HandleAsync(running, run.HandlerToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                // This must precede the report, whose response may already contain the job's next lease.
+                ActiveHandlers.Remove(client, running.Job.Id);
+            }
+        }
+
         await run.OnHandledAsync(outcome).ConfigureAwait(false);
         await run.ReportFinalStateAsync(outcome.IsRelease ? _abortTimeout.Token : abortToken).ConfigureAwait(false);
     }
@@ -176,141 +204,15 @@ internal sealed class JobRunner(
         catch (Exception exception)
         {
             string error = running.IsCancelRequested ? "cancelled" : exception.ToString();
-            outcome = new JobOutcome.Failure(error, Delay: null, Final: false) { Exception = exception };
+            outcome = new JobOutcome.Failure(error, Delay: null, Final: exception is PermanentFailureException)
+            {
+                Exception = exception,
+            };
         }
 
         if (running.Resumable is { } resumable)
             outcome = await resumable.FinishAsync(outcome).ConfigureAwait(false);
         return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// Returns false if the result of a report is final. Otherwise <paramref name="prepared"/> completes when the job's outcome,
-    /// which may have been replaced, should be reported again.
-    /// </summary>
-    private bool TryPrepareRetry(JobRun run, LeaseResult result, ref TimeSpan pause, CancellationToken timeout, out Task prepared)
-    {
-        prepared = Task.CompletedTask;
-        JobOutcome outcome = run.Outcome!;
-        if (result.IsPostponed && !timeout.IsCancellationRequested)
-        {
-            prepared = PostponeAsync(run, result);
-            return true;
-        }
-
-        bool isFollowUpRejected = outcome.FollowUps is not null && result.Pointer != "/result";
-
-        // A rejected token is unrelated to the outcome, and a missing permission can only concern the follow-up jobs.
-        bool isInvalid = result is { Status: LeaseStatus.Invalid, Code: not "unauthorized" };
-        if (isInvalid && TryDropWaitOrState(run, result, out prepared))
-            return true;
-        if (isInvalid && isFollowUpRejected)
-        {
-            prepared = DropFollowUpsAsync(run, $"{result.Code}: {result.Detail}");
-            return true;
-        }
-
-        if (isInvalid && !result.IsForbidden && outcome is JobOutcome.Success { Result: not null } success)
-        {
-            // The server rejected the job's result as invalid. Report the error and ack again without the result, so that the
-            // completed work is not repeated.
-            options.OnError?.Invoke(
-                new RaftQueueException(
-                    result.Code ?? "invalid_request",
-                    $"The result of job {run.RunningJob.Job.Id} was discarded: {result.Detail}"
-                )
-            );
-            run.Outcome = JobOutcome.Done(success.FallbackResult) with { FollowUps = outcome.FollowUps };
-            return true;
-        }
-
-        bool isUnresolved = result.Status is LeaseStatus.NotApplied or LeaseStatus.Unknown;
-        if (!isUnresolved || run.IsAbandoned || timeout.IsCancellationRequested)
-            return false;
-        prepared = DelayAsync(pause, timeout);
-        if (result.Code is "unauthorized" or "forbidden")
-            pause = Worker.NextBackoff(pause);
-        return true;
-    }
-
-    /// <summary>
-    /// Returns true if the server has rejected an outcome because of its wait, which then fails the attempt, or because of its
-    /// resume state, without which the outcome is reported again.
-    /// </summary>
-    private bool TryDropWaitOrState(JobRun run, LeaseResult result, out Task prepared)
-    {
-        prepared = Task.CompletedTask;
-        if (run.Outcome is JobOutcome.Return { Wait: { } wait })
-        {
-            prepared = FailAsync(run, $"The wait \"{wait.Name}\" was rejected: {result.Code}: {result.Detail}");
-            return true;
-        }
-
-        bool mayBeCause = run.Outcome!.FollowUps is null && !result.IsForbidden;
-        if (!mayBeCause || run.Outcome.IsSuccess || run.RunningJob.State is not { IsPending: true } state)
-            return false;
-        state.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));
-        options.OnError?.Invoke(state.Rejection!);
-        return true;
-    }
-
-    private async Task FailAsync(JobRun run, string error) =>
-        run.Outcome = await client.WithFollowUpsAsync(run.RunningJob, JobOutcome.Failed(error)).ConfigureAwait(false);
-
-    /// <summary>
-    /// Waits before a postponed outcome is reported again, while the keeper extends the lease. The outcome is replaced if the job
-    /// is cancelled or the worker is aborted, because the wait has no other end.
-    /// </summary>
-    private async Task PostponeAsync(JobRun run, LeaseResult result)
-    {
-        Job waiting = run.RunningJob.Job;
-        bool isFirst = !run.IsPostponed && slots?.OnPostponed(waiting.Queue) != false;
-        run.IsPostponed = true;
-        if (isFirst)
-        {
-            string message =
-                $"Job {waiting.Id} in queue {waiting.Queue} has run, but cannot finish until there is room for its follow-up "
-                + $"jobs. The worker keeps its lease and retries. {result.Detail}";
-            options.OnError?.Invoke(
-                new RaftQueueException(result.Code ?? "not_applied", message) { RetryAfter = result.RetryAfter }
-            );
-        }
-
-        await DelayAsync(result.RetryAfter > MinPostponement ? result.RetryAfter.Value : MinPostponement, abortToken)
-            .ConfigureAwait(false);
-        if (run.RunningJob.IsCancelRequested)
-        {
-            run.Outcome = JobOutcome.Failed("cancelled");
-        }
-        else if (abortToken.IsCancellationRequested)
-        {
-            run.Outcome = JobOutcome.Release(reason: "The worker shut down while the job's follow-up jobs waited for a quota.");
-            await run.ReportFinalStateAsync(_abortTimeout.Token).ConfigureAwait(false);
-        }
-    }
-
-    private static async Task DelayAsync(TimeSpan length, CancellationToken timeout) =>
-        await Task.Delay(length, timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-    private async Task DropFollowUpsAsync(JobRun run, string reason) =>
-        run.Outcome = await client.WithRejectedFollowUpsAsync(run.RunningJob, run.Outcome!, reason).ConfigureAwait(false);
-
-    private LeaseResult OnReportFailed(string token, RaftQueueException exception)
-    {
-        options.OnError?.Invoke(exception);
-        bool isRejected = !exception.IsOutcomeUnknown && exception.Status is >= 400 and < 500 and not 429;
-
-        // A node may reject the AdminToken temporarily during a rotation, and a worker that keeps running must not discard
-        // completed work because of that. In contrast, the permissions of a secret never change.
-        if (options.OnLeaseRequest is not null && exception.Code == "unauthorized")
-            isRejected = false;
-        return new LeaseResult
-        {
-            Token = token,
-            Status = isRejected ? LeaseStatus.Invalid : LeaseStatus.Unknown,
-            Code = exception.Code,
-            Detail = exception.Message,
-        };
     }
 
     private static object ItemOf(JobRun run) => OutcomeItems.Of(run.RunningJob, run.Outcome!);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using RaftQueue.Client;
 using RaftQueue.Output;
 
@@ -15,7 +16,7 @@ internal static class JobCommand
     private static readonly Option<TimeSpan?> Wait = Durations.Option(
         "--wait",
         "5s",
-        "Wait up to this long for the job to finish. Maximum: 1m."
+        "Wait up to this long for the job to finish, and exit with 1 if it has failed. Maximum: 1m."
     );
 
     private static readonly Argument<string?> Payload = new("PAYLOAD")
@@ -143,7 +144,11 @@ internal static class JobCommand
         try
         {
             string query = wait > TimeSpan.Zero ? $"?waitMs={(long)wait.TotalMilliseconds}" : "";
-            return await run.ShowAsync($"v1/jobs/{Uri.EscapeDataString(id)}{query}", ClientJson.Default.Job, Write, wait);
+            using JsonDocument response = await run.Client.GetJsonAsync($"v1/jobs/{Uri.EscapeDataString(id)}{query}", wait);
+            run.Show(response, ClientJson.Default.Job, Write);
+            return wait > TimeSpan.Zero && response.Deserialize(ClientJson.Default.Job) is { HasFailed: true } job
+                ? ExitCode.Fail($"job {id} has failed: {job.Error ?? job.Reason}")
+                : ExitCode.Success;
         }
         catch (RaftQueueException exception) when (exception.Code == "job_not_found")
         {

@@ -16,14 +16,20 @@ internal sealed record Script(
     string[]? Then = null,
     string? Outcome = null,
     long DelayMs = 0,
-    int SleepMs = 0
+    int SleepMs = 0,
+    int? ResultBytes = null,
+    int? ThenBytes = null
 );
 
 internal sealed class TaskHandler(ILogger<TaskHandler> logger) : ScriptHandler("task", logger);
 
 internal sealed class NewerHandler(ILogger<NewerHandler> logger) : ScriptHandler("newer", logger);
 
-internal sealed class BatchTaskHandler : IBatchJobHandler<Script>
+internal sealed class BatchTaskHandler() : BatchScriptHandler("task");
+
+internal sealed class BatchNewerHandler() : BatchScriptHandler("newer");
+
+internal abstract class BatchScriptHandler(string name) : IBatchJobHandler<Script>
 {
     public async Task HandleAsync(IReadOnlyList<BatchJob<Script>> jobs, CancellationToken cancellationToken)
     {
@@ -32,9 +38,10 @@ internal sealed class BatchTaskHandler : IBatchJobHandler<Script>
         {
             try
             {
-                await ScriptHandler.RunAsync("task", job.Payload, job.Context, line => job.Log(line), job.CancellationToken);
+                await ScriptHandler.RunAsync(name, job.Payload, job.Context, line => job.Log(line), job.CancellationToken);
             }
-            catch (Exception exception) when (job.Payload.Outcome != "throwAll" && !cancellationToken.IsCancellationRequested)
+            catch (Exception exception)
+                when (job.Payload.Outcome is not ("throwAll" or "deadAll") && !cancellationToken.IsCancellationRequested)
             {
                 job.Context.Outcome = JobOutcome.Failed(exception.Message);
             }
@@ -86,12 +93,16 @@ internal abstract class ScriptHandler(string name, ILogger logger) : IJobHandler
 
         foreach (string queue in job.Then ?? [])
             context.Then(queue, new { job.Name, context.Fence });
+        if (job.ThenBytes is { } thenBytes)
+            context.Then(context.Job.Queue, new string('x', thenBytes));
         context.Outcome = job.Outcome switch
         {
             "throw" or "throwAll" => throw new InvalidOperationException("failed on purpose"),
+            "deadAll" => throw new PermanentFailureException("failed on purpose"),
             "dead" => JobOutcome.Dead("failed on purpose"),
             "retry" => JobOutcome.Failed("failed on purpose", TimeSpan.FromMilliseconds(job.DelayMs)),
             "reschedule" => JobOutcome.Reschedule(TimeSpan.FromMilliseconds(job.DelayMs)),
+            _ when job.ResultBytes is { } bytes => JobOutcome.Done(JsonText.FromString(new string('x', bytes))),
             _ => JobOutcome.Done(JsonText.From(new { context.Fence })),
         };
     }

@@ -44,7 +44,9 @@ async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan 
             builder.Services.AddBatchJobHandler<Script, BatchTaskHandler>(queue, batch.ToOptions(), Configure, ["task"]);
         else if (types.Contains("task"))
             builder.Services.AddJobHandler<Script, TaskHandler>(queue, Configure, ["task"]);
-        if (types.Contains("newer"))
+        if (types.Contains("newer") && extra.Batch is not null)
+            builder.Services.AddBatchJobHandler<Script, BatchNewerHandler>(queue, extra.Batch.ToOptions(), Configure, ["newer"]);
+        else if (types.Contains("newer"))
             builder.Services.AddJobHandler<Script, NewerHandler>(queue, Configure, ["newer"]);
         if (types.Contains("program"))
             builder.Services.AddJobHandler<HandlerProgram, ProgramHandler>(queue, Configure, ["program"]);

@@ -18,7 +18,7 @@ type UntypedJob = JobOptions & { payload?: unknown };
 export interface SendOptions extends EnqueueOptions, Pick<EnqueueContext, "traceparent"> {
   isShared?: boolean;
   /** Receives the whole response, which for a single job is that job. It requires `idempotencyKey`, which prevents batching. */
-  onResponse?: (job: EnqueuedJob & { external?: boolean }) => void;
+  onResponse?: (job: EnqueuedJob & { external?: boolean; parent?: string }) => void;
 }
 
 /** Sends new jobs, and batches concurrent calls for the same queue. */

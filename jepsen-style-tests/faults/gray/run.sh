@@ -28,7 +28,7 @@ for project in "$suite" "$clients/dotnet"; do
   dotnet build "$project" -c Release -v q -nologo >"$log" 2>&1 || abort "$project builds" "$log"
 done
 tests/scripts/typescript-client.sh "$scratch/typescript" >"$log" 2>&1 || abort "the TypeScript client builds" "$log"
-cp "$clients/typescript/program.mjs" "$scratch/typescript"
+cp "$clients"/typescript/*.mjs "$scratch/typescript"
 gcc -shared -fPIC -O2 -Wall -o "$scratch/slowdisk.so" "$suite/slowdisk.c" -ldl >"$log" 2>&1 || abort "slowdisk.c compiles" "$log"
 publish "$scratch/bin"
 [[ " $* " =~ \ --(short|no-etcd)\  || -x $etcd_prefix/bin/etcd ]] ||

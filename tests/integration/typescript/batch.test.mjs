@@ -39,6 +39,58 @@ describe("a batch handler", { concurrency: true }, () => {
     await Promise.all(run.ids.slice(1).map((id) => client.waitForResult(id)));
   });
 
+  for (const [what, collect] of [
+    ["Promise.allSettled", (promises) => Promise.allSettled(promises)],
+    ["promises", (promises) => promises],
+  ]) {
+    test(`can return the entries of ${what}`, async (t) => {
+      const handle = () => collect([Promise.resolve(1), Promise.reject(new Error("an error")), Promise.reject("a string")]);
+      const { ids } = await runBatches(t, jobs(3, { maxAttempts: 1 }), handle, { maxSize: 3 });
+      assert.equal(await client.waitForResult(ids[0]), 1);
+      await assert.rejects(client.waitForResult(ids[1]), /an error/);
+      await assert.rejects(client.waitForResult(ids[2]), /a string/);
+    });
+  }
+
+  test("gets each job alone after it throws a permanent error, with its steps but without its follow-ups", async (t) => {
+    let firstCall;
+    let charges = 0;
+    async function handle(batch) {
+      for (const job of (firstCall ??= batch)) job.followUp(job.queue, { payload: "discarded", delayMs: 1e9 });
+      for (const job of batch) {
+        await job.step("charge", () => charges++);
+        job.followUp(job.queue, { payload: "kept", delayMs: 1e9 });
+        if (job.payload === 1) throw new PermanentError("bad");
+      }
+    }
+    const run = await runBatches(
+      t,
+      [0, 1, 2].map((payload) => ({ payload, maxAttempts: 1 })),
+      handle,
+      { maxSize: 3 },
+    );
+    await Promise.allSettled(run.ids.map((id) => client.waitForResult(id)));
+    const all = (await jobsIn(run.queue)).map(({ finishedAt, state, payload }) => (finishedAt ? state : payload));
+    assert.deepEqual([all, charges], [["succeeded", "dead", "succeeded", "kept", "kept"], 3]);
+    assert.deepEqual(run.calls, [run.ids, ...run.ids.map((id) => [id])]);
+  });
+
+  for (const [what, types, concurrency, size] of [
+    ["fills its batch next to another one by default", "ab".repeat(10), undefined, 10],
+    ["runs at once if all slots wait and its batch is the fullest", "bbbbbbaaaa", 10, 6],
+  ]) {
+    test(what, async (t) => {
+      const queue = uniqueName();
+      const [first] = await client.enqueueMany(
+        queue,
+        [...types].map((type) => ({ type })),
+      );
+      const sizes = () => batchHandler((batch) => batch.map(() => batch.length), { maxSize: 10, maxWaitMs: 3_600_000 });
+      startWorker(t, { queues: [queue], handlers: { a: sizes(), b: sizes() }, concurrency });
+      assert.equal((await jobWhere(first.id, ({ result }) => result)).result, size);
+    });
+  }
+
   test("is called with fewer jobs after maxWaitMs", async (t) => {
     const run = await runBatches(t, jobs(3), (batch) => batch.map(({ id }) => id), { maxWaitMs: 50 });
     assert.deepEqual([await run.results(), run.calls], [run.ids, [run.ids]]);

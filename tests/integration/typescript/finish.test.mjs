@@ -1,4 +1,4 @@
-// Outcomes that travel in the `finish` field of a lease request.
+// Outcomes that are sent in the `finish` field of a lease request.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { PermanentError } from "raftqueue";
@@ -19,7 +19,7 @@ async function runJobs(t, count, intercept, options = {}) {
 }
 
 describe("outcomes", { concurrency: true }, () => {
-  test("travel with the next lease request, which does not wait, and each job gets its own result", async (t) => {
+  test("are sent with the next lease request, which does not wait, and each job gets its own result", async (t) => {
     const [queue, proxy] = [uniqueName(), await startProxy(t)];
     const handlers = {
       later: (job) => job.reschedule({ delayMs: 1e9 }),

@@ -166,10 +166,10 @@ describe("a rejected ack", { concurrency: true }, () => {
     });
   }
 
-  test("fails only the attempt if a follow-up job is the cause", async (t) => {
+  test("fails the job permanently if a follow-up job is invalid", async (t) => {
     for (const next of [{ priority: 99 }, { result: 1 }, { payload: "x".repeat(1 << 20) }]) {
       const { result } = await runJob(t, ({ followUp }) => (followUp(uniqueName(), next), "fine"), { job });
-      await assert.rejects(result(), ({ job }) => job.attempt === 2);
+      await assert.rejects(result(), ({ job }) => job.attempt === 1);
     }
   });
 });

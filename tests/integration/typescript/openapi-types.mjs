@@ -43,7 +43,7 @@ const models = [
   ["Problem.errors", "api.RequestError['errors'][number]", "jobId"],
   // The worker sends its name as worker, and chooses the other fields itself.
   ["LeaseRequest", "api.WorkerOptions", "finish maxJobs prefetch waitMs worker"],
-  ["LeaseResult", "poller.LeaseResponse"],
+  ["LeaseResult", "leaseLoop.LeaseResponse"],
   // The worker handles these messages without a named type, so all their fields are listed.
   ["Ack", "{}", "token result logs then"],
   ["Nack", "{}", "token error delayMs dead logs then thenOnlyIfDead resumeState resumeSequence progressed"],
@@ -78,7 +78,7 @@ writeFileSync(
   "openapi.ts",
   `import type * as api from "raftqueue";
 import type * as leases from "./node_modules/raftqueue/dist/worker/leases.js";
-import type * as poller from "./node_modules/raftqueue/dist/worker/poller.js";
+import type * as leaseLoop from "./node_modules/raftqueue/dist/worker/lease-loop.js";
 type Exactly<Missing, Listed extends keyof Missing> = Missing;
 ${assertions.join("\n")}\n`,
 );

@@ -51,6 +51,10 @@ await work({
     typeOf(child.result).is<number>(true);
   },
 });
+await work({ count: batchHandler((jobs) => Promise.allSettled(jobs.map(async () => 1))) });
+await work({ count: async (job) => (await job.waitForJobs("a", async () => [{ type: "count" }]))[0].result });
+// @ts-expect-error: the results are numbers
+await work({ count: batchHandler((jobs) => Promise.allSettled(jobs.map(async () => "1"))) });
 // @ts-expect-error: the result is a number
 await work({ count: async () => "1" });
 // @ts-expect-error: the result is missing

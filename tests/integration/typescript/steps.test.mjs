@@ -155,7 +155,7 @@ describe("a step", { concurrency: true }, () => {
 });
 
 describe("a cursor", { concurrency: true }, () => {
-  test("needs no request per value, and its last value travels with a failure", async (t) => {
+  test("needs no request per value, and its last value is sent with a failure", async (t) => {
     const proxy = await startProxy(t);
     const run = async ({ attempt, cursor }) => {
       const row = cursor("row", 0);

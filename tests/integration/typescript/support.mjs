@@ -1,4 +1,5 @@
 // Shared by the tests. run.sh sets RAFTQUEUE_SERVER and RAFTQUEUE_TOKEN for a node with two shards.
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -147,4 +148,14 @@ export function startNode(t, args, env = {}) {
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => (run.output += data));
   cleanUp(t, () => child.kill("SIGKILL"));
   return run;
+}
+
+/** Asserts that a handler makes its job dead with this message, even though it catches the error. Returns the job. */
+export async function assertRejected(t, run, message, options) {
+  const catching = (job) => (async () => run(job))().catch(() => "caught");
+  const { id } = await runJob(t, catching, { job: { maxAttempts: 1 }, ...options });
+  const job = await jobWhere(id, ({ finishedAt }) => finishedAt);
+  assert.deepEqual([job.state, job.reason], ["dead", "nacked"]);
+  assert.match(job.error, message);
+  return job;
 }

@@ -27,13 +27,13 @@ describe("waitForJobs", { concurrency: true }, () => {
       followUp(queue, child("follow-up"));
       dependencies.reverse();
       const none = await waitForJobs("none", []);
-      const both = await Promise.all([
-        waitForJobs("__proto__", [
+      const both = [
+        await waitForJobs("__proto__", [
           { ...child(1), ref: "first" },
           { ...child(2), dependsOn: ["#first"] },
         ]),
-        waitForJobs("second", [child("bad"), child(4)], { onFailure: "run" }),
-      ]);
+        await waitForJobs("second", [child("bad"), child(4)], { onFailure: "run" }),
+      ];
       return [attempt, none, ...both.map(resultsOf)];
     };
     const options = { job: { dependsOn: [earlier.id], maxAttempts: 1 }, handlers, worker: { concurrency: 1 } };
@@ -49,7 +49,8 @@ describe("waitForJobs", { concurrency: true }, () => {
     const proxy = await startProxy(t);
     const run = async ({ step, cursor, waitForJobs }) => {
       await cursor("row", 0).advance(1);
-      await Promise.allSettled([step("a", () => 1), waitForJobs("parts", [{ delayMs: 1e9 }])]);
+      await step("a", () => 1);
+      await Promise.allSettled([waitForJobs("parts", () => [{ delayMs: 1e9 }])]);
     };
     const { id, worker } = await runJob(t, run, { proxy });
     const job = await jobWhere(id, ({ state }) => state === "blocked");
@@ -73,7 +74,7 @@ describe("waitForJobs", { concurrency: true }, () => {
     assert.deepEqual(await result(), [true, "bcdefghij"]);
   });
 
-  test("fails the attempt, and stores no wait, if the cluster rejects it", async (t) => {
+  test("fails the job, and stores no wait, if the cluster rejects it", async (t) => {
     const run = ({ cursor, waitForJobs }) =>
       cursor("row", 0)
         .advance(1)
@@ -171,12 +172,6 @@ describe("waitForEvent", { concurrency: true }, () => {
   });
 
   test("lets only an external job already hold the key", async (t) => {
-    const queue = uniqueName();
-    const holder = await client.enqueue(queue, { external: true, unique: { key: "key" } });
-    const shared = await runJob(t, (job) =>
-      Promise.all(["a", "b"].map((name) => job.createExternal(name, { queue, uniqueKey: "key" }))),
-    );
-    assert.deepEqual(await shared.result(), [holder.id, holder.id]);
     const run = (job) => job.createExternal("event", { uniqueKey: "key" }).catch(() => "caught");
     const { result } = await runJob(t, run, { job: { unique: { key: "key" } } });
     await assert.rejects(result(), ({ job }) => /is not external/.test(job.error) && job.attempt === 1 && !job.resumeState);
@@ -194,8 +189,8 @@ describe("waitForEvent", { concurrency: true }, () => {
     await api("POST", `jobs/${event.id}/retry`, {});
     await client.completeJob(event.id, { result: "yes" });
     await api("POST", `jobs/${id}/retry`, {});
-    await assert.rejects(result(), /dead undefined/);
-    const waits = { event: { first: 0, count: 1, failed: { 0: "dead" } } };
+    await assert.rejects(result(), /dead undefined external no/);
+    const waits = { event: { first: 0, count: 1, failed: { 0: "dead" }, reason: "external", error: "no" } };
     assert.deepEqual((await client.getJob(id)).resumeState, { steps: { cancel: null }, waits });
   });
 

@@ -5,15 +5,15 @@ import { internalsOf } from "../internals.js";
 import { requireInteger } from "../settings.js";
 import type { AnyJobs } from "../types/jobs.js";
 import type { WorkerOptions } from "../types/worker.js";
+import { hasEarlierAttempt, STILL_RUNNING } from "../worker/active-attempts.js";
 import type { WorkerContext } from "../worker/context.js";
 import { HandlerTable } from "../worker/handlers.js";
 import { JobRun } from "../worker/job-run.js";
 import { LeaseOperations, type LeasedJob } from "../worker/leases.js";
 import { consoleLogger } from "../worker/logging.js";
-import { Outbox } from "../worker/outbox.js";
-import { MAX_JOBS, type LeaseResponse } from "../worker/poller.js";
+import { PendingOutcomes } from "../worker/pending-outcomes.js";
+import { MAX_JOBS, type LeaseResponse } from "../worker/lease-loop.js";
 import { PostponedJobs } from "../worker/postponed.js";
-import { resolveConcurrency } from "../worker/worker.js";
 
 type SharedOptions = "queues" | "handlers" | "middleware" | "concurrency" | "pullAheadMs" | "leaseMs" | "logger";
 
@@ -35,7 +35,7 @@ export async function runDueJobs<Jobs extends object>(
   const { queues, handlers, concurrency, leaseMs, pullAheadMs, maxRuns = 1_000 } = options as RunDueJobsOptions;
   requireInteger("maxRuns", maxRuns, 1);
   const errors: unknown[] = [];
-  const worker = createContext(client as RaftQueue<any>, options as RunDueJobsOptions, (error) => errors.push(error));
+  const worker = createContext(client as RaftQueue<any>, options as RunDueJobsOptions, errors);
   let runs = 0;
 
   async function run(job: LeasedJob, table: HandlerTable): Promise<void> {
@@ -43,7 +43,7 @@ export async function runDueJobs<Jobs extends object>(
     const jobRun = new JobRun(worker, job, performance.now());
     if (handler && runs < maxRuns) {
       runs++;
-      return jobRun.run(handler, () => {});
+      return hasEarlierAttempt(job) ? jobRun.release(STILL_RUNNING) : jobRun.run(handler, () => {});
     }
     const problem = handler ? `is still due after ${maxRuns} runs (maxRuns)` : `has no handler for its type, ${job.type}`;
     const reason = `Job ${job.id} in queue ${job.queue} ${problem}.`;
@@ -53,8 +53,8 @@ export async function runDueJobs<Jobs extends object>(
 
   while (errors.length === 0) {
     const closeBatches = new AbortController();
-    const table = new HandlerTable(handlers, worker.logger, closeBatches.signal);
-    const maxJobs = Math.min(resolveConcurrency(concurrency, table.maxBatchSize), MAX_JOBS);
+    const table = new HandlerTable({ handlers, concurrency }, worker.logger, closeBatches.signal);
+    const maxJobs = Math.min(table.concurrency, MAX_JOBS);
     const body = JSON.stringify({ queues, maxJobs, leaseMs, pullAheadMs, waitMs: 0, worker: "test" });
     const { jobs } = await worker.transport.send<LeaseResponse>({ method: "POST", path: "v1/leases", body });
     if (jobs.length === 0) return runs;
@@ -65,11 +65,11 @@ export async function runDueJobs<Jobs extends object>(
   throw errors[0];
 }
 
-function createContext(client: RaftQueue<any>, options: RunDueJobsOptions, fail: WorkerContext["fail"]): WorkerContext {
+function createContext(client: RaftQueue<any>, options: RunDueJobsOptions, errors: unknown[]): WorkerContext {
   const { transport, workerPipeline } = internalsOf(client);
   const pipeline = workerPipeline(options);
   const { leaseMs, logger = consoleLogger } = options;
-  const outbox: Outbox = new Outbox(() => onNextTurn(() => outbox.flush()));
+  const pendingOutcomes: PendingOutcomes = new PendingOutcomes(() => onNextTurn(() => pendingOutcomes.flush()));
   const never = new AbortController().signal;
   return {
     client,
@@ -77,13 +77,14 @@ function createContext(client: RaftQueue<any>, options: RunDueJobsOptions, fail:
     transport,
     pipeline,
     leases: new LeaseOperations(transport),
-    outbox,
+    pendingOutcomes,
     postponed: new PostponedJobs(logger, () => {}),
     logger,
     leaseMs,
     stopping: never,
     aborting: never,
     deadline: never,
-    fail,
+    fail: (error) => errors.push(error),
+    hasFailed: () => errors.length > 0,
   };
 }

@@ -2,8 +2,8 @@ import { Pipeline } from "../middleware.js";
 import type { Job, NewJob } from "../types/jobs.js";
 import type { NextRun, RunningJob } from "../types/worker.js";
 import { decodePayload, encodeJob, encodeNextRun, snapshot } from "../wire.js";
+import { HandlerCall } from "../worker/handler-call.js";
 import type { LeasedJob } from "../worker/leases.js";
-import { ResumableRun } from "../worker/resume/resumable-run.js";
 
 /** The fields of a test job. By default, it is the first of 25 attempts of a job without a payload in the queue `test`. */
 export type TestJobOptions<Payload> = Partial<Omit<Job<Payload>, "lease"> & Pick<RunningJob, "fence" | "signal">>;
@@ -20,6 +20,8 @@ export interface TestJob<Payload = any> extends RunningJob {
   readonly nextRun?: NextRun;
   /** The finished steps and the cursors. Pass it as the `resumeState` of another test job to run the next attempt. */
   readonly savedState: unknown;
+  /** Calls a handler with this job, and applies the rules for the end of a run, which a direct call of the handler skips. */
+  readonly run: <Result>(handler: (job: TestJob<Payload>) => Result) => Promise<Awaited<Result>>;
 }
 
 /**
@@ -36,7 +38,8 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
   const never = new AbortController().signal;
   const worker = { ...NO_CLUSTER, pipeline: new Pipeline([]), stopping: never, deadline: never };
   const store = async ({ resumeState }: { resumeState: object }) => ((storedState = resumeState), { status: "ok" as const });
-  const steps = new ResumableRun(worker, job, { isLost: false, saveDelayMs: Infinity, store }, signal);
+  const call = new HandlerCall({ worker, job, keeper: { isLost: false, saveDelayMs: Infinity, store }, signal });
+  const { followUp, reschedule, step, cursor } = call.attach({});
 
   const recording: Omit<TestJob, keyof Job> = {
     fence,
@@ -44,20 +47,29 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
     followUps,
     logs,
     get savedState() {
-      return steps.unsaved?.resumeState ?? storedState;
+      return call.resumable?.unsaved?.resumeState ?? storedState;
     },
     setProgress: (progress) => void Object.assign(recording, { progress: snapshot(progress) ?? null }),
     log: (message, level = "info") => void logs.push({ level, message: String(message) }),
     followUp: (queue, next) => {
-      steps.requireOutsideSteps("followUp");
+      followUp(queue, next);
       followUps.push({ ...asStored(next), queue });
     },
     reschedule: (next) => {
-      steps.requireOutsideSteps("reschedule");
+      reschedule(next);
       Object.assign(recording, { nextRun: asStored(encodeNextRun(next)) });
     },
-    step: (name, action) => steps.step(name, action),
-    cursor: (name, initial) => steps.cursor(name, initial),
+    step,
+    cursor,
+    run: async (handler): Promise<any> => {
+      try {
+        const result = await handler(recording as TestJob);
+        call.requireComplete();
+        return result;
+      } catch (error) {
+        throw await call.settle(error);
+      }
+    },
     waitForJobs: async () => needsNode("waitForJobs"),
     createExternal: async () => needsNode("createExternal"),
     waitForEvent: async () => needsNode("waitForEvent"),

@@ -5,13 +5,16 @@ import type { AnyJobs, JobOptions, NewJob } from "./jobs.js";
  * The functions with which a handler resumes where an earlier run of its job stopped. The handler always starts from the top, and
  * these functions skip what is done. They share the job's `resumeState`, which holds up to 64 KiB of JSON.
  *
- * Steps, cursors and waits each have their own names. The job fails permanently if a name is used twice in one run, a value
+ * Steps, cursors and waits each have their own names. The job fails permanently if a name is used twice, a value
  * cannot be stored as JSON, the state outgrows its limit, or the job has a `resumeState` that these functions did not write.
  */
 export interface Steps<Jobs = AnyJobs> {
   /**
    * Runs `action` and stores its result, or returns the stored result if an earlier run has finished the step. A step runs at
    * least once: it runs again if the worker crashes before the result is stored.
+   *
+   * If the handler catches the step's error and continues, later runs get a copy of that error. The copy has its `name`, `code`
+   * and other small fields, but its class only if that is built in or from this package. A failed step may be called again.
    *
    * @throws `JobInterruptedError` instead of running `action` if the worker is stopping; `JobAbortedError` if the job was
    * cancelled or its lease is lost.
@@ -23,16 +26,19 @@ export interface Steps<Jobs = AnyJobs> {
    * Enqueues up to 1,000 jobs atomically, and returns their outcomes in the same order when all have finished. The job waits
    * without a worker and without using an attempt: the first call throws `JobInterruptedError`, and the handler runs again later.
    * If one of the jobs dies or is cancelled, so is this job, unless `onFailure` is `run`.
+   *
+   * A list must be the same in every run. If its data can change, pass a function, which is not called once the wait has begun.
+   * A wait cannot be inside a step, or concurrent with a step or another wait.
    */
   readonly waitForJobs: {
     <Result = never, Type extends keyof Jobs = keyof Jobs>(
       name: string,
-      jobs: readonly (ChildJob<Jobs> & { type?: Type })[],
+      jobs: ChildJobs<ChildJob<Jobs> & { type?: Type }>,
       options?: { onFailure?: "die" },
     ): Promise<Success<ChildResult<Result, Jobs[Type]>>[]>;
     <Result = never, Type extends keyof Jobs = keyof Jobs>(
       name: string,
-      jobs: readonly (ChildJob<Jobs> & { type?: Type })[],
+      jobs: ChildJobs<ChildJob<Jobs> & { type?: Type }>,
       options: { onFailure: "die" | "run" },
     ): Promise<JobOutcome<ChildResult<Result, Jobs[Type]>>[]>;
   };
@@ -51,6 +57,7 @@ export interface Cursor<Value> {
   /**
    * Records that the work before `value` is done. It does not wait for the network: the value is sent about once per second, and
    * when the run fails or is interrupted. Await it, which lets the worker extend its leases during a loop that does no I/O.
+   * Later runs skip the iteration, so it must not add a follow-up or leave a step running.
    *
    * @throws `JobInterruptedError` if the worker is stopping; `JobAbortedError` if the job was cancelled or its lease is lost.
    */
@@ -59,6 +66,9 @@ export interface Cursor<Value> {
 
 /** A job that `waitForJobs` enqueues. Its queue, by default that of the waiting job, must be in the waiting job's shard. */
 export type ChildJob<Jobs = AnyJobs> = NewJob<Jobs> & { queue?: string };
+
+/** The jobs of a wait, or a function that builds them. The function cannot use steps, cursors, waits or follow-ups. */
+export type ChildJobs<Child = ChildJob> = readonly Child[] | (() => readonly Child[] | PromiseLike<readonly Child[]>);
 
 export interface ExternalOptions extends Pick<JobOptions, "contentType" | "tags" | "headers"> {
   /** Default: the queue of the running job. */
@@ -69,6 +79,8 @@ export interface ExternalOptions extends Pick<JobOptions, "contentType" | "tags"
   timeoutMs?: number;
   /** The key by which the event's sender finds the job with `findJob`. Default: `ID:RUNS:NAME` of this job and step. */
   uniqueKey?: string;
+  /** Lets several jobs wait for the event with this `uniqueKey`. By default, a job is dead if another's event holds the key. */
+  shared?: boolean;
   /** How long the completed job is retained, and therefore how much later the wait may begin. Default: 14 days. */
   keepMs?: number;
 }

@@ -13,8 +13,8 @@ export interface WorkerOptions<Jobs = AnyJobs> {
    */
   handlers: Handlers<Jobs>;
   /**
-   * The maximum number of jobs that run at the same time, including each job of a batch. Default: 10, or the largest `maxSize` of
-   * a batch handler if that is more.
+   * The maximum number of jobs that run at the same time, including each job of a batch. Default: 10, or the sum of the batch
+   * handlers' `maxSize` if that is more.
    */
   concurrency?: number;
   /**
@@ -66,7 +66,9 @@ type Awaitable<T> = T | PromiseLike<T>;
 /** Runs several jobs. It returns nothing if all succeed, or one entry per job: an `Error` that fails the job, or its result. */
 export type BatchFunction<Entry = any, Jobs = any> = (
   jobs: readonly RunningJob<Entry, Jobs>[],
-) => Awaitable<readonly (ReturnOf<Entry> | Error)[] | (undefined extends ReturnOf<Entry> ? void : never)>;
+) => Awaitable<readonly BatchEntry<ReturnOf<Entry> | Error>[] | (undefined extends ReturnOf<Entry> ? void : never)>;
+
+type BatchEntry<Outcome> = Awaitable<Outcome> | PromiseSettledResult<Outcome>;
 
 export interface BatchOptions {
   /** The maximum number of jobs in one call. Default: 100. */
@@ -88,6 +90,7 @@ export interface RunningJob<Entry = any, Jobs = any> extends Omit<Job<PayloadOf<
   /**
    * Enqueues a job atomically with the success of this run (`then` in the HTTP API). It is dropped if the run ends otherwise.
    * Calling this or `reschedule` inside a step fails the job permanently, because a later run would skip the call.
+   * So does advancing a cursor past this call, or adding more than 1,000 jobs.
    */
   readonly followUp: (queue: string, job: NewJob<Jobs>) => void;
   /** Makes the same job run again later if this run succeeds. Such a run has no result, so the handler must return nothing. */

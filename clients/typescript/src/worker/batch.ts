@@ -1,7 +1,16 @@
 import { detached } from "../async-context.js";
 import { after, onAbort } from "../async.js";
+import { PermanentError } from "../errors.js";
 import { requireAtLeast, requireInteger } from "../settings.js";
 import type { BatchFunction, BatchOptions, RunningJob } from "../types/worker.js";
+import { describeError } from "./logging.js";
+
+export const RESTART = Symbol("restart");
+
+export interface BatchJob extends RunningJob {
+  /** Discards the call that threw `error`, and returns the job for another one. Rejects if the job's outcome is decided. */
+  [RESTART](error: unknown): Promise<RunningJob>;
+}
 
 /** A handler that runs several jobs in one call. Create it with `batchHandler`. */
 export class BatchHandler<Entry = any, Jobs = any> {
@@ -21,7 +30,9 @@ export class BatchHandler<Entry = any, Jobs = any> {
     // Outcomes are matched by position, so the function must not reorder the jobs.
     const outcomes: unknown = await this.#handle.call(undefined, Object.freeze([...jobs]));
     if (outcomes === undefined) return jobs.map(() => undefined);
-    if (Array.isArray(outcomes) && outcomes.length === jobs.length) return outcomes;
+    const entries = Array.isArray(outcomes) ? await Promise.allSettled(outcomes) : undefined;
+    // The first pass unwraps the entries of the call above, and the second those that the function returned.
+    if (entries?.length === jobs.length) return entries.map(unwrap).map(unwrap);
     const actual = Array.isArray(outcomes) ? `an array of length ${outcomes.length}` : "another value";
     throw new TypeError(`A batch handler must return nothing or an array of length ${jobs.length}, but returned ${actual}.`);
   };
@@ -29,8 +40,9 @@ export class BatchHandler<Entry = any, Jobs = any> {
 
 /**
  * Creates a handler that receives up to `maxSize` jobs in one call. If `handle` returns nothing, all jobs succeed. It can also
- * return an array with one entry per job, in which an `Error` fails that job and any other value is its result. If it throws, all
- * jobs of the call fail.
+ * return an array with one entry per job, in which an `Error` fails that job and any other value is its result. An entry may also
+ * be a promise, or come from `Promise.allSettled`. If `handle` throws a `PermanentError`, it is called again for each job alone.
+ * Any other error fails all jobs of the call.
  */
 export function batchHandler<Entry = any, Jobs = any>(
   handle: BatchFunction<Entry, Jobs>,
@@ -51,12 +63,18 @@ export class OpenBatch {
   readonly #handler: BatchHandler;
   readonly #stopping: AbortSignal;
   readonly #members = new Set<Member>();
+  readonly #onJoined: () => void;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(handler: BatchHandler, stopping: AbortSignal) {
+  constructor(handler: BatchHandler, stopping: AbortSignal, onJoined: () => void) {
     this.#handler = handler;
     this.#stopping = stopping;
-    onAbort(stopping, () => void this.#call());
+    this.#onJoined = onJoined;
+    onAbort(stopping, () => void this.call());
+  }
+
+  get size(): number {
+    return this.#members.size;
   }
 
   /** Acts as the handler of one job. The job leaves the batch if its signal is aborted before the call. */
@@ -73,11 +91,12 @@ export class OpenBatch {
       });
       const member = { job, resolve, reject, unsubscribe };
       this.#members.add(member);
-      if (this.#members.size === this.#handler.maxSize || this.#stopping.aborted) void this.#call();
-      else if (this.#members.size === 1) this.#cancelTimer = after(this.#handler.maxWaitMs, () => void this.#call());
+      if (this.#members.size === this.#handler.maxSize || this.#stopping.aborted) void this.call();
+      else if (this.#members.size === 1) this.#cancelTimer = after(this.#handler.maxWaitMs, () => void this.call());
+      this.#onJoined();
     });
 
-  async #call(): Promise<void> {
+  async call(): Promise<void> {
     const members = [...this.#members];
     if (members.length === 0) return;
     this.#members.clear();
@@ -91,9 +110,28 @@ export class OpenBatch {
       const outcomes = await detached(() => this.#handler.run(members.map(({ job }) => job)));
       members.forEach(({ resolve, reject }, i) => (isError(outcomes[i]) ? reject : resolve)(outcomes[i]));
     } catch (error) {
-      for (const { reject } of members) reject(error);
+      if (error instanceof PermanentError && members.length > 1) await this.#runEachAlone(members, error);
+      else for (const { reject } of members) reject(error);
     }
   }
+
+  /** A permanent error does not identify its job, and must not make the others dead. */
+  async #runEachAlone(members: Omit<Member, "unsubscribe">[], error: unknown): Promise<void> {
+    const jobs = await Promise.all(members.map(({ job, reject }) => (job as BatchJob)[RESTART](error).catch(reject)));
+    for (const [i, { resolve, reject }] of members.entries()) {
+      const job = jobs[i];
+      if (job?.signal.aborted) reject(job.signal.reason);
+      else if (job) await this.#run([{ job, resolve, reject }]);
+    }
+  }
+}
+
+/** Converts an entry of `Promise.allSettled` to its result or its error, and returns any other value unchanged. */
+function unwrap(entry: any): unknown {
+  const hasOnly = (field: string) => field in entry && Object.keys(entry).length === 2 && !isError(entry);
+  if (entry?.status === "fulfilled" && hasOnly("value")) return entry.value;
+  if (entry?.status !== "rejected" || !hasOnly("reason")) return entry;
+  return isError(entry.reason) ? entry.reason : new Error(describeError(entry.reason), { cause: entry.reason });
 }
 
 /** `instanceof` misses the errors of another realm, such as those of Node.js itself in a test runner's sandbox. */

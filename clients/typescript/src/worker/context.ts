@@ -4,7 +4,7 @@ import type { Pipeline } from "../middleware.js";
 import type { Transport } from "../transport.js";
 import type { Logger } from "../types/worker.js";
 import type { LeaseOperations } from "./leases.js";
-import type { Outbox } from "./outbox.js";
+import type { PendingOutcomes } from "./pending-outcomes.js";
 import type { PostponedJobs } from "./postponed.js";
 
 /** What the jobs of a worker share. The signals are the stages of a shutdown, in their order. */
@@ -15,7 +15,7 @@ export interface WorkerContext {
   transport: Transport;
   pipeline: Pipeline;
   leases: LeaseOperations;
-  outbox: Outbox;
+  pendingOutcomes: PendingOutcomes;
   postponed: PostponedJobs;
   logger: Logger;
   leaseMs: number | undefined;
@@ -27,4 +27,5 @@ export interface WorkerContext {
   deadline: AbortSignal;
   /** Stops the worker and makes it reject with this error. */
   fail(error: unknown): void;
+  hasFailed(): boolean;
 }

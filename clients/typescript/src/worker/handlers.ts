@@ -1,3 +1,4 @@
+import { requireInteger } from "../settings.js";
 import type { Handler, Logger, WorkerOptions } from "../types/worker.js";
 import { BatchHandler, OpenBatch } from "./batch.js";
 import type { LeasedJob } from "./leases.js";
@@ -5,19 +6,20 @@ import { about } from "./logging.js";
 
 /** The handlers of one worker. */
 export class HandlerTable {
-  /** The largest `maxSize` of a batch handler, or 0. */
-  readonly maxBatchSize: number;
+  /** The number of slots. */
+  readonly concurrency: number;
 
   /** A map has no inherited entries, so a job of type `constructor` finds no handler in it. */
   readonly #byType = new Map<string, Handler>();
   readonly #unknownTypes = new Set<string | undefined>();
   readonly #logger: Logger;
 
-  constructor(handlers: WorkerOptions["handlers"], logger: Logger, stopping: AbortSignal) {
+  constructor({ handlers, concurrency }: Pick<WorkerOptions, "handlers" | "concurrency">, logger: Logger, stopping: AbortSignal) {
     const batches = new Map<BatchHandler, OpenBatch>();
+    const onJoined = () => this.#callIfAllSlotsWait([...batches.values()]);
     for (const [type, handler] of Object.entries(handlers ?? {})) {
       if (handler instanceof BatchHandler) {
-        if (!batches.has(handler)) batches.set(handler, new OpenBatch(handler, stopping));
+        if (!batches.has(handler)) batches.set(handler, new OpenBatch(handler, stopping, onJoined));
         this.#byType.set(type, batches.get(handler)!.join);
       } else if (typeof handler === "function") {
         this.#byType.set(type, handler.bind(handlers));
@@ -26,7 +28,8 @@ export class HandlerTable {
       }
     }
     if (this.#byType.size === 0) throw new TypeError("handlers must be an object with a function for at least one job type.");
-    this.maxBatchSize = Math.max(0, ...[...batches.keys()].map(({ maxSize }) => maxSize));
+    const batchSizes = [...batches.keys()].map(({ maxSize }) => maxSize);
+    this.concurrency = resolveConcurrency(concurrency, batchSizes);
     this.#logger = logger;
   }
 
@@ -48,6 +51,21 @@ export class HandlerTable {
     }
     return { reason: `The worker has no handler for jobs ${kind}.`, delayMs: releaseDelayMs(job) };
   }
+
+  /** No batch can grow while every slot is held by a waiting job. */
+  #callIfAllSlotsWait(batches: OpenBatch[]): void {
+    if (batches.reduce((sum, { size }) => sum + size, 0) < this.concurrency) return;
+    void batches.reduce((fullest, batch) => (batch.size > fullest.size ? batch : fullest)).call();
+  }
+}
+
+/** Each job of a batch occupies a slot, so a batch could never fill with fewer slots than its size. */
+function resolveConcurrency(concurrency: number | undefined, batchSizes: number[]): number {
+  const totalSize = batchSizes.reduce((sum, size) => sum + size, 0);
+  const maxSize = Math.max(...batchSizes);
+  concurrency = requireInteger("concurrency", concurrency ?? Math.max(10, totalSize), 1);
+  if (concurrency >= maxSize) return concurrency;
+  throw new RangeError(`concurrency counts jobs, so it must be at least the maxSize of ${maxSize}, but is ${concurrency}.`);
 }
 
 /** Returns half the time since the job was first released, between a second and five minutes, so that the delay grows. */

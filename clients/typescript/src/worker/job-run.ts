@@ -1,17 +1,17 @@
 import { detached } from "../async-context.js";
 import { after, backoffMs, deferred, onAbort, sleep } from "../async.js";
 import { JobAbortedError, JobInterruptedError, PermanentError, RaftQueueError, RetryAfterError } from "../errors.js";
-import type { Job } from "../types/jobs.js";
-import type { ChildJob } from "../types/steps.js";
 import type { Handler, RunningJob } from "../types/worker.js";
-import { decodePayload, encodeNextRun, snapshot, truncate } from "../wire.js";
+import { decodePayload, snapshot, truncate } from "../wire.js";
+import { addAttempt, removeAttempt } from "./active-attempts.js";
+import { RESTART, type BatchJob } from "./batch.js";
 import type { WorkerContext } from "./context.js";
-import { encodeFollowUp, prepareFollowUp } from "./follow-ups.js";
+import { HandlerCall } from "./handler-call.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type { LeasedJob, LeaseResult, Verb } from "./leases.js";
 import { about, describeError } from "./logging.js";
-import { ResumableRun } from "./resume/resumable-run.js";
-import { isResultRejected, snapshotResult } from "./results.js";
+import { outcomeAction } from "./outcome-action.js";
+import { snapshotResult } from "./results.js";
 
 const MAX_ERROR_BYTES = 4 * 1024;
 
@@ -44,13 +44,9 @@ export class JobRun {
   readonly #job: LeasedJob;
   readonly #keeper: LeaseKeeper;
   readonly #controller = new AbortController();
-  /** The entries are promises if the worker has middleware for enqueues. */
-  readonly #followUps: object[] = [];
   readonly #abandoned = deferred<Outcome>();
   readonly #cleanups: (() => void)[] = [];
-  #nextRun: object | undefined;
-  /** Created when the handler first uses a step, a cursor or a wait. */
-  #resumable: ResumableRun | undefined;
+  #call: HandlerCall;
   #isCancelRequested = false;
 
   /** `grantedAt` is the `performance.now()` at which the grant arrived. */
@@ -58,6 +54,7 @@ export class JobRun {
     this.#worker = worker;
     this.#job = job;
     this.#keeper = new LeaseKeeper(worker, job, grantedAt, (code) => this.#abort(code));
+    this.#call = new HandlerCall({ worker, job, keeper: this.#keeper, signal: this.#controller.signal });
   }
 
   /** Returns the job without running it and without using an attempt. */
@@ -74,7 +71,7 @@ export class JobRun {
       outcome = await Promise.race([this.#handle(handler), this.#abandoned.promise]);
     } finally {
       for (const cleanup of this.#cleanups) cleanup();
-      this.#resumable?.finish();
+      this.#call.resumable?.finish();
       onEnded();
       await this.#keeper.stop(outcome.verb === "release");
     }
@@ -103,19 +100,24 @@ export class JobRun {
   }
 
   async #handle(handler: Handler): Promise<Outcome> {
+    addAttempt(this.#job);
     try {
       const job = this.#describe();
       const { wrapsHandlers, wrapsEnqueues } = this.#worker.pipeline;
       const result = await detached(() => (wrapsHandlers ? this.#callWithMiddleware(handler, job) : handler(job)));
-      if (this.#resumable?.ending) throw this.#resumable.ending.error;
-      let then = this.#followUps.length > 0 ? [...this.#followUps] : undefined;
+      const { resumable, followUps, nextRun } = this.#call;
+      if (wrapsHandlers) resumable?.throwIfDecided();
+      else this.#call.requireComplete();
+      let then = followUps.length > 0 ? [...followUps] : undefined;
       if (then && wrapsEnqueues) then = await Promise.all(then);
-      if (!this.#nextRun) return { verb: "ack", fields: { result: snapshotResult(result), then } };
+      if (!nextRun) return { verb: "ack", fields: { result: snapshotResult(result), then } };
       if (result !== undefined)
         this.#worker.logger.warn(`${this.#name} was rescheduled, so its result is discarded.`, about(this.#job));
-      return { verb: "reschedule", fields: { ...this.#nextRun, then } };
+      return { verb: "reschedule", fields: { ...nextRun, then } };
     } catch (error) {
-      return this.#outcomeOf(this.#resumable ? await this.#resumable.settle(error) : error);
+      return this.#outcomeOf(await this.#call.settle(error));
+    } finally {
+      removeAttempt(this.#job);
     }
   }
 
@@ -125,11 +127,11 @@ export class JobRun {
     const run = async () => {
       try {
         const result = await handler(job);
-        if (this.#resumable?.ending) throw this.#resumable.ending.error;
-        await Promise.all(this.#followUps);
-        return this.#nextRun ? result : snapshotResult(result);
+        this.#call.requireComplete();
+        await Promise.all(this.#call.followUps);
+        return this.#call.nextRun ? result : snapshotResult(result);
       } catch (thrown) {
-        const error = this.#resumable ? await this.#resumable.settle(thrown) : thrown;
+        const error = await this.#call.settle(thrown);
         if (!this.#isFailure(error)) interruption = { error };
         throw error;
       }
@@ -156,53 +158,32 @@ export class JobRun {
 
   #waitingRelease(): Outcome {
     try {
-      const fields = this.#resumable?.waitingRelease();
+      const fields = this.#call.resumable?.waitingRelease();
       return fields ? { verb: "release", fields } : BATCH_INTERRUPTED;
     } catch (error) {
       return this.#outcomeOf(error);
     }
   }
 
-  get #steps(): ResumableRun {
-    return (this.#resumable ??= new ResumableRun(this.#worker, this.#job, this.#keeper, this.#controller.signal));
-  }
-
   #describe(): RunningJob {
     const { lease, ...job } = decodePayload(this.#job);
-    const members: Omit<RunningJob, keyof Job> = {
+    const members: Partial<BatchJob> = {
       fence: lease.fence,
       signal: this.#controller.signal,
       setProgress: (progress) => void (this.#keeper.progress = { value: snapshot(progress) ?? null }),
       log: (message, level = "info") => this.#keeper.logs.add(String(message), truncate(String(level), 32)),
-      followUp: (queue, next) => {
-        this.#resumable?.requireOutsideSteps("followUp");
-        const { pipeline } = this.#worker;
-        const context = { method: "followUp", parent: job as RunningJob } as const;
-        this.#followUps.push(
-          pipeline.wrapsEnqueues ? prepareFollowUp(pipeline, queue, next, context) : encodeFollowUp(queue, next),
-        );
-      },
-      reschedule: (next) => {
-        this.#resumable?.requireOutsideSteps("reschedule");
-        this.#nextRun = snapshot({ ...encodeNextRun(next) }) as object;
-      },
-      step: (name, action) => this.#steps.step(name, action),
-      cursor: (name, initial) => this.#steps.cursor(name, initial),
-      waitForJobs: (name: string, jobs: readonly ChildJob[], options?: { onFailure?: "die" | "run" }) =>
-        this.#steps.waitForJobs(job as RunningJob, name, jobs, options?.onFailure),
-      createExternal: (name, options) => this.#steps.createExternal(name, options),
-      waitForEvent: (name, id) => this.#steps.waitForEvent(name, id),
+      [RESTART]: async (error) => (this.#call = await this.#call.restart(error)).attach({ ...job }),
     };
     // Waits find their outcomes by position, so the handler must not be able to reorder the original.
     if (job.dependencies) job.dependencies = [...job.dependencies];
     // In Node.js 20, a literal that adds properties after a spread takes several microseconds for each of them.
-    return Object.assign(job, members);
+    return this.#call.attach(Object.assign(job, members));
   }
 
   #failure(error: unknown, text: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
     const { attempt, maxAttempts, failures } = this.#job;
     if (!this.#keeper.isLost) {
-      const limit = attempt - 1 + maxAttempts - (this.#resumable?.hasProgressed ? 0 : failures);
+      const limit = attempt - 1 + maxAttempts - (this.#call.resumable?.hasProgressed ? 0 : failures);
       const isLast = fields.dead || attempt >= limit;
       const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt} of ${limit}: ${text}`;
       this.#worker.logger[isLast ? "error" : "warn"](message, { ...about(this.#job), error });
@@ -220,13 +201,14 @@ export class JobRun {
       return this.#report({ verb: "release", fields: { reason: POSTPONED_REASON, started: true } });
     }
     const subject = outcome.fields.dependsOn ? "wait" : outcome.verb;
-    if (result.status === "invalid" && result.code !== "unauthorized" && subject !== "release") {
+    if (isRejected(result) && subject !== "release") {
       const error = new RaftQueueError(`The cluster rejected the job's ${subject}: ${result.detail ?? result.code}`);
-      const dead = isResultRejected(outcome.fields, result) || undefined;
+      const dead = (subject === "nack" ? outcome.fields.dead === true : outcomeAction(result) === "failJob") || undefined;
       result = await this.#sendWithState(this.#failure(error, error.message, { dead }));
     }
+    const action = outcomeAction(result);
     // A released job is meant to run again, so it does not matter if it has already been leased again.
-    if (result.status === "ok" || (result.status === "lease_lost" && outcome.verb === "release")) return;
+    if (action === "done" || (action === "drop" && outcome.verb === "release")) return;
     const reason = result.detail ?? result.status;
     this.#worker.logger.warn(
       `${this.#name} may run again, because its ${outcome.verb} was not confirmed: ${reason}`,
@@ -237,10 +219,10 @@ export class JobRun {
   /** Adds the unconfirmed resume state to a nack or a release. A state that the cluster rejects must not cost the outcome. */
   #sendWithState(outcome: Outcome): Promise<LeaseResult> {
     const { verb, fields } = outcome;
-    const unsaved = (verb === "nack" || verb === "release") && !fields.resumeState && this.#resumable?.unsaved;
+    const unsaved = (verb === "nack" || verb === "release") && !fields.resumeState && this.#call.resumable?.unsaved;
     if (!unsaved) return this.#send(outcome);
     return this.#send({ verb, fields: { ...fields, ...unsaved } }).then((result) => {
-      if (result.status !== "invalid") return result;
+      if (!isRejected(result)) return result;
       this.#worker.logger.warn(
         `The latest resume state of job ${this.#job.id} was discarded: ${result.detail ?? result.code}`,
         about(this.#job),
@@ -269,29 +251,36 @@ export class JobRun {
   }
 
   /** Giving up would waste completed work, so an outcome is repeated for as long as it can still count. */
-  async #send({ verb, fields }: Outcome, mayTravel = true): Promise<LeaseResult> {
-    const { leases, outbox, deadline } = this.#worker;
+  async #send({ verb, fields }: Outcome, mayJoinLeaseRequest = true): Promise<LeaseResult> {
+    const { leases, pendingOutcomes, deadline } = this.#worker;
     const item = {
       token: this.#job.lease.token,
       logs: verb === "release" ? undefined : this.#keeper.logs.finalBatch(),
       ...fields,
     };
-    const carried = mayTravel && verb !== "release" ? await outbox.add(verb, JSON.stringify(item)) : undefined;
+    const carried = mayJoinLeaseRequest && verb !== "release" ? await pendingOutcomes.add(verb, JSON.stringify(item)) : undefined;
     if (carried && isDefinite(carried)) return carried;
     for (let round = 0; ; round++) {
       const result = await leases.send(verb, item, deadline);
       if (isDefinite(result) || deadline.aborted || this.#keeper.isAbandoned) return result;
+      // A cluster that rejects the token still responds, so the lease would never count as abandoned.
+      if (result.code === "unauthorized" && (this.#keeper.hasExpired || this.#worker.hasFailed())) return result;
       await sleep(backoffMs(round, 100, 2_000), deadline);
     }
   }
 }
 
 /** Whether the outcome's follow-up jobs wait for a quota, which may take indefinitely. */
-function isPostponed({ status, retryAfterMs }: LeaseResult): boolean {
-  return status === "not_applied" && retryAfterMs !== undefined;
+function isPostponed(result: LeaseResult): boolean {
+  return outcomeAction(result) === "repeatAfterDelay";
+}
+
+function isRejected(result: LeaseResult): boolean {
+  const action = outcomeAction(result);
+  return action === "failJob" || action === "failAttempt";
 }
 
 /** Whether repeating the call at once would be pointless. */
 function isDefinite(result: LeaseResult): boolean {
-  return (result.status !== "unknown" && result.status !== "not_applied") || isPostponed(result);
+  return outcomeAction(result) !== "repeatWithBackoff";
 }

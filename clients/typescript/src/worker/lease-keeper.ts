@@ -3,6 +3,7 @@ import type { WorkerContext } from "./context.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
 import { LogBuffer } from "./log-buffer.js";
 import { about } from "./logging.js";
+import { outcomeAction } from "./outcome-action.js";
 
 /** How often a running job is checked for new progress and log lines. */
 const REPORT_INTERVAL_MS = 1_000;
@@ -51,6 +52,10 @@ export class LeaseKeeper {
     return this.#untilAbandonedMs <= 0;
   }
 
+  get hasExpired(): boolean {
+    return performance.now() >= this.#expiresAt;
+  }
+
   get #untilAbandonedMs(): number {
     return Math.max(this.#expiresAt, this.#worker.transport.lastResponseAt) + this.#leaseMs - performance.now();
   }
@@ -90,8 +95,9 @@ export class LeaseKeeper {
   async store(fields: object): Promise<LeaseResult | undefined> {
     for (let round = 0; !this.isLost && !this.#isStopped && !this.#worker.deadline.aborted; round++) {
       const result = await this.#send(fields);
-      if (result.status === "ok" || (result.status === "invalid" && !isDenial(result))) return result;
-      if (result.status === "lease_lost") return result.mayFinish ? undefined : void this.#lose();
+      const action = outcomeAction(result);
+      if (action === "drop") return result.mayFinish ? undefined : void this.#lose();
+      if (action !== "repeatWithBackoff" && action !== "repeatAfterDelay") return result;
       await sleep(backoffMs(round, 100, 2_000), this.#worker.deadline);
     }
     return undefined;
@@ -173,7 +179,7 @@ export class LeaseKeeper {
     if (!this.#isDenied)
       this.#worker.logger.error(`The lease of job ${this.#job.id} cannot be extended: ${detail}`, about(this.#job));
     this.#isDenied = true;
-    return performance.now() < this.#expiresAt;
+    return !this.hasExpired;
   }
 }
 

@@ -1,5 +1,5 @@
 import { Batcher } from "../batcher.js";
-import type { RequestError } from "../errors.js";
+import { RequestError } from "../errors.js";
 import { isRejection, type Transport } from "../transport.js";
 import type { Job } from "../types/jobs.js";
 
@@ -22,6 +22,15 @@ export interface LeaseResult {
   mayFinish?: boolean;
 }
 
+/** Converts the failure of a request to the status `invalid` if it is final, and to `unknown` otherwise. */
+export function resultOfError(error: unknown): LeaseResult {
+  // A proxy's limit on the size of a request is as final as a node's.
+  if (error instanceof RequestError && error.status === 413)
+    return { status: "invalid", code: "payload_too_large", detail: error.message };
+  if (!isRejection(error)) return { status: "unknown", detail: (error as Error | undefined)?.message };
+  return { status: "invalid", code: error.code, detail: error.message, pointer: error.errors[0]?.pointer };
+}
+
 /** Sends the operations on leases in batches. All of them are idempotent, so they need no idempotency keys. */
 export class LeaseOperations {
   readonly #transport: Transport;
@@ -31,13 +40,12 @@ export class LeaseOperations {
     this.#transport = transport;
   }
 
-  /** Never rejects. The failure of a request becomes the status `invalid` if it is final, and `unknown` otherwise. */
+  /** Never rejects. */
   async send(verb: Verb, item: Record<string, unknown>, signal: AbortSignal): Promise<LeaseResult> {
     try {
       return await (this.#batchers[verb] ??= this.#createBatcher(verb)).add(JSON.stringify(item), signal);
     } catch (error) {
-      if (!isRejection(error)) return { status: "unknown", detail: (error as Error).message };
-      return { status: "invalid", code: error.code, detail: error.message };
+      return resultOfError(error);
     }
   }
 

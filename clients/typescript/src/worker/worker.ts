@@ -5,13 +5,14 @@ import { defaultWorkerName, requireAtLeast, requireInteger } from "../settings.j
 import type { Transport } from "../transport.js";
 import type { WorkerOptions } from "../types/worker.js";
 import { requireFinite } from "../wire.js";
+import { hasEarlierAttempt, STILL_RUNNING } from "./active-attempts.js";
 import type { WorkerContext } from "./context.js";
 import { HandlerTable } from "./handlers.js";
 import { JobRun } from "./job-run.js";
 import { LeaseOperations, type LeasedJob } from "./leases.js";
 import { consoleLogger } from "./logging.js";
-import { Outbox } from "./outbox.js";
-import { MAX_JOBS, Poller, type Demand } from "./poller.js";
+import { PendingOutcomes } from "./pending-outcomes.js";
+import { MAX_JOBS, LeaseLoop, type Demand } from "./lease-loop.js";
 import { PostponedJobs } from "./postponed.js";
 import { Prefetch } from "./prefetch.js";
 import { onTermination } from "./signals.js";
@@ -35,9 +36,9 @@ export class Worker {
   readonly #maxPrefetch: number;
   readonly #gracePeriodMs: number;
   readonly #context: WorkerContext;
-  readonly #poller: Poller;
+  readonly #leaseLoop: LeaseLoop;
   readonly #prefetch: Prefetch;
-  readonly #outbox = new Outbox(() => this.#wake());
+  readonly #pendingOutcomes = new PendingOutcomes(() => this.#wake());
   readonly #stopping = new AbortController();
   readonly #aborting = new AbortController();
   readonly #deadline = new AbortController();
@@ -63,8 +64,8 @@ export class Worker {
     requireFinite({ leaseMs });
     if (pullAheadMs !== undefined) requireInteger("pullAheadMs", pullAheadMs, 0);
     this.#options = options;
-    this.#handlers = new HandlerTable(options.handlers, logger, this.#stopping.signal);
-    this.#concurrency = resolveConcurrency(options.concurrency, this.#handlers.maxBatchSize);
+    this.#handlers = new HandlerTable(options, logger, this.#stopping.signal);
+    this.#concurrency = this.#handlers.concurrency;
     this.#maxPrefetch = requireInteger("maxPrefetch", options.maxPrefetch ?? 200, 0);
     this.#gracePeriodMs = requireAtLeast("gracePeriodMs", options.gracePeriodMs ?? 20_000, 0);
     this.#context = {
@@ -73,19 +74,20 @@ export class Worker {
       transport,
       pipeline,
       leases: new LeaseOperations(transport),
-      outbox: this.#outbox,
+      pendingOutcomes: this.#pendingOutcomes,
       postponed: new PostponedJobs(logger, () => this.#wake()),
       logger,
       leaseMs,
       stopping: this.#stopping.signal,
       aborting: this.#aborting.signal,
       deadline: this.#deadline.signal,
+      hasFailed: () => this.#failure !== undefined,
       fail: (error) => {
         this.#failure ??= { error };
         this.#stopLeasing();
       },
     };
-    this.#poller = new Poller({ ...this.#context, request: { queues, leaseMs, worker: name } });
+    this.#leaseLoop = new LeaseLoop({ ...this.#context, request: { queues, leaseMs, worker: name } });
     this.#prefetch = new Prefetch({
       concurrency: this.#concurrency,
       maxPrefetch: this.#maxPrefetch,
@@ -119,22 +121,28 @@ export class Worker {
     if (!isStopping && !this.#demand && this.#prefetch.isEmpty) this.#leaseForFreeSlots();
     // After a response with prefetched jobs, the next request is likely to follow soon, unless a long poll is in its way.
     const isLongPolling = this.#demand && !this.#demand.finish;
-    if (isStopping || isLongPolling || !this.#hasPrefetched) this.#outbox.flush();
+    if (isStopping || isLongPolling || !this.#hasPrefetched) this.#pendingOutcomes.flush();
     if (isStopping && !this.#demand && this.#unresolved === 0) this.#stopped.resolve();
   }
 
   /** Unconfirmed outcomes occupy slots, so that the worker does not keep taking jobs while it cannot finish them. */
   #leaseForFreeSlots(): void {
-    const limit = this.#poller.mayPrefetch ? this.#prefetch.limit : 0;
+    const limit = this.#leaseLoop.mayPrefetch ? this.#prefetch.limit : 0;
     const { postponed } = this.#context;
-    const unconfirmed = this.#unresolved - this.#running - this.#outbox.size - postponed.size;
+    const unconfirmed = this.#unresolved - this.#running - this.#pendingOutcomes.size - postponed.size;
     const free = this.#concurrency - this.#running - Math.max(0, unconfirmed - (limit > 0 ? this.#maxPrefetch : 0));
     const queues = postponed.openQueues(this.#options.queues, this.#concurrency);
     if (free <= 0 || queues.length === 0) return;
     const maxJobs = Math.min(free, MAX_JOBS);
     const pullAheadMs = performance.now() >= this.#pullAheadResumesAt ? this.#options.pullAheadMs : undefined;
-    this.#demand = { queues, maxJobs, prefetch: Math.min(limit, MAX_JOBS - maxJobs), pullAheadMs, finish: this.#outbox.take() };
-    void this.#poller
+    this.#demand = {
+      queues,
+      maxJobs,
+      prefetch: Math.min(limit, MAX_JOBS - maxJobs),
+      pullAheadMs,
+      finish: this.#pendingOutcomes.take(),
+    };
+    void this.#leaseLoop
       .lease(this.#demand)
       .then((jobs) => this.#accept(jobs, maxJobs))
       .catch(this.#context.fail)
@@ -166,9 +174,9 @@ export class Worker {
   #start(job: LeasedJob): void {
     if (this.#stopping.signal.aborted) return this.#track(job, (run) => run.release());
     const handler = this.#handlers.find(job);
-    if (!handler) {
+    if (!handler || hasEarlierAttempt(job)) {
       this.#pullAheadResumesAt = performance.now() + PULL_AHEAD_PAUSE_MS;
-      return this.#track(job, (run) => run.release(this.#handlers.decline(job)));
+      return this.#track(job, (run) => run.release(handler ? STILL_RUNNING : this.#handlers.decline(job)));
     }
     const startedAt = performance.now();
     this.#running++;
@@ -216,11 +224,4 @@ export class Worker {
     this.#aborting.abort();
     this.#cleanups.push(after(DEADLINE_AFTER_MS, () => this.#deadline.abort()));
   }
-}
-
-/** Each job of a batch occupies a slot, so a batch could never fill with fewer slots than its size. */
-export function resolveConcurrency(concurrency: number | undefined, maxBatchSize: number): number {
-  concurrency = requireInteger("concurrency", concurrency ?? Math.max(10, maxBatchSize), 1);
-  if (concurrency >= maxBatchSize) return concurrency;
-  throw new RangeError(`concurrency counts jobs, so it must be at least the maxSize of ${maxBatchSize}, but is ${concurrency}.`);
 }

@@ -2,9 +2,11 @@ import { PermanentError } from "../../errors.js";
 import { byteLength, stringifyResult } from "../../wire.js";
 
 const MAX_BYTES = 64 * 1024;
-const SECTIONS = ["steps", "cursors", "waits"] as const;
+const SECTIONS = ["steps", "cursors", "waits", "failures", "contains"] as const;
 
 export type Section = (typeof SECTIONS)[number];
+export type Kind = "step" | "cursor" | "wait";
+export type Key = `${Kind}:${string}`;
 
 /** The range of a job's dependencies that one wait added. */
 export interface WaitRange {
@@ -12,6 +14,11 @@ export interface WaitRange {
   count: number;
   /** The dependencies that had not succeeded when the wait returned, by their index within the wait. */
   failed?: Record<number, "dead" | "cancelled">;
+  /** Identifies the children, unless a function built their list. */
+  digest?: string;
+  /** Why an event failed. */
+  reason?: string;
+  error?: string;
 }
 
 /**
@@ -19,9 +26,11 @@ export interface WaitRange {
  * change them, and in maps, so that a name such as `__proto__` is not special.
  */
 export class ResumeState {
-  readonly #sections = { steps: new Map<string, string>(), cursors: new Map<string, string>(), waits: new Map<string, string>() };
+  readonly #sections = Object.fromEntries(SECTIONS.map((name) => [name, new Map()])) as Record<Section, Map<string, string>>;
   /** The size of the state's JSON, which is tracked so that advancing a cursor does not serialize everything. */
   #bytes = 1;
+  /** The previous values of the entries that the current `change` has written. */
+  #undo: [Section, string, string | undefined][] = [];
   readonly #stored: { stepCount: number; cursors: Map<string, string> };
 
   /** Throws a `PermanentError` if `stored` has another shape. */
@@ -47,23 +56,49 @@ export class ResumeState {
     return json === undefined ? undefined : JSON.parse(json);
   }
 
-  /** Throws a `PermanentError`, and changes nothing, if the value cannot be serialized or does not fit. */
+  names(section: Section): string[] {
+    return [...this.#sections[section].keys()];
+  }
+
+  /** Reverts the writes of `action` if it throws. Returns whether it wrote anything. */
+  change(action: (state: ResumeState) => void): boolean {
+    this.#undo = [];
+    try {
+      action(this);
+      return this.#undo.length > 0;
+    } catch (error) {
+      for (const entry of this.#undo.splice(0).reverse()) this.#put(...entry);
+      throw error;
+    }
+  }
+
+  delete(section: Section, name: string): void {
+    if (this.#sections[section].has(name)) this.#put(section, name, undefined);
+  }
+
+  /** Throws a `PermanentError` if the value cannot be serialized or does not fit. */
   set(section: Section, name: string, value: unknown): void {
-    const entries = this.#sections[section];
-    const json = serialize(section, name, value);
-    const previous = entries.get(name);
-    // Each entry and each section is followed by one comma or closing brace.
-    const added =
-      previous === undefined ? byteLength(`${JSON.stringify(name)}:${json},`) : byteLength(json) - byteLength(previous);
-    const bytes = this.#bytes + added + (entries.size === 0 ? `"${section}":{,`.length : 0);
+    this.#put(section, name, serialize(section, name, value));
+    const bytes = this.#bytes;
     if (bytes > MAX_BYTES) {
       throw new PermanentError(
         `With ${describe(section, name)}, the job's resume state would have ${bytes} bytes, but the limit is ${MAX_BYTES}. ` +
           "Store large values elsewhere and return a reference to them, and use a cursor instead of one step per item.",
       );
     }
-    entries.set(name, json);
-    this.#bytes = bytes;
+  }
+
+  #put(section: Section, name: string, json: string | undefined): void {
+    const entries = this.#sections[section];
+    const previous = entries.get(name);
+    this.#undo.push([section, name, previous]);
+    this.#bytes += byteLength(json ?? "") - byteLength(previous ?? "");
+    if (previous !== undefined && json !== undefined) return void entries.set(name, json);
+    entries.delete(name);
+    // Each entry and each section is followed by one comma or closing brace.
+    const framing = byteLength(`${JSON.stringify(name)}:,`) + (entries.size === 0 ? `"${section}":{,`.length : 0);
+    this.#bytes += json === undefined ? -framing : framing;
+    if (json !== undefined) entries.set(name, json);
   }
 
   toJSON(): object {
@@ -75,7 +110,21 @@ export class ResumeState {
 
 /** Returns a phrase such as `step "charge"`. */
 export function describe(section: Section, name: string): string {
-  return `${section.slice(0, -1)} ${JSON.stringify(name)}`;
+  if (section === "contains") return `the names inside ${describeKey(name as Key)}`;
+  return `${section === "failures" ? "the failures of step" : section.slice(0, -1)} ${JSON.stringify(name)}`;
+}
+
+export function describeKey(key: Key): string {
+  return `${key.slice(0, key.indexOf(":"))} ${JSON.stringify(nameOf(key))}`;
+}
+
+export function nameOf(key: Key): string {
+  return key.slice(key.indexOf(":") + 1);
+}
+
+/** Whether a job's `resumeState` has this format and includes waits. */
+export function hasWaits(stored: unknown): boolean {
+  return stored !== undefined && isState(stored) && stored.waits !== undefined;
 }
 
 /** Throws a `PermanentError` if the value cannot be serialized. */
@@ -91,7 +140,17 @@ export function serialize(section: Section, name: string, value: unknown): strin
 
 function isState(value: unknown): value is Partial<Record<Section, object>> {
   const isSection = ([name, entries]: [string, unknown]) => SECTIONS.includes(name as Section) && isObject(entries);
-  return isObject(value) && Object.entries(value).every(isSection) && Object.values(value.waits ?? {}).every(isRange);
+  if (!isObject(value) || !Object.entries(value).every(isSection)) return false;
+  const hasListsOf = (section: Section, isItem: (item: unknown) => boolean) =>
+    Object.values(value[section] ?? {}).every((list) => Array.isArray(list) && list.every(isItem));
+  const hasKeys = hasListsOf("contains", (key) => typeof key === "string");
+  return hasKeys && hasListsOf("failures", isFailure) && Object.values(value.waits ?? {}).every(isRange);
+}
+
+function isFailure(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  const { type, message, data = {}, next = {} } = value;
+  return typeof type === "string" && typeof message === "string" && isObject(data) && isObject(next);
 }
 
 function isRange(value: unknown): boolean {

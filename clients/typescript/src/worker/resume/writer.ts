@@ -1,6 +1,7 @@
 import { after } from "../../async.js";
 import { PermanentError } from "../../errors.js";
 import type { LeaseResult } from "../leases.js";
+import { outcomeAction } from "../outcome-action.js";
 import type { ResumeState, Section } from "./state.js";
 
 /** How long a cursor's new value waits for the next one before it is sent. */
@@ -16,25 +17,25 @@ export interface StateKeeper {
 
 /** Sends the changes of a resume state, one request at a time. Their sequence lets the cluster ignore a delayed request. */
 export class StateWriter {
-  readonly #state: ResumeState;
+  readonly state: ResumeState;
+  /** Called if the cluster rejects the state. */
+  onError: ((error: unknown) => void) | undefined;
   readonly #keeper: StateKeeper;
-  readonly #onError: (error: unknown) => void;
   #sequence = 0;
   #savedSequence = 0;
+  #branchSequence = 0;
   #saving = Promise.resolve();
   #cancelTimer: (() => void) | undefined;
 
-  /** `onError` is called if the cluster rejects the state. */
-  constructor(state: ResumeState, keeper: StateKeeper, onError: (error: unknown) => void) {
-    this.#state = state;
+  constructor(state: ResumeState, keeper: StateKeeper) {
+    this.state = state;
     this.#keeper = keeper;
-    this.#onError = onError;
   }
 
   /** The fields that add the unconfirmed changes, if there are any, to an extension, a nack or a release. */
   get unsaved(): { resumeState: object; resumeSequence: number; progressed: boolean } | undefined {
     if (this.#savedSequence === this.#sequence) return undefined;
-    return { resumeState: this.#state.toJSON(), resumeSequence: this.#sequence, progressed: this.#state.hasProgressed };
+    return { resumeState: this.state.toJSON(), resumeSequence: this.#sequence, progressed: this.state.hasProgressed };
   }
 
   /** A sequence above that of every write so far. */
@@ -42,14 +43,24 @@ export class StateWriter {
     return this.#sequence + 1;
   }
 
-  set(section: Section, name: string, value: unknown): void {
-    this.#state.set(section, name, value);
-    this.#sequence++;
+  /** Whether a step must wait for `save`, because a later run could otherwise take a branch without that step. */
+  get hasUnsavedBranch(): boolean {
+    return this.#savedSequence < this.#branchSequence;
+  }
+
+  change(action: (state: ResumeState) => void): void {
+    if (this.state.change(action)) this.#sequence++;
+  }
+
+  /** Sets a value that determines which branch the handler takes. */
+  recordBranch(section: Section, name: string, value: unknown): void {
+    this.change((state) => state.set(section, name, value));
+    this.#branchSequence = this.#sequence;
   }
 
   /** Resolves when the changes so far are stored or rejected, or the lease has ended. Concurrent calls share a request. */
   save(): Promise<void> {
-    return (this.#saving = this.#saving.then(() => this.#write()).catch(this.#onError));
+    return (this.#saving = this.#saving.then(() => this.#write()).catch(this.onError));
   }
 
   saveSoon(): void {
@@ -70,9 +81,7 @@ export class StateWriter {
     // A rejected state is not sent again, because it would make the cluster reject the job's outcome too.
     this.#savedSequence = unsaved.resumeSequence;
     if (result.status !== "invalid") return;
-    // A retry would repeat the step, only to have the same content rejected.
-    const isPermanent = result.code === "invalid_request" || result.code === "payload_too_large";
     const message = `The cluster rejected the job's resume state: ${result.detail ?? result.code}`;
-    throw isPermanent ? new PermanentError(message) : new Error(message);
+    throw outcomeAction(result) === "failJob" ? new PermanentError(message) : new Error(message);
   }
 }

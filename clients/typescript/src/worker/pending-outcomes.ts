@@ -22,7 +22,7 @@ export interface Finish {
 }
 
 /** Holds outcomes for the next lease request, which saves a replicated round trip. */
-export class Outbox {
+export class PendingOutcomes {
   readonly #onAdded: () => void;
   #entries: Entry[] = [];
   #codeUnits = 0;

@@ -3,7 +3,7 @@ import { RequestError } from "../errors.js";
 import { isRejection, type ApiRequest, type Transport } from "../transport.js";
 import type { Logger, WorkerOptions } from "../types/worker.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
-import type { Finish } from "./outbox.js";
+import type { Finish } from "./pending-outcomes.js";
 
 /** The limit of `maxJobs` and `prefetch` together. */
 export const MAX_JOBS = 1_000;
@@ -20,7 +20,7 @@ const PARTIAL_WAIT_MS = 1_000;
 /** How long the worker does not prefetch after a request has exceeded a node's `Limits:LeaseJobs`. */
 const PREFETCH_PAUSE_MS = 60_000;
 
-interface PollerOptions {
+interface LeaseLoopOptions {
   transport: Transport;
   logger: Logger;
   request: Pick<WorkerOptions, "queues" | "leaseMs"> & { worker: string };
@@ -46,12 +46,12 @@ export interface LeaseResponse {
 }
 
 /** Sends a worker's lease requests, one at a time. */
-export class Poller {
-  readonly #options: PollerOptions;
+export class LeaseLoop {
+  readonly #options: LeaseLoopOptions;
   #spansShards = false;
   #prefetchResumesAt: number;
 
-  constructor(options: PollerOptions) {
+  constructor(options: LeaseLoopOptions) {
     this.#options = options;
     const isWeighted = options.request.queues.some((queue) => typeof queue !== "string");
     this.#prefetchResumesAt = isWeighted ? Infinity : 0;

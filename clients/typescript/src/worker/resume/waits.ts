@@ -1,0 +1,211 @@
+import { nextTurn } from "../../async.js";
+import { JobInterruptedError } from "../../errors.js";
+import type { Dependency } from "../../types/jobs.js";
+import type { ChildJob, ChildJobs } from "../../types/steps.js";
+import type { RunningJob } from "../../types/worker.js";
+import { truncate } from "../../wire.js";
+import { encodeFollowUp, MAX_FOLLOW_UPS, prepareFollowUp, requireEncodable } from "../follow-ups.js";
+import { digestOf, type EncodedChild } from "./digest.js";
+import type { Resumption } from "./resumption.js";
+import { describeKey, nameOf, ResumeState, type Key, type WaitRange } from "./state.js";
+
+const MAX_DEPENDENCIES = 10_000;
+const MAX_ERROR_BYTES = 4 * 1024;
+const USE_FUNCTION = "Pass a function, which later runs skip: waitForJobs(name, async () => (await findRows()).map(toJob)).";
+
+interface Wait {
+  children?: object[];
+  dependsOn: string[];
+  onDependencyFailure?: "die" | "run";
+  digest?: string;
+}
+
+/** The waits of one run. It replays the stored ones, and the first new one ends the run. */
+export class Waits {
+  readonly #run: Resumption;
+  readonly #dependencies: Dependency[];
+  #started: (Wait & { key: Key }) | undefined;
+
+  constructor(run: Resumption) {
+    this.#run = run;
+    this.#dependencies = run.inputs.job.dependencies ?? [];
+  }
+
+  /** Returns the fields of the release that starts a wait. No other request may store the wait, because it could be rejected. */
+  release(): Record<string, unknown> | undefined {
+    if (!this.#started) return undefined;
+    const { key, digest, children, ...fields } = this.#started;
+    const { state, writer } = this.#run;
+    const resumeState = new ResumeState(state.toJSON());
+    resumeState.set("waits", nameOf(key), { first: this.#dependencies.length, count: fields.dependsOn.length, digest });
+    return { ...fields, then: children, resumeState, resumeSequence: writer.nextSequence, progressed: state.hasProgressed };
+  }
+
+  /** A handler that no longer reaches a stored wait has computed its waits from data that has changed. */
+  requireAllVisited(): void {
+    const { state, names, ending } = this.#run;
+    for (const name of state.names("waits")) {
+      if (names.isUsed(`wait:${name}`)) continue;
+      throw ending.reject(
+        `The handler returned without reaching ${describeKey(`wait:${name}`)}, which an earlier run began.`,
+        `Read the data that decides about a wait in a step, or wait for pages until one is empty. ${USE_FUNCTION}`,
+      );
+    }
+  }
+
+  async forJobs(
+    parent: RunningJob,
+    name: string,
+    source: ChildJobs,
+    onFailure: Wait["onDependencyFailure"],
+  ): Promise<Dependency[]> {
+    const { ending, inputs } = this.#run;
+    const { key, range } = this.#claim(name);
+    const isFunction = typeof source === "function";
+    if (range && (isFunction || range.digest === undefined)) return this.#outcomes(key, range);
+    const list = isFunction ? await this.#build(key, source) : source;
+    const withQueue = (job: ChildJob) => ({ ...job, queue: job.queue ?? inputs.job.queue });
+    const jobs = ending.orFail(() => requireEncodable(`The list of ${describeKey(key)}`, () => [...list].map(withQueue)));
+    const encoded: EncodedChild[] = ending.orFail(() => jobs.map((job) => encodeFollowUp(job.queue, job)));
+    const digest = isFunction ? undefined : digestOf(encoded);
+    if (range) {
+      if (range.digest === (await digest)) return this.#outcomes(key, range);
+      throw ending.reject(`The jobs of ${describeKey(key)} differ from those of an earlier run.`, USE_FUNCTION);
+    }
+    if (jobs.length === 0) {
+      this.#record(key, { first: this.#dependencies.length, count: 0, digest: await digest });
+      return [];
+    }
+    return this.#suspend(key, jobs.length, async () => {
+      const { pipeline } = inputs.worker;
+      const prepare = ({ queue, ...job }: ChildJob) => prepareFollowUp(pipeline, queue!, job, { method: "waitForJobs", parent });
+      const prepared: EncodedChild[] = pipeline.wrapsEnqueues ? await Promise.all(jobs.map(prepare)) : encoded;
+      const children = prepared.map((child, i) => ({ ...child, ref: child.ref ?? `_${i}` }));
+      return { children, dependsOn: children.map(({ ref }) => `#${ref}`), onDependencyFailure: onFailure, digest: await digest };
+    });
+  }
+
+  async forEvent(name: string, id: string): Promise<Dependency> {
+    const { key, range } = this.#claim(name);
+    if (!range) return this.#suspend(key, 1, async () => ({ dependsOn: [id], onDependencyFailure: "run" }));
+    const dependencies = await this.#load(key, range);
+    if (dependencies.length !== 1 || dependencies[0]!.id !== id) {
+      throw this.#run.ending.reject(
+        `The ${describeKey(key)} names job ${id}, but an earlier run waited for ${dependencies[0]?.id ?? "no job"}.`,
+        "Get the id from createExternal or from another step.",
+      );
+    }
+    const { state, result, reason, error } = dependencies[0]!;
+    if (state === "succeeded" && !range.failed?.[0]) return { id, state, result };
+    if (!range.failed?.[0]) {
+      Object.assign(range, { failed: { 0: failedState(state) }, reason, error: error && truncate(error, MAX_ERROR_BYTES) });
+      this.#record(key, range);
+    }
+    return { id, state: range.failed![0], result: undefined, reason: range.reason, error: range.error };
+  }
+
+  #claim(name: string): { key: Key; range: WaitRange | undefined } {
+    const { state, ending, failures } = this.#run;
+    const { key, scope } = this.#run.claim("wait", name);
+    if (scope.key) {
+      throw ending.reject(
+        `The handler used ${describeKey(key)} inside ${describeKey(scope.key)}, whose work would be repeated after the wait.`,
+        "Wait between two steps instead.",
+      );
+    }
+    const range = state.get("waits", name) as WaitRange | undefined;
+    if (!range) {
+      this.#requireActive();
+      failures.requireSameBranch(scope);
+    }
+    return { key, range };
+  }
+
+  /** A wait also frees a stopping worker, so only an earlier decision prevents it. */
+  #requireActive(): void {
+    if (this.#run.ending.hasBegun) this.#run.ending.throwIfEnding();
+  }
+
+  async #build(key: Key, build: Extract<ChildJobs, Function>): Promise<Iterable<ChildJob>> {
+    const { scopes } = this.#run;
+    const list = await scopes
+      .run(key, async () => build())
+      .catch((error) => {
+        scopes.handler.retryable.add(key);
+        throw error;
+      });
+    if (!this.#run.suspending) this.#requireActive();
+    return list;
+  }
+
+  async #suspend(key: Key, count: number, plan: () => Promise<Wait>): Promise<never> {
+    const run = this.#run;
+    const [running] = run.scopes.handler.running.keys();
+    const concurrent = running?.key ?? run.suspending;
+    if (concurrent) throw run.rejectConcurrent(concurrent, key);
+    this.#requireWithinLimits(key, count);
+    run.suspending = key;
+    try {
+      const wait = await plan();
+      this.#requireActive();
+      this.#started = { ...wait, key };
+      run.ending.begin(new JobInterruptedError("waiting"));
+      // Concurrent branches make their calls during this turn, which distinguishes them from catch and finally blocks.
+      await nextTurn();
+    } finally {
+      run.suspending = undefined;
+    }
+    throw run.ending.interrupt();
+  }
+
+  #requireWithinLimits(key: Key, count: number): void {
+    const total = this.#dependencies.length + count;
+    if (count > MAX_FOLLOW_UPS) {
+      const problem = `The ${describeKey(key)} has ${count} jobs, but the limit is ${MAX_FOLLOW_UPS}.`;
+      throw this.#run.ending.reject(problem, `Wait for pages until one is empty. ${USE_FUNCTION}`);
+    }
+    if (total > MAX_DEPENDENCIES) {
+      const problem = `With ${describeKey(key)}, the job would have ${total} dependencies, but the limit is ${MAX_DEPENDENCIES}.`;
+      throw this.#run.ending.reject(problem, "Give each child more work, or let the children wait for children of their own.");
+    }
+  }
+
+  async #load(key: Key, { first, count }: WaitRange): Promise<Dependency[]> {
+    const { worker, job, signal } = this.#run.inputs;
+    let dependencies = this.#dependencies;
+    if (dependencies.slice(first, first + count).some(({ resultOmitted }) => resultOmitted)) {
+      dependencies = [];
+      try {
+        for await (const dependency of worker.client.listDependencies(job.id, { signal })) {
+          if (dependencies.push(dependency) === first + count) break;
+        }
+      } catch (error) {
+        // A handler that caught this error would take another branch than a run in which the request succeeds.
+        throw this.#run.ending.fail(error);
+      }
+    }
+    if (dependencies.length >= first + count) return dependencies.slice(first, first + count);
+    const problem = `The job no longer has the dependencies of ${describeKey(key)}, for example because it was moved.`;
+    throw this.#run.ending.reject(problem, "Clear its resume state, and retry it.");
+  }
+
+  /** A failure that the handler acts on must stay one, although an operator may retry that job before the next run. */
+  async #outcomes(key: Key, range: WaitRange): Promise<Dependency[]> {
+    const failed = { ...range.failed };
+    const outcomes = (await this.#load(key, range)).map(({ id, state, result, reason, error }, index) => {
+      if (state !== "succeeded") failed[index] ??= failedState(state);
+      if (failed[index] === state) return { id, state, result: undefined, reason, error };
+      return { id, state: failed[index] ?? state, result: failed[index] ? undefined : result };
+    });
+    if (Object.keys(failed).length > Object.keys(range.failed ?? {}).length) this.#record(key, { ...range, failed });
+    return outcomes;
+  }
+
+  #record(key: Key, range: WaitRange): void {
+    this.#run.ending.orFail(() => this.#run.writer.recordBranch("waits", nameOf(key), range));
+  }
+}
+
+function failedState(state: Dependency["state"]): "dead" | "cancelled" {
+  return state === "cancelled" ? state : "dead";
+}

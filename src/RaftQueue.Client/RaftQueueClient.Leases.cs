@@ -14,9 +14,6 @@ public sealed partial class RaftQueueClient
 
     internal LeaseVerb<Extend> Extensions => _extend;
 
-    /// <inheritdoc cref="ApiClient.PrepareBlockingCallsAsync"/>
-    internal Task PrepareBlockingCallsAsync() => _api.PrepareBlockingCallsAsync();
-
     /// <summary>
     /// Marks a job as succeeded. Concurrent calls are batched into shared requests, as are calls to the other lease operations.
     /// </summary>

@@ -19,7 +19,6 @@ public sealed class RaftQueueStorage : JobStorage
         ArgumentNullException.ThrowIfNull(client);
         UnsupportedExtensions.ThrowIfConfigured();
         Client = client;
-        _ = client.PrepareBlockingCallsAsync();
         Locks = new ConcurrencyLimits(this);
         CreationFilters.Install();
     }

@@ -77,7 +77,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
     [Fact]
     public async Task ARunEndsOnTimeEvenIfEveryRequestIsRejected()
     {
-        using var server = new RejectingServer();
+        using var server = new FixedResponseServer("HTTP/1.1 429 Too Many Requests\r\nContent-Length: 2\r\n\r\n{}");
         Run.Result result = await Run.ToEndAsync(
             "bench",
             "enqueue",
@@ -93,8 +93,28 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
         JsonElement report = JsonDocument.Parse(result.Output).RootElement;
         Assert.Equal(0, report.GetProperty("jobs").GetInt64());
         Assert.True(report.GetProperty("rejected").GetInt64() > 0);
-        // the server closes each connection after a hundred requests, which must not count as an unknown outcome
         Assert.Equal(0, report.GetProperty("unknown").GetInt64());
+    }
+
+    [Theory]
+    [InlineData("content-length: 2\r\n\r\n{}")]
+    [InlineData("transfer-encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n")]
+    [InlineData("connection: close\r\nContent-Length: 2\r\n\r\n{}")]
+    public async Task TheResponsesOfAProxyAreUnderstood(string headersAndBody)
+    {
+        using var server = new FixedResponseServer($"HTTP/1.1 201 Created\r\n{headersAndBody}");
+        Run.Result result = await Run.ToEndAsync(
+            "bench",
+            "enqueue",
+            "--server",
+            server.Address,
+            "--any",
+            "--jobs",
+            "20",
+            "--json"
+        );
+        JsonElement report = JsonDocument.Parse(result.Output).RootElement;
+        Assert.Equal((20, 0), (report.GetProperty("jobs").GetInt32(), report.GetProperty("unknown").GetInt32()));
     }
 
     [Fact]

@@ -96,7 +96,7 @@ internal sealed partial class ApiClient
         };
 
     /// <summary>Reads a body into an array that is rented from <see cref="ArrayPool{T}.Shared"/>.</summary>
-    public static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancellationToken)
+    private static async Task<ArraySegment<byte>> ReadBodyAsync(HttpContent content, CancellationToken cancellationToken)
     {
         byte[]? whole = content.Headers.ContentLength is null or > int.MaxValue
             ? await content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)

@@ -65,9 +65,6 @@ internal sealed partial class ApiClient : IDisposable
             transport.Dispose();
     }
 
-    /// <summary>Completes when <see cref="BlockingCalls"/> no longer need the thread pool.</summary>
-    public Task PrepareBlockingCallsAsync() => _blocking is null ? Task.CompletedTask : ResponseReader.PrepareAsync();
-
     /// <summary>Sends the request, retrying until it succeeds. After that, it cannot be sent again.</summary>
     /// <exception cref="RaftQueueException">The server rejected the request, or the retry period elapsed.</exception>
     public async Task<ApiResponse> SendAsync(ApiRequest request, CancellationToken cancellationToken)

@@ -49,7 +49,6 @@ public sealed class Worker
     /// </exception>
     public async Task RunAsync(CancellationToken stoppingToken, CancellationToken abortToken = default)
     {
-        await _client.PrepareBlockingCallsAsync().ConfigureAwait(false);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, abortToken);
         bool mayPrefetch = _options.MaxJobs is null && _options.Queues.All(queue => QueuesConverter.NameOf(queue) == queue);
         var slots = new WorkerSlots(_options.Queues, _options.Concurrency, mayPrefetch ? _options.MaxPrefetch : 0);

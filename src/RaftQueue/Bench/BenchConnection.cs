@@ -128,9 +128,12 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
     {
         while (!tally.IsOver)
         {
+            // Proxies close a connection after a number of requests.
+            if (!_socket!.IsReusable)
+                Connect();
             try
             {
-                int status = _socket!.Exchange(request(Requests));
+                int status = _socket.Exchange(request(Requests));
                 if (status is 200 or 201)
                 {
                     long elapsed = Stopwatch.GetTimestamp() - start;

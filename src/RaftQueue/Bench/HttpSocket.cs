@@ -4,23 +4,18 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using RaftQueue.Client;
 
 namespace RaftQueue.Bench;
 
 /// <summary>
-/// A keep-alive connection that sends prebuilt requests and reads the responses. It implements only the subset of HTTP/1.1 that
-/// RaftQueue uses, with blocking calls, so that generating load costs little compared with what is measured. Not thread-safe.
+/// A keep-alive connection that sends prebuilt requests and reads the responses. It makes blocking calls and reuses its
+/// buffer, so that generating load costs little compared with what is measured. Not thread-safe.
 /// </summary>
 internal sealed class HttpSocket : IDisposable
 {
-    private static ReadOnlySpan<byte> LengthHeader => "\r\nContent-Length: "u8;
-
     private readonly Stream _stream;
-    private byte[] _buffer = new byte[64 * 1024];
-    private int _received;
-    private int _headLength;
-    private int _bodyStart;
-    private int _bodyLength;
+    private readonly ResponseReader _reader;
 
     /// <summary>Connects to a server.</summary>
     /// <param name="server">The server's HTTP or HTTPS address.</param>
@@ -42,6 +37,7 @@ internal sealed class HttpSocket : IDisposable
             _stream = new NetworkStream(socket, ownsSocket: true);
             if (server.Scheme == "https")
                 _stream = Secure(_stream, server.Host, trust);
+            _reader = new ResponseReader(_stream);
         }
         catch
         {
@@ -50,13 +46,14 @@ internal sealed class HttpSocket : IDisposable
         }
     }
 
-    /// <summary>Gets the body of the last response. It is valid until the next request.</summary>
-    public ReadOnlySpan<byte> Body => _buffer.AsSpan(_bodyStart, _bodyLength);
+    /// <inheritdoc cref="ResponseReader.Body"/>
+    public ReadOnlySpan<byte> Body => _reader.Body;
 
-    /// <summary>
-    /// Gets the status line and headers of the last response, each line ending in CR LF. They are valid until the next request.
-    /// </summary>
-    public ReadOnlySpan<byte> Head => _buffer.AsSpan(0, _headLength);
+    /// <inheritdoc cref="ResponseReader.Head"/>
+    public ReadOnlySpan<byte> Head => _reader.Head;
+
+    /// <inheritdoc cref="ResponseReader.IsReusable"/>
+    public bool IsReusable => _reader.IsReusable;
 
     /// <summary>Encodes a request, which can be sent on any connection to the server.</summary>
     public static byte[] Request(
@@ -92,18 +89,7 @@ internal sealed class HttpSocket : IDisposable
     public int Exchange(ReadOnlySpan<byte> request)
     {
         _stream.Write(request);
-        _received = 0;
-        int headLength;
-        while ((headLength = _buffer.AsSpan(0, _received).IndexOf("\r\n\r\n"u8)) < 0)
-            Receive();
-        _headLength = headLength + 2;
-        ReadOnlySpan<byte> head = Head;
-        int status = Status(head);
-        _bodyLength = Length(head);
-        _bodyStart = headLength + 4;
-        while (_received < _bodyStart + _bodyLength)
-            Receive();
-        return status;
+        return _reader.Read();
     }
 
     public void Dispose() => _stream.Dispose();
@@ -120,33 +106,5 @@ internal sealed class HttpSocket : IDisposable
         {
             throw new IOException(exception.Message, exception);
         }
-    }
-
-    private void Receive()
-    {
-        if (_received == _buffer.Length)
-            Array.Resize(ref _buffer, 2 * _buffer.Length);
-        int count = _stream.Read(_buffer.AsSpan(_received));
-        if (count == 0)
-            throw new IOException("The server closed the connection.");
-        _received += count;
-    }
-
-    private static int Status(ReadOnlySpan<byte> head) =>
-        head.Length > 12
-        && head.StartsWith("HTTP/1.1 "u8)
-        && int.TryParse(head.Slice(9, 3), CultureInfo.InvariantCulture, out int status)
-            ? status
-            : throw new IOException("The response is not HTTP/1.1.");
-
-    private static int Length(ReadOnlySpan<byte> head)
-    {
-        int at = head.IndexOf(LengthHeader);
-        if (at < 0)
-            throw new IOException("The response has no Content-Length.");
-        ReadOnlySpan<byte> rest = head[(at + LengthHeader.Length)..];
-        return int.TryParse(rest[..rest.IndexOf("\r\n"u8)], CultureInfo.InvariantCulture, out int length) && length >= 0
-            ? length
-            : throw new IOException("The response has an invalid Content-Length.");
     }
 }

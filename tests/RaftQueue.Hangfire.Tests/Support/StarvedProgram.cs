@@ -58,8 +58,8 @@ public static class StarvedProgram
 
     private static void Call(RaftQueueClientOptions options, string queue)
     {
-        var storage = new RaftQueueStorage(new RaftQueueClient(options));
         BlockPool();
+        var storage = new RaftQueueStorage(new RaftQueueClient(options));
         var client = new BackgroundJobClient(storage);
         Thread[] callers =
         [

@@ -50,7 +50,9 @@ internal sealed class BlockingTransport(Uri server, HttpRequestHeaders defaultHe
             using (cancellationToken.Register(connection.Socket.Interrupt))
             {
                 Write(message, connection.Output, cancellationToken);
-                return ResponseReader.Read(connection.Input, out isReusable);
+                int status = connection.Reader.Read();
+                isReusable = connection.Reader.IsReusable;
+                return (status, connection.Reader.TakeBody());
             }
         }
         catch (OperationCanceledException)
@@ -178,6 +180,8 @@ internal sealed class BlockingTransport(Uri server, HttpRequestHeaders defaultHe
 
         /// <summary>The decrypted stream. Disposing it closes the connection.</summary>
         public Stream Input => stream;
+
+        public ResponseReader Reader { get; } = new(stream);
 
         /// <summary>Combines the head and the body of a small request into one packet.</summary>
         public Stream Output { get; } = new BufferedStream(stream, WriteBufferBytes);

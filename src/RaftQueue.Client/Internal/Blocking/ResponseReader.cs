@@ -1,232 +1,193 @@
 using System.Buffers;
-using System.Diagnostics.CodeAnalysis;
-using System.Diagnostics.Metrics;
-using System.Net;
+using System.Globalization;
 using System.Text;
-using System.Threading.Tasks.Sources;
 
 namespace RaftQueue.Client;
 
-/// <summary>Reads an HTTP response from a stream on the calling thread. Thread-safe.</summary>
-/// <remarks>
-/// The only response parser in .NET is inside <see cref="SocketsHttpHandler"/>, which needs the thread pool to open a connection
-/// but not to reuse one. The process therefore keeps a handler with in-memory connections that were opened in advance. To read a
-/// response, the handler sends a placeholder request, and its connection replies with the bytes of the stream. A connection is
-/// borrowed only after the response has begun to arrive, so an unreachable or silent server neither occupies nor breaks it.
-/// </remarks>
-[SuppressMessage("Design", "CA1001", Justification = "The handler owns no sockets, and a replaced one may still be in use.")]
-internal sealed class ResponseReader
+/// <summary>
+/// Reads the HTTP/1.x responses (RFC 9112) of one connection on the calling thread. Requests must not be pipelined, use HEAD or
+/// offer compression. Memory grows with the bytes that arrive, never with a declared length. Not thread-safe.
+/// </summary>
+internal sealed class ResponseReader(Stream source, int maxResponseBytes = 1 << 30)
 {
-    /// <summary>The number of connections that are opened in advance. Further concurrent readers wait for their turn.</summary>
-    private const int Connections = 16;
+    /// <summary>The limit for all heads of a response together, and for the lines between its chunks or after them.</summary>
+    private const int MaxHeadBytes = 64 * 1024;
+    private const int MinBufferBytes = 16 * 1024;
 
-    private const int HeadBytes = 4096;
+    // The buffer holds the head and the decoded body up to _kept, and the unparsed input from _next to _received.
+    private byte[] _buffer = [];
+    private Range _head;
+    private int _kept;
+    private int _next;
+    private int _received;
+    private int _lineBytesLeft;
 
-    private static readonly Uri Placeholder = new("http://response.invalid/");
+    /// <summary>The status line and the headers of the last response. They are valid until the next read.</summary>
+    public ReadOnlySpan<byte> Head => _buffer.AsSpan(_head);
 
-    [ThreadStatic]
-    private static Exchange? s_exchange;
+    /// <summary>The body of the last response. It is valid until the next read.</summary>
+    public ArraySegment<byte> Body => new(_buffer, _head.End.Value, _kept - _head.End.Value);
 
-    private static volatile ResponseReader s_current = new();
+    /// <summary>Whether the connection can carry another request.</summary>
+    public bool IsReusable { get; private set; } = true;
 
-    private readonly TaskCompletionSource _allOpening = new();
-    private readonly HttpMessageInvoker _handler;
-    private readonly Task _opened;
-    private int _opening;
-    private int _isReplaced;
-
-    private ResponseReader()
+    /// <summary>Reads the next final response, and returns its status.</summary>
+    /// <exception cref="HttpIOException">The response is truncated, malformed or too large.</exception>
+    public int Read()
     {
-        _handler = new HttpMessageInvoker(
-            new SocketsHttpHandler
+        (_kept, _next, _received, _lineBytesLeft, IsReusable) = (0, 0, 0, MaxHeadBytes, false);
+        (int status, int? length, bool isChunked, bool closes) = ReadHead();
+        while (status < 200)
+            (status, length, isChunked, closes) = ReadHead();
+        if (status is 204 or 304)
+            (length, isChunked) = (0, false);
+
+        if (isChunked)
+            ReadChunks();
+        else if (!TryKeep(length ?? int.MaxValue) && length is not null)
+            throw Truncated();
+
+        // Surplus bytes would be mistaken for the response to the next request.
+        IsReusable = !closes && (isChunked || length is not null) && _next == _received;
+        return status;
+    }
+
+    /// <summary>Returns the body, and transfers its array, which is from <see cref="ArrayPool{T}.Shared"/>.</summary>
+    public ArraySegment<byte> TakeBody()
+    {
+        ArraySegment<byte> body = Body;
+        _buffer = [];
+        return body;
+    }
+
+    private (int Status, int? Length, bool IsChunked, bool Closes) ReadHead()
+    {
+        int start = _next;
+        ReadOnlySpan<byte> line = ReadLine(keep: true);
+        if (!line.StartsWith("HTTP/1."u8) || line.Length < 12 || line[8] != ' ' || (line.Length > 12 && line[12] != ' '))
+            throw Invalid("is not HTTP/1.x");
+        (int status, int? length, bool isChunked, bool closes) = (ParseNumber(line[9..12]), null, false, line[7] != '1');
+        if (status is < 100 or 101)
+            throw Invalid("has an invalid status");
+
+        (bool isLength, bool isEncoding, bool isConnection) = (false, false, false);
+        while (!(line = ReadLine(keep: true)).IsEmpty)
+        {
+            // An indented line continues the previous header.
+            if (line[0] is not ((byte)' ' or (byte)'\t'))
             {
-                ConnectCallback = (_, _) => OpenAsync(),
-                PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
-                MaxResponseDrainSize = 0,
-                AllowAutoRedirect = false,
-                UseCookies = false,
-                UseProxy = false,
-                ActivityHeadersPropagator = null,
-                MeterFactory = UnpublishedMeters.Instance,
+                int colon = line.IndexOf((byte)':');
+                ReadOnlySpan<byte> name = colon > 0 ? Trim(line[..colon]) : throw Invalid("has a header without a name");
+                isLength = Ascii.EqualsIgnoreCase(name, "Content-Length"u8);
+                isEncoding = Ascii.EqualsIgnoreCase(name, "Transfer-Encoding"u8);
+                isConnection = Ascii.EqualsIgnoreCase(name, "Connection"u8);
+                line = line[(colon + 1)..];
             }
-        );
-        _opened = Task.WhenAll(Enumerable.Range(0, Connections).Select(_ => SendFirstRequestAsync()));
+
+            if (!isLength && !isEncoding && !isConnection)
+                continue;
+            foreach (Range range in line.Split((byte)','))
+            {
+                if (Trim(line[range]) is not { IsEmpty: false } item)
+                    continue;
+                if (isConnection)
+                    closes |= Ascii.EqualsIgnoreCase(item, "close"u8);
+                else if (isLength)
+                    length =
+                        ParseNumber(item) is var value && value == (length ?? value) ? value : throw Invalid("has two lengths");
+                else if (Ascii.EqualsIgnoreCase(item, "chunked"u8))
+                    isChunked = true;
+                else if (!Ascii.EqualsIgnoreCase(item, "identity"u8))
+                    throw Invalid("has an unsupported Transfer-Encoding");
+            }
+        }
+
+        _head = start.._kept;
+        return (status, length, isChunked, closes);
     }
 
-    /// <summary>Opens the connections, once per process. This is the only step that needs the thread pool.</summary>
-    public static Task PrepareAsync() => s_current._opened;
-
-    /// <summary>Returns the status and the body, which is in a pooled array.</summary>
-    /// <param name="source">A connection to which a request has been written.</param>
-    /// <param name="isReusable">Whether <paramref name="source"/> can carry another request.</param>
-    public static (int Status, ArraySegment<byte> Body) Read(Stream source, out bool isReusable)
+    private void ReadChunks()
     {
-        byte[] head = ArrayPool<byte>.Shared.Rent(HeadBytes);
-        try
+        while (true)
         {
-            int count = source.Read(head);
-            if (count == 0)
-                throw new HttpIOException(HttpRequestError.ResponseEnded, "The response ended prematurely.");
-            bool closes = HideConnectionHeaders(head.AsSpan(0, count));
-            var exchange = new Exchange(head.AsMemory(0, count), source);
-            s_exchange = exchange;
-            using var request = new HttpRequestMessage(HttpMethod.Get, Placeholder);
-            using HttpResponseMessage response = s_current._handler.Send(request, CancellationToken.None);
-            ArraySegment<byte> body = ApiClient.ReadBodyAsync(response.Content, CancellationToken.None).GetAwaiter().GetResult();
-            isReusable = !closes && response.Version == HttpVersion.Version11;
-            return ((int)response.StatusCode, body);
+            _lineBytesLeft = MaxHeadBytes;
+            ReadOnlySpan<byte> line = ReadLine(keep: false);
+            int extension = line.IndexOf((byte)';');
+            int size = ParseNumber(Trim(extension < 0 ? line : line[..extension]), NumberStyles.AllowHexSpecifier);
+            if (size == 0)
+                break;
+            if (!TryKeep(size))
+                throw Truncated();
+            if (!ReadLine(keep: false).IsEmpty)
+                throw Invalid("has a chunk that exceeds its size");
         }
-        finally
-        {
-            s_exchange = null;
-            ArrayPool<byte>.Shared.Return(head);
-        }
+
+        // No trailer affects the client.
+        while (!ReadLine(keep: false).IsEmpty) { }
     }
 
-    /// <summary>
-    /// Renames the headers that would make the handler close its in-memory connection, because they concern only the real one.
-    /// Returns whether the server closes the real connection.
-    /// </summary>
-    private static bool HideConnectionHeaders(Span<byte> start)
+    /// <summary>Returns a line without its CR LF or LF. It is valid until more input is received.</summary>
+    private ReadOnlySpan<byte> ReadLine(bool keep)
     {
-        string text = Encoding.Latin1.GetString(start.IndexOf("\r\n\r\n"u8) is >= 0 and int end ? start[..end] : start);
-        foreach (string name in (ReadOnlySpan<string>)["\nConnection:", "\nKeep-Alive:"])
+        int length;
+        while ((length = _buffer.AsSpan(_next, Math.Min(_received - _next, _lineBytesLeft)).IndexOf((byte)'\n')) < 0)
         {
-            if (text.IndexOf(name, StringComparison.OrdinalIgnoreCase) is >= 0 and int index)
-                start[index + 1] = (byte)'X';
+            if (_received - _next >= _lineBytesLeft)
+                throw Invalid("has too many bytes of headers");
+            if (!TryReceive())
+                throw Truncated();
         }
 
-        return text.Contains("\nConnection: close", StringComparison.OrdinalIgnoreCase);
+        ReadOnlySpan<byte> line = _buffer.AsSpan(_next, length);
+        _next += length + 1;
+        _lineBytesLeft -= length + 1;
+        if (keep)
+            _kept = _next;
+        return line is [.., (byte)'\r'] ? line[..^1] : line;
     }
 
-    private async Task SendFirstRequestAsync()
+    /// <summary>Appends input to the body. Returns false if the connection ends first.</summary>
+    private bool TryKeep(int bytes)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, Placeholder);
-        (await _handler.SendAsync(request, CancellationToken.None).ConfigureAwait(false)).Dispose();
+        while (bytes > 0 && (_next < _received || TryReceive()))
+        {
+            int count = Math.Min(bytes, _received - _next);
+            if (_kept != _next)
+                _buffer.AsSpan(_next, count).CopyTo(_buffer.AsSpan(_kept));
+            (_kept, _next, bytes) = (_kept + count, _next + count, bytes - count);
+        }
+
+        return bytes == 0;
     }
 
-    /// <summary>No connection opens before all have been requested, or the first requests would share it.</summary>
-    private async ValueTask<Stream> OpenAsync()
+    private bool TryReceive()
     {
-        if (Interlocked.Increment(ref _opening) == Connections)
-            _allOpening.SetResult();
-        await _allOpening.Task.ConfigureAwait(false);
-        return new MemoryConnection(this);
+        _buffer.AsSpan(_next.._received).CopyTo(_buffer.AsSpan(_kept));
+        (_next, _received) = (_kept, _kept + _received - _next);
+        if (_received >= maxResponseBytes)
+            throw Invalid("is too large");
+        if (_received == _buffer.Length)
+        {
+            byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(MinBufferBytes, 2 * _received));
+            _buffer.CopyTo(larger, 0);
+            ArrayPool<byte>.Shared.Return(_buffer);
+            _buffer = larger;
+        }
+
+        int count = source.Read(_buffer.AsSpan(_received));
+        _received += count;
+        return count > 0;
     }
 
-    /// <summary>
-    /// A truncated, malformed or unframed response closes a connection. The remaining connections serve until the thread pool has
-    /// opened those of a new reader.
-    /// </summary>
-    private async Task ReplaceAsync()
-    {
-        if (Interlocked.Exchange(ref _isReplaced, 1) != 0)
-            return;
-        var next = new ResponseReader();
-        await next._opened.ConfigureAwait(false);
-        s_current = next;
-    }
+    private static ReadOnlySpan<byte> Trim(ReadOnlySpan<byte> text) => text[Ascii.Trim(text)];
 
-    /// <summary>The current thread's response: the bytes that have arrived, and the source of the rest.</summary>
-    private sealed class Exchange(ReadOnlyMemory<byte> arrived, Stream rest)
-    {
-        private ReadOnlyMemory<byte> _arrived = arrived;
+    // TryParse ignores trailing NUL characters, and reads large hexadecimal numbers as negative.
+    private static int ParseNumber(ReadOnlySpan<byte> text, NumberStyles style = NumberStyles.None) =>
+        int.TryParse(text, style, CultureInfo.InvariantCulture, out int number) && number >= 0 && text[^1] != 0
+            ? number
+            : throw Invalid("has an invalid status or length");
 
-        public MemoryConnection? Connection { get; set; }
+    private static HttpIOException Invalid(string problem) => new(HttpRequestError.InvalidResponse, $"The response {problem}.");
 
-        public int Read(Span<byte> buffer)
-        {
-            if (_arrived.IsEmpty)
-                return buffer.IsEmpty ? 0 : rest.Read(buffer);
-            int count = Math.Min(buffer.Length, _arrived.Length);
-            _arrived.Span[..count].CopyTo(buffer);
-            _arrived = _arrived[count..];
-            return count;
-        }
-    }
-
-    /// <summary>
-    /// Discards requests and supplies responses. The handler starts a read on an idle connection to detect whether it was closed.
-    /// That read stays pending until the next request is written, and then completes on the writing thread.
-    /// </summary>
-    private sealed class MemoryConnection(ResponseReader owner) : SequentialStream, IValueTaskSource<int>
-    {
-        private ManualResetValueTaskSourceCore<int> _pendingRead;
-        private Memory<byte>? _pendingBuffer;
-        private bool _owesFirstResponse;
-
-        private static ReadOnlySpan<byte> FirstResponse => "HTTP/1.1 204 No Content\r\n\r\n"u8;
-
-        public override int Read(Span<byte> buffer)
-        {
-            if (!_owesFirstResponse)
-                return s_exchange!.Read(buffer);
-            _owesFirstResponse = !FirstResponse.TryCopyTo(buffer);
-            return _owesFirstResponse ? 0 : FirstResponse.Length;
-        }
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            if (_owesFirstResponse || s_exchange?.Connection == this)
-                return new(Read(buffer.Span));
-            _pendingRead.Reset();
-            _pendingBuffer = buffer;
-            return new(this, _pendingRead.Version);
-        }
-
-        public override void Write(ReadOnlySpan<byte> buffer)
-        {
-            s_exchange!.Connection = this;
-            CompletePendingRead();
-        }
-
-        /// <summary>Only the requests that open the connections are asynchronous.</summary>
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
-        {
-            _owesFirstResponse = true;
-            CompletePendingRead();
-            return ValueTask.CompletedTask;
-        }
-
-        int IValueTaskSource<int>.GetResult(short token) => _pendingRead.GetResult(token);
-
-        ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _pendingRead.GetStatus(token);
-
-        void IValueTaskSource<int>.OnCompleted(
-            Action<object?> continuation,
-            object? state,
-            short token,
-            ValueTaskSourceOnCompletedFlags flags
-        ) => _pendingRead.OnCompleted(continuation, state, token, flags);
-
-        protected override void Dispose(bool disposing)
-        {
-            if (disposing)
-                _ = owner.ReplaceAsync();
-            base.Dispose(disposing);
-        }
-
-        private void CompletePendingRead()
-        {
-            if (_pendingBuffer is not { } buffer)
-                return;
-            _pendingBuffer = null;
-            _pendingRead.SetResult(Read(buffer.Span));
-        }
-    }
-
-    /// <summary>Keeps the placeholder requests out of the application's <c>System.Net.Http</c> metrics.</summary>
-    private sealed class UnpublishedMeters : IMeterFactory
-    {
-        private readonly Meter _meter = new("ResponseReader");
-
-        /// <summary>A disposed meter publishes no instruments.</summary>
-        private UnpublishedMeters() => _meter.Dispose();
-
-        public static UnpublishedMeters Instance { get; } = new();
-
-        public Meter Create(MeterOptions options) => _meter;
-
-        public void Dispose() => _meter.Dispose();
-    }
+    private static HttpIOException Truncated() => new(HttpRequestError.ResponseEnded, "The response ended prematurely.");
 }

@@ -8,9 +8,10 @@ namespace RaftQueue.Client;
 /// timeout of a connect and all cancellation on the thread pool. An operation that times out or is cancelled throws
 /// <see cref="OperationCanceledException"/>.
 /// </summary>
-internal sealed class SocketStream : SequentialStream
+internal sealed class SocketStream : Stream
 {
     private readonly Socket _socket;
+    private volatile bool _isInterrupted;
 
     private SocketStream(AddressFamily family) =>
         _socket = new Socket(family, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, Blocking = false };
@@ -28,6 +29,20 @@ internal sealed class SocketStream : SequentialStream
 
     /// <summary>Whether the peer has neither closed the connection nor sent anything that is still unread.</summary>
     public bool IsIdle => !_socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);
+
+    public override bool CanRead => true;
+
+    public override bool CanWrite => true;
+
+    public override bool CanSeek => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
 
     /// <exception cref="SocketException">The connection failed.</exception>
     public static SocketStream Connect(IPEndPoint endPoint, long deadline, NodeWatch? watch, CancellationToken cancellationToken)
@@ -53,6 +68,7 @@ internal sealed class SocketStream : SequentialStream
     /// <summary>Closes both directions, which ends a read that another thread is waiting in.</summary>
     public void Interrupt()
     {
+        _isInterrupted = true;
         try
         {
             _socket.Shutdown(SocketShutdown.Both);
@@ -73,8 +89,11 @@ internal sealed class SocketStream : SequentialStream
         while (true)
         {
             int count = _socket.Receive(buffer, SocketFlags.None, out SocketError error);
-            if (IsDone(error, SelectMode.SelectRead))
-                return count;
+            if (!IsDone(error, SelectMode.SelectRead))
+                continue;
+
+            // The end that an interruption causes must not complete a body that has no length.
+            return count == 0 && _isInterrupted ? throw new IOException("The connection was interrupted.") : count;
         }
     }
 
@@ -87,6 +106,16 @@ internal sealed class SocketStream : SequentialStream
                 buffer = buffer[count..];
         }
     }
+
+    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
+
+    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
+
+    public override void Flush() { }
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -56,6 +56,20 @@ public sealed class BlockingCallTests : IDisposable
     }
 
     [Fact]
+    public void ACancellationDoesNotCompleteABodyWithoutALength()
+    {
+        using var cancellation = new CancellationTokenSource();
+        using RaftQueueClient client = Serve(_ =>
+        {
+            cancellation.CancelAfter(200);
+            return ("HTTP/1.1 200 OK\r\n\r\n{", false);
+        });
+        Assert.ThrowsAny<OperationCanceledException>(() =>
+            BlockingCalls.Run(() => client.GetQueueAsync("q", cancellation.Token))
+        );
+    }
+
+    [Fact]
     public void AnEnqueueIsUnknownOnlyIfItWasSent()
     {
         using RaftQueueClient client = Serve(_ => ("", true), retryFor: TimeSpan.Zero);

@@ -75,7 +75,7 @@ export interface ExternalOptions extends Pick<JobOptions, "contentType" | "tags"
   queue?: string;
   type?: string;
   payload?: unknown;
-  /** How long after its creation the external job dies if it has not been completed. Default: no limit. */
+  /** How long after its creation the job dies if it has not been completed. Default: its queue's `expireAfterMs`, if any. */
   timeoutMs?: number;
   /** The key by which the event's sender finds the job with `findJob`. Default: `ID:RUNS:NAME` of this job and step. */
   uniqueKey?: string;

@@ -161,6 +161,24 @@ class BatchTests(Case):
             )
             self.assertCountEqual(["after a", "after b"], self.payloads()[3:])
 
+    async def test_a_discarded_call_cannot_add_follow_ups_later(self):
+        discarded = []
+
+        def handle(jobs):
+            if len(jobs) > 1:
+                discarded.extend(jobs)
+                raise raftqueue.PermanentError
+            for job in discarded:  # The other branches of a failed `gather` continue.
+                job.then(job.queue, "stale", delay=3600)
+            jobs[0].then(self.queue, "kept", delay=3600)
+            jobs[0].set_progress(100)
+
+        self.start_batches(handle, 2)
+        for job_id in await self.enqueue_all([1, 2]):
+            await self.result(job_id)
+            self.assertEqual(100, (await self.client.get_job(job_id)).progress)
+        self.assertEqual([1, 2, "kept", "kept"], self.payloads())
+
     async def test_an_entry_that_was_not_awaited_is_no_success(self):
         async def handle(jobs):
             return [asyncio.create_task(asyncio.sleep(0)), concurrent.futures.Future()]

@@ -145,6 +145,21 @@ class FailureTests(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([(2, 3)] * 2, [handle(job := FakeJob()), handle(resumed(job))])
         self.assertEqual((1, 3), (reserve.call_count, charge.call_count))
 
+    async def test_a_failing_step_waits_for_its_inner_steps(self):
+        job, charge = FakeJob(), Mock(side_effect=[OSError, 2])
+
+        async def slow():
+            for _ in range(50):
+                await asyncio.sleep(0)
+            return 1
+
+        async def both():
+            return await asyncio.gather(job.step_async("slow", slow), job.step_async("charge", charge))
+
+        with self.assertRaises(OSError):
+            await job.step_async("both", both)
+        self.assertEqual([1, 2], await job.step_async("both", both))
+
     def test_a_failure_is_forgotten_if_it_fails_the_attempt(self):
         def linked(link, error):
             setattr(outer := ValueError(), link, error)

@@ -45,6 +45,7 @@ class RunningJob(Job):
         self.fence: int = data["lease"]["fence"]
         self._cancelled = False
         self._follow_ups: list[Json] = []
+        self._add_follow_up = self._follow_ups.append
         self._logs = LogBuffer()
         self._progress: Json = {}
 
@@ -81,7 +82,7 @@ class RunningJob(Job):
             raise PermanentError(f"The follow-up job for the queue {queue!r} is not valid JSON: {error}") from None
         if self._resumable:
             self._resumable.add_follow_up()
-        self._follow_ups.append(job)
+        self._add_follow_up(job)
 
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
         """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.

@@ -16,7 +16,7 @@ def isolate_permanent_errors(function: BatchFunction) -> BatchFunction:
 
     def call_alone(job: RunningJob) -> Any:
         job.raise_if_cancelled()
-        return function((job,))
+        return function((_RepeatedJob(job),))
 
     async def finish_on_loop(call: "_Call", start: Callable[[], Any]) -> Any:
         if not call.discard_if_permanent(ending := await await_ending(start)):
@@ -38,6 +38,16 @@ def isolate_permanent_errors(function: BatchFunction) -> BatchFunction:
     return on_loop if inspect.iscoroutinefunction(function) else in_thread
 
 
+class _RepeatedJob(RunningJob):
+    """Shares a job's attributes. Tasks of the discarded call may still use the original, which adds to the discarded list."""
+
+    __slots__ = ("_add_follow_up",)
+
+    def __init__(self, job: RunningJob) -> None:
+        self.__dict__ = job.__dict__
+        self._add_follow_up = job._follow_ups.append
+
+
 class _Call:
     def __init__(self, jobs: Sequence[RunningJob]) -> None:
         self.jobs = jobs
@@ -47,5 +57,5 @@ class _Call:
         if len(self.jobs) == 1 or ending[1] is None or not isinstance(deciding_error(ending[1]), PermanentError):
             return False
         for job, count in zip(self.jobs, self._earlier_follow_ups, strict=True):
-            del job._follow_ups[count:]
+            job._follow_ups = job._follow_ups[:count]
         return True

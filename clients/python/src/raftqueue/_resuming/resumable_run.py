@@ -3,12 +3,11 @@
 import asyncio
 import contextlib
 import contextvars
-import inspect
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
 from .._errors import PermanentError
-from .._invocation import Ending
+from .._invocation import Ending, await_ending, unwrap
 from .._models import Dependency, Json
 from .._tasks.conversion import Convert, MismatchError
 from .cursor import Cursor
@@ -43,7 +42,13 @@ class ResumableRun(RunControl):
             with self._in_step(key, body):
                 if self._stored_sequence < self.decided_sequence:
                     self.call(self._store(is_before_step=True))
-                self._record_step(key, function(), result)
+                try:
+                    value = function()
+                except Exception:
+                    while inner := self._inner_step(body):
+                        inner.ended.result()
+                    raise
+                self._record_step(key, value, result)
                 self.call(self._store())
         return self._convert(name, result.load, self.state.get(*key))
 
@@ -118,8 +123,10 @@ class ResumableRun(RunControl):
             with self._in_step(key, body):
                 if self._stored_sequence < self.decided_sequence:
                     await self.call_async(self._store(is_before_step=True))
-                value = function()
-                self._record_step(key, await value if inspect.isawaitable(value) else value, result)
+                ending = await await_ending(function)
+                while isinstance(ending[1], Exception) and (inner := self._inner_step(body)):
+                    await asyncio.shield(asyncio.wrap_future(inner.ended))
+                self._record_step(key, unwrap(ending), result)
                 await self.call_async(self._store())
         except BaseException as error:  # SystemExit would stop the event loop if it left the task.
             return None, error
@@ -163,8 +170,14 @@ class ResumableRun(RunControl):
         finally:
             with self.lock:
                 del self.running[key], scope.running[key]
+                body.ended.set_result(None)
                 if self.on_idle and not self.running:
                     self.run.loop.call_soon_threadsafe(self.on_idle, context=contextvars.Context())
+
+    def _inner_step(self, body: Scope) -> Scope | None:
+        """Returns a running step of this body. A failing step waits for those, because a replay of its failure skips them."""
+        with self.lock:
+            return next((self.running[key] for key in body.running), None)
 
     def _record_step(self, key: Key, value: object, result: StepResult) -> None:
         # A step may return early because it saw `job.cancelled` or caught the error that ends the run.

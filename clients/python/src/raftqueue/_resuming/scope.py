@@ -1,5 +1,6 @@
 """The parts of a handler that a later run skips as a whole."""
 
+from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -49,6 +50,7 @@ class Scope:
     follow_up_at: int = 0
     is_interrupted: bool = False
     has_overlapped: bool = False
+    ended: Future[None] = field(default_factory=Future)
 
     def tick(self) -> int:
         self.clock += 1

@@ -22,16 +22,37 @@ public sealed partial class JobContext
     public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T> jsonTypeInfo) =>
         _run.Cursor(name, initial, jsonTypeInfo);
 
-    /// <inheritdoc cref="RunningJob.WaitForJobsAsync"/>
+    /// <inheritdoc cref="RunningJob.WaitForJobsAsync{T}(string, IEnumerable{T}, DependencyFailureBehavior)"/>
     public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
         string name,
         IEnumerable<T> jobs,
         DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
     ) => _run.WaitForJobsAsync(name, jobs, onFailure);
 
+    /// <inheritdoc cref="RunningJob.WaitForJobsAsync{T}(string, Func{IEnumerable{T}}, DependencyFailureBehavior)"/>
+    public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
+        string name,
+        Func<IEnumerable<T>> listJobs,
+        DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
+    ) => _run.WaitForJobsAsync(name, listJobs, onFailure);
+
+    /// <inheritdoc cref="RunningJob.WaitForJobsAsync{T}(string, Func{IEnumerable{T}}, DependencyFailureBehavior)"/>
+    public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
+        string name,
+        Func<Task<IEnumerable<T>>> listJobs,
+        DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
+    ) => _run.WaitForJobsAsync(name, listJobs, onFailure);
+
+    /// <inheritdoc cref="RunningJob.WaitForJobsAsync{T}(string, Func{IEnumerable{T}}, DependencyFailureBehavior)"/>
+    public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
+        string name,
+        Func<Task<List<T>>> listJobs,
+        DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
+    ) => _run.WaitForJobsAsync(name, listJobs, onFailure);
+
     /// <inheritdoc cref="RunningJob.CreateExternalAsync"/>
-    public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null) =>
-        _run.CreateExternalAsync(name, timeout, options);
+    public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null, bool shared = false) =>
+        _run.CreateExternalAsync(name, timeout, options, shared);
 
     /// <inheritdoc cref="RunningJob.WaitForEventAsync"/>
     public Task<JobDependency> WaitForEventAsync(string name, string id) => _run.WaitForEventAsync(name, id);

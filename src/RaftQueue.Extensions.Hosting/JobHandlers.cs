@@ -134,8 +134,9 @@ internal sealed class JobHandlers
                 // A wait or a shutdown is not a failure, so middleware must not log or retry it as one.
                 context.Outcome = release;
             }
-            catch
+            catch (Exception exception)
             {
+                running.Resumable?.OnHandlerThrew(exception);
                 running.DiscardFollowUps(count, keepIfDead: true);
                 throw;
             }

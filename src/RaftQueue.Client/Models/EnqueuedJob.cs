@@ -21,4 +21,8 @@ public sealed record EnqueuedJob
     /// <summary>Whether the job is external. Only the response to a request with a single job says so.</summary>
     [JsonInclude]
     internal bool External { get; init; }
+
+    /// <summary>The job that created an <see cref="External"/> job.</summary>
+    [JsonInclude]
+    internal string? Parent { get; init; }
 }

@@ -6,14 +6,25 @@ namespace RaftQueue.Client;
 public sealed class JobCursor<T>
 {
     private readonly ResumableRun _run;
-    private readonly string _name;
+    private readonly CursorLoop _loop;
     private readonly JsonTypeInfo<T> _type;
 
-    internal JobCursor(ResumableRun run, string name, T value, JsonTypeInfo<T> type) =>
-        (_run, _name, Value, _type) = (run, name, value, type);
+    internal JobCursor(ResumableRun run, CursorLoop loop, T value, JsonTypeInfo<T> type) =>
+        (_run, _loop, Value, _type) = (run, loop, value, type);
 
-    /// <summary>Gets the position of the last <see cref="Advance"/> in this run or an earlier one, or the initial one.</summary>
-    public T Value { get; private set; }
+    /// <summary>
+    /// Gets the position of the last <see cref="Advance"/> in this run or an earlier one, or the initial one. The first read
+    /// begins the loop's first iteration.
+    /// </summary>
+    public T Value
+    {
+        get
+        {
+            _loop.OnRead();
+            return field;
+        }
+        private set;
+    }
 
     /// <summary>
     /// Records that the work before a position is finished. The call does not wait for the network. The position is stored within
@@ -22,11 +33,13 @@ public sealed class JobCursor<T>
     /// <exception cref="JobInterruptedException">The worker is stopping. The position is stored.</exception>
     /// <exception cref="OperationCanceledException">The lease is lost, or the job was cancelled.</exception>
     /// <exception cref="InvalidOperationException">
-    /// The position cannot be serialized, or the job's state would exceed 64 KiB. The job fails permanently.
+    /// The position cannot be serialized, the job's state would exceed 64 KiB, or the call is in another step than the one that
+    /// opened the cursor. Or the iteration has added a follow-up job, left a step running, or advanced a cursor that it did not
+    /// open. The job fails permanently.
     /// </exception>
     public void Advance(T value)
     {
-        _run.SetCursor(_name, value, _type);
+        _loop.Advance(_run.Serialize(value, _type, _loop.Subject));
         Value = value;
         _run.ThrowIfEnding();
     }

@@ -11,8 +11,8 @@ internal sealed partial class JobRun
     public async Task StoreStateAsync()
     {
         CancellationToken cancellationToken = HandlerToken;
-        UnsentState state = Run.GetOrCreateState();
-        while (WithState(new Extend(Run.Token, _duration)) is { ResumeSequence: not null } extend)
+        UnsentState state = RunningJob.GetOrCreateState();
+        while (WithState(new Extend(RunningJob.Token, _duration)) is { ResumeSequence: not null } extend)
         {
             if (_isHandled)
                 throw new InvalidOperationException("The handler has returned without awaiting a step.");
@@ -54,7 +54,7 @@ internal sealed partial class JobRun
     }
 
     private Extend WithState(Extend extend) =>
-        Run.State?.Next() is var (state, sequence, progressed)
+        RunningJob.State?.Next() is var (state, sequence, progressed)
             ? extend with
             {
                 ResumeState = state,
@@ -68,16 +68,16 @@ internal sealed partial class JobRun
         if (extend.ResumeSequence is not { } sequence)
             return;
         if (result.Status == LeaseStatus.Ok)
-            Run.State!.Confirm(sequence);
+            RunningJob.State!.Confirm(sequence);
 
         // If the extension also had progress, that may be the cause, and the next extension has none.
         if (result.Status == LeaseStatus.Invalid && extend.Progress is null)
-            Run.State!.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));
+            RunningJob.State!.Reject(new RaftQueueException(result.Code ?? "invalid_request", result.Detail ?? ""));
     }
 
     private void RejectStateIfCause(Extend extend, RaftQueueException error)
     {
         if (extend.ResumeSequence is not null && error is { ShouldSplitIdempotentItems: true, IsAccessDenied: false })
-            Run.State!.Reject(error);
+            RunningJob.State!.Reject(error);
     }
 }

@@ -1,27 +1,34 @@
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
 namespace RaftQueue.Client;
 
-/// <summary>The steps, cursors and waits of one run of a job. It exists only if the handler uses one. Thread-safe.</summary>
+/// <summary>
+/// The steps, cursors and waits of one run of a job. It exists only if the handler uses one, or did so in an earlier run. A
+/// pattern that could have other effects after resuming is rejected, which fails the job permanently. Thread-safe.
+/// </summary>
 internal sealed partial class ResumableRun
 {
-    /// <summary>The enclosing steps, outermost first. A step may start another job's handler, as it does in tests.</summary>
-    private static readonly AsyncLocal<(ResumableRun? Run, string[] Names)> CurrentSteps = new();
+    /// <summary>May belong to another run, because a step may start another job's handler, as it does in tests.</summary>
+    private static readonly AsyncLocal<RunScope?> CurrentScope = new();
 
-    private readonly Lock _lock = new();
-    private readonly HashSet<(string Kind, string Name)> _usedNames = [];
-    private readonly HashSet<Task> _runningSteps = [];
-    private readonly HashSet<string> _interruptedSteps = [];
-    private readonly RunningJob _run;
-    private readonly JobRun _job;
-    private readonly CancellationToken _handlerToken;
+    private readonly RunningJob _running;
+    private readonly JobRun _owner;
+    private readonly RunScope _handlerScope;
     private ResumeDocument? _leased;
     private ResumeDocument? _document;
     private volatile JobOutcome? _outcome;
+    private bool _hasReturned;
+    private long _clock;
 
-    public ResumableRun(RunningJob run, JobRun job) => (_run, _job, _handlerToken) = (run, job, job.HandlerToken);
+    // The sequence number of the state that must be durable before a step's body runs.
+    private long _branchSequence;
+
+    public ResumableRun(RunningJob running, JobRun owner)
+    {
+        (_running, _owner, HandlerToken) = (running, owner, owner.HandlerToken);
+        _handlerScope = new RunScope(this, parent: null, key: null);
+        (Names, Failures, Waits, Events) = (new(this), new(this), new(this), new(this));
+    }
 
     /// <summary>
     /// The outcome that a step, cursor or wait has decided, or null. It replaces the handler's own, so that catching the
@@ -29,189 +36,123 @@ internal sealed partial class ResumableRun
     /// </summary>
     public JobOutcome? Outcome => _outcome;
 
-    private ResumeDocument Document
+    /// <summary>Guards the run and all its parts.</summary>
+    public Lock Lock { get; } = new();
+
+    public UsedNames Names { get; }
+
+    public CaughtFailures Failures { get; }
+
+    public RunWaits Waits { get; }
+
+    public RunEvents Events { get; }
+
+    public CancellationToken HandlerToken { get; }
+
+    public Job Job => _running.Job;
+
+    public RaftQueueClient Client => _owner.Client;
+
+    /// <summary>The caller's scope. A change lasts until the asynchronous method that makes it returns.</summary>
+    public RunScope Scope
+    {
+        get => CurrentScope.Value is { } scope && scope.Run == this ? scope : _handlerScope;
+        set => CurrentScope.Value = value;
+    }
+
+    public ResumeDocument Document
     {
         get
         {
-            lock (_lock)
+            lock (Lock)
                 return _document ??= _leased = Load();
         }
     }
 
-    private string[] EnclosingSteps => CurrentSteps.Value is var (run, names) && run == this ? names : [];
+    /// <summary>Returns the next logical time, which orders the calls of the run. Requires the lock.</summary>
+    public long Tick() => ++_clock;
 
-    public async Task<T> StepAsync<T>(string name, Func<Task<T>> body, JsonTypeInfo<T>? type)
+    /// <summary>Registers the call of a step, cursor or wait, and returns the caller's scope. Requires the lock.</summary>
+    public RunScope Enter(string key)
     {
-        Claim("step", name);
-        string subject = $"The result of step \"{name}\"";
-        type ??= TypeInfoOf<T>(subject);
-        if (ResumeDocument.Find(Document.Steps, name) is { } stored)
-            return Deserialize(stored, type, subject);
-        var running = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        try
-        {
-            lock (_lock)
-            {
-                ThrowIfEnding();
-                _runningSteps.Add(running.Task);
-            }
-
-            T value = await RunBodyAsync(name, body).ConfigureAwait(false);
-            lock (_lock)
-            {
-                // The step may have returned early because it saw the token, or caught the exception that ends the run.
-                if (_handlerToken.IsCancellationRequested || _interruptedSteps.Contains(name))
-                    ThrowIfEnding();
-            }
-
-            JsonText json = Serialize(value, type, subject);
-            T result = Deserialize(json, type, subject);
-            lock (_lock)
-                Change(WithinLimit(Document with { Steps = Document.Steps.Add((name, json)) }, subject));
-            await _job.StoreStateAsync().ConfigureAwait(false);
-            return result;
-        }
-        catch (RaftQueueException exception) when (exception == _run.State?.Rejection && IsPermanent(exception))
-        {
-            throw Fail(exception.Message, exception);
-        }
-        finally
-        {
-            lock (_lock)
-                _runningSteps.Remove(running.Task);
-            running.SetResult();
-        }
+        RunScope scope = Scope;
+        if (scope.IsInterrupted || _hasReturned)
+            ThrowIfDecided();
+        if (scope.IsListingChildren)
+            throw Reject(
+                $"The function of {scope} uses {Keys.Describe(key)}, but later runs skip it. Move that before the wait."
+            );
+        Names.Use(scope, key);
+        Failures.OnCalled(scope, key);
+        Failures.Commit(scope, key);
+        return scope;
     }
 
     public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T>? type)
     {
-        Claim("cursor", name);
-        type ??= TypeInfoOf<T>(CursorSubject(name));
-        JsonText? stored = ResumeDocument.Find(Document.Cursors, name);
-        return new JobCursor<T>(this, name, stored is { } json ? Deserialize(json, type, CursorSubject(name)) : initial, type);
+        var loop = new CursorLoop(this, name);
+        type ??= TypeInfoOf<T>(loop.Subject);
+        T value = Document.Cursors.TryGet(name, out JsonText stored) ? Deserialize(stored, type, loop.Subject) : initial;
+        return new JobCursor<T>(this, loop, value, type);
     }
 
-    public void SetCursor<T>(string name, T value, JsonTypeInfo<T> type)
+    /// <summary>Counts a follow-up job, and rejects it in code that a later run would skip.</summary>
+    public void OnFollowUp()
     {
-        JsonText json = Serialize(value, type, CursorSubject(name));
-        lock (_lock)
+        lock (Lock)
         {
-            // Measuring the document would make a tight loop slow, and is only necessary if it grows.
-            bool grows =
-                ResumeDocument.Find(Document.Cursors, name) is not { } previous
-                || Encoding.UTF8.GetByteCount(json.Text) > Encoding.UTF8.GetByteCount(previous.Text);
-            ResumeDocument changed = Document.WithCursor(name, json);
-            Change(grows ? WithinLimit(changed, CursorSubject(name)) : changed);
+            if (Scope is { Key: { } key } scope)
+            {
+                string where = scope.IsListingChildren ? $"The function of {scope}" : $"Step \"{Keys.NameOf(key)}\"";
+                throw Reject($"{where} adds a follow-up job, which would be lost when the job resumes. Add it afterwards.");
+            }
+
+            _handlerScope.FollowUps++;
         }
     }
 
-    /// <summary>Unwinds the handler if it must not begin further work.</summary>
-    public void ThrowIfEnding()
-    {
-        if (_run.Stopping.IsCancellationRequested)
-            Decide(JobOutcome.Release(reason: "The worker shut down."));
-        ThrowIfDecided();
-    }
-
-    /// <summary>Fails the job if the caller is in a step, because a later run would skip the step and lose the job.</summary>
-    public void RejectFollowUpInStep()
-    {
-        if (EnclosingSteps is [.., var name])
-            throw Fail($"Step \"{name}\" adds a follow-up job, which would be lost when the job resumes. Add it after the step.");
-    }
-
-    /// <summary>Allows all names to be used again, because middleware calls the handler another time.</summary>
+    /// <summary>Allows all names to be used again, because the handler is called another time.</summary>
     public void ForgetNames()
     {
-        lock (_lock)
-            _usedNames.Clear();
-    }
-
-    /// <summary>
-    /// Returns the outcome for a handler that has ended. A release or a failure first waits for the steps in progress, which
-    /// would otherwise overlap with their own repetition.
-    /// </summary>
-    public async Task<JobOutcome> FinishAsync(JobOutcome handlerOutcome)
-    {
-        if (handlerOutcome is JobOutcome.Failure)
-            Decide(handlerOutcome);
-        Task[] steps;
-        lock (_lock)
-            steps = _outcome is null ? [] : [.. _runningSteps];
-        await Task.WhenAll(steps).ConfigureAwait(false);
-        return _outcome ?? handlerOutcome;
-    }
-
-    /// <summary>Whether the cluster rejected the state for its content, which a retry would only produce again.</summary>
-    private static bool IsPermanent(RaftQueueException rejection) => rejection.Code is "invalid_request" or "payload_too_large";
-
-    private static string CursorSubject(string name) => $"The value of cursor \"{name}\"";
-
-    private async Task<T> RunBodyAsync<T>(string name, Func<Task<T>> body)
-    {
-        CurrentSteps.Value = (this, [.. EnclosingSteps, name]);
-        try
+        lock (Lock)
         {
-            return await body().ConfigureAwait(false);
-        }
-        catch
-        {
-            // The handler may retry a step that failed.
-            lock (_lock)
-                _usedNames.Remove(("step", name));
-            throw;
+            Names.FreeAll();
+            Failures.RewindAll();
+            _handlerScope.ExpectedCalls.Clear();
         }
     }
 
-    private ResumeDocument Load() =>
-        ResumeDocument.Parse(_run.Job.ResumeState) is { } stored
-        && stored.Waits.TrueForAll(wait => (long)wait.First + wait.Count <= _run.Job.Dependencies.Count)
-            ? stored
-            : throw Fail(
-                "The job's resume state was not written by steps, cursors or waits. Clear it to run the job from the beginning."
-            );
+    /// <summary>Returns the document in which a step or a cursor contains the keys of code that has succeeded.</summary>
+    public ResumeDocument Finish(ResumeDocument document, string key, string[] keys) =>
+        Failures.Drop(Names.Contain(document, key, keys), keys);
 
-    private void Claim(string kind, string name)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        lock (_lock)
-        {
-            if (_usedNames.Add((kind, name)))
-                return;
-
-            // A handler that has caught the interruption may try the same call again.
-            ThrowIfDecided();
-            throw Fail($"The {kind} name \"{name}\" is used twice in one run. In a loop, add the item's id to the name.");
-        }
-    }
-
-    private void Change(ResumeDocument document)
+    /// <summary>Replaces the document, and returns its sequence number. Requires the lock.</summary>
+    public long Change(ResumeDocument document)
     {
         _document = document;
-        _run.GetOrCreateState().Set(document.ToJson, document.HasProgressedSince(_leased!));
+        return _running.GetOrCreateState().Set(document.ToJson, document.HasProgressedSince(_leased!));
     }
 
-    private ResumeDocument WithinLimit(ResumeDocument document, string subject) =>
+    /// <summary>Makes a change that determines the handler's branch, and is stored before any step of that branch runs.</summary>
+    public void RecordBranch(ResumeDocument document, string subject) => _branchSequence = Change(WithinLimit(document, subject));
+
+    /// <summary>
+    /// Returns the state for the release that begins a wait. No other request may carry it, because the next run would take the
+    /// wait for finished.
+    /// </summary>
+    public JsonText StateWith(JobWait wait) => Waits.DocumentWith(wait.Name, wait.Stored).ToJson();
+
+    public ResumeDocument WithinLimit(ResumeDocument document, string subject) =>
         document.CountBytes() is > ResumeDocument.MaxBytes and int bytes
-            ? throw Fail(
+            ? throw Reject(
                 $"{subject} would increase the job's resume state to {bytes} bytes, but the limit is {ResumeDocument.MaxBytes}. "
                     + "Store large data elsewhere and keep a reference to it, and use a cursor instead of a step for each item."
             )
             : document;
 
-    private JsonTypeInfo<T> TypeInfoOf<T>(string subject)
-    {
-        try
-        {
-            return (JsonTypeInfo<T>)_job.Client.GetPayloadInfo(typeof(T));
-        }
-        catch (Exception exception) when (exception is NotSupportedException or InvalidOperationException)
-        {
-            throw Fail($"{subject} cannot be serialized. {exception.Message}", exception);
-        }
-    }
+    public string QueueOf(NewJob job) => job.Queue ?? job.DeclaredQueue ?? Job.Queue;
 
-    private JsonText Serialize<T>(T value, JsonTypeInfo<T> type, string subject)
+    public JsonText Serialize<T>(T value, JsonTypeInfo<T> type, string subject)
     {
         try
         {
@@ -219,7 +160,7 @@ internal sealed partial class ResumableRun
         }
         catch (Exception exception)
         {
-            throw Fail($"{subject} cannot be serialized. Use plain data, such as an id. {exception.Message}", exception);
+            throw Reject($"{subject} cannot be serialized. Use plain data, such as an id. {exception.Message}", exception);
         }
     }
 
@@ -229,50 +170,30 @@ internal sealed partial class ResumableRun
         {
             return json.To(type)!;
         }
-        catch (Exception exception) when (exception is JsonException or NotSupportedException or InvalidOperationException)
+        catch (Exception exception)
         {
-            throw Fail(
+            throw Reject(
                 $"{subject} cannot be read as {typeof(T)}. If its type has changed, rename it. {exception.Message}",
                 exception
             );
         }
     }
 
-    private void Decide(JobOutcome outcome)
+    private JsonTypeInfo<T> TypeInfoOf<T>(string subject)
     {
-        lock (_lock)
-            _outcome ??= outcome;
-    }
-
-    private void ThrowIfDecided()
-    {
-        if (_outcome is JobOutcome.Return release)
-            throw Interrupt(new JobInterruptedException($"The job will resume later. {release.Reason}"));
-        if (_outcome is JobOutcome.Failure failure)
-            throw Interrupt(new InvalidOperationException(failure.Error));
-        if (_run.State?.Rejection is { } rejection)
-            throw IsPermanent(rejection) ? Fail(rejection.Message, rejection) : rejection;
-        _handlerToken.ThrowIfCancellationRequested();
-    }
-
-    private T Interrupt<T>(T exception)
-        where T : Exception
-    {
-        lock (_lock)
-            _interruptedSteps.UnionWith(EnclosingSteps);
-        return exception;
-    }
-
-    /// <summary>Fails the job permanently, because every retry would repeat the work and then fail in the same way.</summary>
-    private InvalidOperationException Fail(string error, Exception? cause = null)
-    {
-        var exception = new InvalidOperationException(error, cause);
-        lock (_lock)
+        try
         {
-            if (_outcome is not JobOutcome.Failure)
-                _outcome = new JobOutcome.Failure(error, Delay: null, Final: true) { Exception = exception };
+            return (JsonTypeInfo<T>)Client.GetPayloadInfo(typeof(T));
         }
-
-        return Interrupt(exception);
+        catch (Exception exception) when (exception is NotSupportedException or InvalidOperationException)
+        {
+            throw Reject($"{subject} cannot be serialized. {exception.Message}", exception);
+        }
     }
+
+    private ResumeDocument Load() =>
+        ResumeDocument.Of(Job)
+        ?? throw Reject(
+            "The job's resume state was not written by steps, cursors or waits. Clear it to run the job from the beginning."
+        );
 }

@@ -24,7 +24,10 @@ public sealed partial class RunningJob
     /// runs at least once, because the worker may crash before the result is stored. Steps may run concurrently.
     /// </summary>
     /// <param name="name">Identifies the step. It must be unique in the run, and the same in every run.</param>
-    /// <param name="body">The work. If it throws, nothing is stored. It must not add follow-up jobs.</param>
+    /// <param name="body">
+    /// The work. It must not wait or add follow-up jobs. If it throws and the handler continues, later runs get a copy of the
+    /// exception, with its class, message and scalar fields. If the exception fails the attempt, the retry runs the step again.
+    /// </param>
     /// <returns>
     /// The result as every run sees it: serialized and deserialized with <see cref="RaftQueueClientOptions.Json"/>.
     /// </returns>
@@ -84,16 +87,19 @@ public sealed partial class RunningJob
     /// <summary>
     /// Enqueues child jobs and waits for them, without holding a worker or using an attempt. The first call unwinds the handler.
     /// When the children have finished, the handler runs again from its start, and the call returns them in order. If the cluster
-    /// rejects a child, none is enqueued and the attempt fails. Without children, the call returns at once.
+    /// rejects a child, none is enqueued. Without children, the call returns at once.
     /// </summary>
     /// <param name="name">Identifies the wait. It must be unique among the waits of the run.</param>
     /// <param name="jobs">
     /// Up to 1,000 payloads or <see cref="NewJob"/> objects. A child goes to its <see cref="NewJob.Queue"/>, the queue that its
-    /// type declares, or this job's queue. That queue must be in this job's shard.
+    /// type declares, or this job's queue. That queue must be in this job's shard. Every run must pass the same list.
     /// </param>
     /// <param name="onFailure">What happens to this job if a child dies or is cancelled.</param>
     /// <exception cref="JobInterruptedException">The job starts to wait.</exception>
-    /// <exception cref="InvalidOperationException">The name was used before in this run. The job fails permanently.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The name was used before in this run, the jobs differ from those of an earlier run or exceed a limit, or the wait is
+    /// inside a step or concurrent with a step or another wait. The job fails permanently.
+    /// </exception>
     public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
         string name,
         IEnumerable<T> jobs,
@@ -101,8 +107,44 @@ public sealed partial class RunningJob
     )
     {
         ArgumentNullException.ThrowIfNull(jobs);
-        return GetOrCreateResumable()
-            .WaitForJobsAsync(name, jobs.Select(job => Owner!.Client.ToJob(job, options: null)), onFailure);
+        return GetOrCreateResumable().Waits.WaitForJobsAsync(name, () => Task.FromResult(jobs), isCompared: true, onFailure);
+    }
+
+    /// <summary>
+    /// Waits for the child jobs that a function lists. The function is not called again once the wait is stored, so it may query
+    /// data that changes. It must not use steps, cursors, waits or follow-up jobs.
+    /// </summary>
+    /// <inheritdoc cref="WaitForJobsAsync{T}(string, IEnumerable{T}, DependencyFailureBehavior)"/>
+    public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
+        string name,
+        Func<IEnumerable<T>> listJobs,
+        DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
+    )
+    {
+        ArgumentNullException.ThrowIfNull(listJobs);
+        return WaitForJobsAsync(name, () => Task.FromResult(listJobs()), onFailure);
+    }
+
+    /// <inheritdoc cref="WaitForJobsAsync{T}(string, Func{IEnumerable{T}}, DependencyFailureBehavior)"/>
+    public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
+        string name,
+        Func<Task<IEnumerable<T>>> listJobs,
+        DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
+    )
+    {
+        ArgumentNullException.ThrowIfNull(listJobs);
+        return GetOrCreateResumable().Waits.WaitForJobsAsync(name, listJobs, isCompared: false, onFailure);
+    }
+
+    /// <inheritdoc cref="WaitForJobsAsync{T}(string, Func{IEnumerable{T}}, DependencyFailureBehavior)"/>
+    public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
+        string name,
+        Func<Task<List<T>>> listJobs,
+        DependencyFailureBehavior onFailure = DependencyFailureBehavior.Die
+    )
+    {
+        ArgumentNullException.ThrowIfNull(listJobs);
+        return WaitForJobsAsync(name, async () => (await listJobs().ConfigureAwait(false)).AsEnumerable(), onFailure);
     }
 
     /// <summary>
@@ -110,31 +152,34 @@ public sealed partial class RunningJob
     /// <see cref="WaitForEventAsync"/>. The event's sender calls <see cref="RaftQueueClient.CompleteAsync"/>.
     /// </summary>
     /// <param name="name">The name of the step.</param>
-    /// <param name="timeout">How long after its creation the external job dies unless it is completed, or null for never.</param>
+    /// <param name="timeout">
+    /// How long after its creation the external job dies unless it is completed. If null, only its queue's default applies.
+    /// </param>
     /// <param name="options">
     /// Settings such as a unique key, by which the sender can find the job. <see cref="NewJob.Queue"/> defaults to this job's
-    /// queue, <see cref="JobSettings.Keep"/> to 14 days, and the key to <c>ID:RUNS:NAME</c> of this job and step. If a job that
-    /// is not external holds the key, this job fails permanently.
+    /// queue, <see cref="JobSettings.Keep"/> to 14 days, and the key to <c>ID:RUNS:NAME</c> of this job and step. This job fails
+    /// permanently if it did not create the holder of the key, or has used the key for another event that has not timed out.
     /// </param>
+    /// <param name="shared">Whether to use any external job that holds the key, so that several jobs wait for one event.</param>
     /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/exception"/>
-    public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null) =>
-        GetOrCreateResumable().CreateExternalAsync(name, timeout, options ?? new NewJob());
+    public Task<string> CreateExternalAsync(string name, TimeSpan? timeout, NewJob? options = null, bool shared = false) =>
+        GetOrCreateResumable().Events.CreateAsync(name, timeout, options ?? new NewJob(), shared);
 
     /// <summary>
     /// Waits for an external job, without holding a worker or using an attempt. The first call unwinds the handler. When the
     /// external job has finished, the handler runs again from its start, and the call returns that job.
     /// </summary>
     /// <param name="name">Identifies the wait. It must be unique among the waits of the run.</param>
-    /// <param name="id">The id from <see cref="CreateExternalAsync"/>. If it is no external job's, the attempt fails.</param>
+    /// <param name="id">The id from <see cref="CreateExternalAsync"/>. It must be the same in every run.</param>
     /// <returns>
     /// The external job with its result. Its state is <see cref="JobState.Succeeded"/>, <see cref="JobState.Dead"/> after an
     /// error or a timeout, or <see cref="JobState.Cancelled"/>.
     /// </returns>
-    /// <inheritdoc cref="WaitForJobsAsync" path="/exception"/>
+    /// <inheritdoc cref="WaitForJobsAsync{T}(string, IEnumerable{T}, DependencyFailureBehavior)" path="/exception"/>
     public Task<JobDependency> WaitForEventAsync(string name, string id)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
-        return GetOrCreateResumable().WaitForEventAsync(name, id);
+        return GetOrCreateResumable().Waits.WaitForEventAsync(name, id);
     }
 
     /// <summary>
@@ -142,6 +187,12 @@ public sealed partial class RunningJob
     /// failure or a release.
     /// </summary>
     internal void SetResumeState(JsonText state) => GetOrCreateState().Set(() => state);
+
+    /// <summary>Returns the run that must confirm the outcome. Stored waits count even if the handler has used none.</summary>
+    internal ResumableRun? FindResumable() =>
+        Resumable is null && Job.ResumeState is not null && State is null && ResumeDocument.Of(Job)?.Waits.Entries.Count > 0
+            ? GetOrCreateResumable()
+            : Resumable;
 
     internal UnsentState GetOrCreateState() => LazyInitializer.EnsureInitialized(ref _unsentState, static () => new());
 

@@ -122,7 +122,7 @@ public sealed partial class RunningJob
 
     private void Add(string queue, NewJob job, bool ifDead)
     {
-        Resumable?.RejectFollowUpInStep();
+        Resumable?.OnFollowUp();
         ImmutableInterlocked.Update(
             ref _followUps,
             static (all, followUp) => all.Add(followUp),

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.ExceptionServices;
 using System.Text.Json;
 
 namespace RaftQueue.Client.Tests;
@@ -168,7 +169,7 @@ public sealed class ResumingWorkerTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false, """{"cursors":{"c":1},"waits":{"w":{"first":0,"count":2}}}""")]
+    [InlineData(false, """{"cursors":{"c":1},"waits":{"w":{"first":0,"count":2,"digest":"5e85cc12e3102bfa"}}}""")]
     [InlineData(true, """{"cursors":{"c":1}}""")]
     public async Task AWaitThatExceedsAQuotaIsRepeatedUntilTheWorkerIsAborted(bool aborts, string state)
     {
@@ -186,6 +187,56 @@ public sealed class ResumingWorkerTests : IDisposable
         await running;
         JsonElement release = Assert.Single(_queue.Calls("release"));
         Assert.Equal((state, !aborts), (StateOf(release), release.TryGetProperty("dependsOn", out _)));
+    }
+
+    [Theory]
+    [InlineData(400, "invalid_request", true)]
+    [InlineData(409, "wrong_state", false)]
+    public async Task ACaughtRejectionFailsTheJobEvenIfTheKeeperIsAlsoRejected(int status, string code, bool isFinal)
+    {
+        _queue.Before = request => request.Path == "/v1/leases/extend" ? FakeServers.Problem(status, code) : null;
+        await RunAsync(async run =>
+        {
+            AppDomain.CurrentDomain.FirstChanceException += RejectAgain;
+            await Record.ExceptionAsync(() => run.StepAsync("a", () => Task.CompletedTask));
+            AppDomain.CurrentDomain.FirstChanceException -= RejectAgain;
+
+            // The keeper receives its own rejection while the step's is being thrown.
+            void RejectAgain(object? sender, FirstChanceExceptionEventArgs thrown)
+            {
+                if (thrown.Exception == run.State?.Rejection)
+                    run.State.Reject(new RaftQueueException(code, "keeper"));
+            }
+        });
+        Assert.Equal(isFinal, Assert.IsType<JobOutcome.Failure>(Assert.Single(_outcomes)).Final);
+    }
+
+    [Fact]
+    public async Task AnAbortedStepIsNotSkippedByAHandlerThatCatchesEverything()
+    {
+        await RunAsync(run => Record.ExceptionAsync(() => run.StepAsync("a", async () =>
+                {
+                    await _abort.CancelAsync();
+                    _abort.Token.ThrowIfCancellationRequested();
+                })));
+        Assert.False(Assert.Single(_queue.Calls("release")).TryGetProperty("resumeState", out _));
+    }
+
+    [Theory]
+    [InlineData(9_998, true)]
+    [InlineData(9_999, false)]
+    public async Task AWaitMustFitIntoTheJobsDependencies(int existing, bool fits)
+    {
+        using RaftQueueClient client = _queue.Servers.Client();
+        Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["q"])));
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, async (run, _) =>
+        {
+            await run.WaitForJobsAsync("w", [1, 2]);
+            return JobOutcome.Done();
+        });
+        job = job with { Dependencies = [.. Enumerable.Repeat(new JobDependency("d"), existing)] };
+        await worker.RunLeasedAsync(job, CancellationToken.None);
+        Assert.True(Assert.Single(_queue.Calls(fits ? "release" : "nack")).TryGetProperty(fits ? "dependsOn" : "dead", out _));
     }
 
     [Fact]

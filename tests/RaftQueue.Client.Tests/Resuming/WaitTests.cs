@@ -28,10 +28,11 @@ public sealed class WaitTests : QueueFixture
         {
             context.Then("work", 8);
             Assert.Empty(await context.WaitForJobsAsync<int>("none", []));
-            IReadOnlyList<JobDependency>[] waits = await Task.WhenAll(
-                context.WaitForJobsAsync("a", [1, 2]),
-                context.WaitForJobsAsync("b", [-3, 4], DependencyFailureBehavior.Run)
-            );
+            IReadOnlyList<JobDependency>[] waits =
+            [
+                await context.WaitForJobsAsync("a", [1, 2]),
+                await context.WaitForJobsAsync("b", [-3, 4], DependencyFailureBehavior.Run),
+            ];
             results = string.Join(" | ", waits.Select(jobs => string.Join(", ", jobs.Select(job => $"{job.State}{job.Result}"))));
         });
         Assert.Equal("Succeeded10, Succeeded20 | Dead, Succeeded40", results);
@@ -46,7 +47,7 @@ public sealed class WaitTests : QueueFixture
     {
         await RunParentAsync(new NewJob(), context => context.WaitForJobsAsync("a", [1, -2]));
         Assert.Equal((JobState.Dead, "dependency"), (Parent.State, Parent.Reason));
-        Assert.Equal("""{"waits":{"a":{"first":0,"count":2}}}""", Parent.ResumeState?.Text);
+        Assert.Equal("""{"waits":{"a":{"first":0,"count":2,"digest":"e6ef5baf36a36eb0"}}}""", Parent.ResumeState?.Text);
     }
 
     [Fact]
@@ -139,33 +140,36 @@ public sealed class WaitTests : QueueFixture
         EnqueuedJob holder = await Client.EnqueueAsync("work", shared with { External = true });
         await RunParentAsync(own, async context =>
         {
-            await Task.WhenAll(context.CreateExternalAsync("a", null, shared), context.CreateExternalAsync("b", null, shared));
-            await context.CreateExternalAsync("c", timeout: null, own);
+            await context.CreateExternalAsync("a", timeout: null, shared, shared: true);
+            await context.CreateExternalAsync("c", timeout: null, own, shared: true);
         });
         Assert.Equal(JobState.Dead, Parent.State);
         Assert.Contains("is not external", Parent.Error, StringComparison.Ordinal);
-        Assert.Equal(2, Parent.ResumeState?.Text.AsSpan().Count(holder.Id));
+        Assert.Equal(1, Parent.ResumeState?.Text.AsSpan().Count(holder.Id));
         Assert.DoesNotContain("\"c\"", Parent.ResumeState?.Text, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task AFailedEventStaysFailedAfterItIsRetried()
     {
-        var outcomes = new List<(JobState?, JsonText?)>();
+        var outcomes = new List<(JobState?, JsonText?, string?, string?)>();
         string id = (await Client.EnqueueAsync("events", new NewJob { External = true })).Id;
         await Client.CompleteWithErrorAsync(id, "declined");
         await RunParentAsync(new NewJob { MaxAttempts = 1 }, async context =>
         {
             JobDependency outcome = await context.WaitForEventAsync("event", id);
-            outcomes.Add((outcome.State, outcome.Result));
+            outcomes.Add((outcome.State, outcome.Result, outcome.Reason, outcome.Error));
             throw new IOException();
         });
         await Client.RetryAsync(id);
         await Client.CompleteAsync(id, JsonText.From(7));
         await Client.RetryAsync(Parent.Id);
         await Queue.RunDueJobsAsync();
-        Assert.Equal([(JobState.Dead, null), (JobState.Dead, null)], outcomes);
-        Assert.Equal("""{"waits":{"event":{"first":0,"count":1,"failed":{"0":"dead"}}}}""", Parent.ResumeState?.Text);
+        Assert.Equal([(JobState.Dead, null, "external", "declined"), (JobState.Dead, null, "external", "declined")], outcomes);
+        Assert.Equal(
+            """{"waits":{"event":{"first":0,"count":1,"failed":{"0":"dead"},"reason":"external","error":"declined"}}}""",
+            Parent.ResumeState?.Text
+        );
     }
 
     [Fact]

@@ -101,6 +101,7 @@ internal sealed class JobBatcher<TItem>(
                 || batch.Members.Exists(member => member.Job.Resumable?.Outcome is JobOutcome.Failure { Final: true });
             foreach (Member member in batch.Members)
             {
+                member.Job.Resumable?.OnHandlerThrew(exception);
                 if (isPermanent && batch.Members.Count > 1 && member.Job.Resumable?.Outcome is null)
                     await CallAloneAsync(member).ConfigureAwait(false);
                 else

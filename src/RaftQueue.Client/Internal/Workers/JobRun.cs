@@ -55,8 +55,6 @@ internal sealed partial class JobRun : IDisposable
 
     public RunningJob RunningJob { get; }
 
-    private RunningJob Run => RunningJob;
-
     public RaftQueueClient Client => _client;
 
     public CancellationToken HandlerToken => _cancelHandler.Token;

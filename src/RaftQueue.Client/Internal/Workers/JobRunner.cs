@@ -192,8 +192,9 @@ internal sealed partial class JobRunner(
         try
         {
             outcome = await handler(running, cancellationToken).ConfigureAwait(false);
-            if (running.Resumable is null || (running.Resumable.Outcome is null && outcome is not JobOutcome.Failure))
-                return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
+            if (running.FindResumable() is { } returned)
+                outcome = await returned.FinishAsync(outcome).ConfigureAwait(false);
+            return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
         }
         catch (OperationCanceledException exception)
             when (abortToken.IsCancellationRequested || exception is JobInterruptedException)

@@ -70,12 +70,14 @@ internal sealed class Interpreter(HandlerProgram program, JobContext context)
                 context.Then(program.FollowUps!, label);
                 return null;
             case "wait":
-                IReadOnlyList<JobDependency> children = await context.WaitForJobsAsync(name, await ListChildrenAsync(label));
+                IReadOnlyList<JobDependency> children = operation.Lazy
+                    ? await context.WaitForJobsAsync(name, () => ListChildrenAsync(label))
+                    : await context.WaitForJobsAsync(name, await ListChildrenAsync(label));
                 return children.Select(child => child.Result);
             case "external":
                 var options = new NewJob { Unique = operation.Key is null ? null : new UniqueOptions(operation.Key) };
                 TimeSpan? timeout = operation.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : null;
-                string id = _eventIds[name] = await context.CreateExternalAsync(name, timeout, options);
+                string id = _eventIds[name] = await context.CreateExternalAsync(name, timeout, options, operation.Shared);
                 await context.StepAsync(name + "-send", () => Driver.AskAsync(context, name, id));
                 return null;
             case "event":

@@ -28,11 +28,21 @@ internal sealed class UnsentState
         }
     }
 
-    /// <summary>Records a change. The state is serialized only when it is sent, which is less often than it may change.</summary>
-    public void Set(Func<JsonText> serialize, bool hasProgressed = false)
+    public bool IsConfirmed(long sequence)
     {
         lock (_lock)
-            (_serialize, _sequence, _hasProgressed) = (serialize, _sequence + 1, hasProgressed);
+            return _confirmed >= sequence;
+    }
+
+    /// <summary>Records a change. The state is serialized only when it is sent, which is less often than it may change.</summary>
+    /// <returns>The sequence number of the change.</returns>
+    public long Set(Func<JsonText> serialize, bool hasProgressed = false)
+    {
+        lock (_lock)
+        {
+            (_serialize, _hasProgressed) = (serialize, hasProgressed);
+            return ++_sequence;
+        }
     }
 
     /// <summary>Returns the state to send with its sequence number, or null if there is none.</summary>
@@ -49,6 +59,11 @@ internal sealed class UnsentState
             _confirmed = Math.Max(_confirmed, sequence);
     }
 
-    public void Reject(RaftQueueException reason) =>
-        _rejection = new RaftQueueException(reason.Code, $"The job's resume state was rejected: {reason.Message}", reason);
+    /// <summary>Keeps the first reason. A step and the keeper may both have sent the state.</summary>
+    public void Reject(RaftQueueException reason)
+    {
+        string message = $"The job's resume state was rejected: {reason.Message}";
+        lock (_lock)
+            _rejection ??= new RaftQueueException(reason.Code, message, reason) { Status = reason.Status };
+    }
 }

@@ -1,0 +1,126 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace RaftQueue.Client;
+
+/// <summary>
+/// The resume state of a job that uses steps, cursors or waits. The clients of all languages, the command line and the dashboard
+/// share its format: an object with one member for each section that is not empty.
+/// </summary>
+internal sealed record ResumeDocument
+{
+    public const int MaxBytes = 64 * 1024;
+
+    private const int MaxMessageLength = 500;
+
+    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    /// <summary>The results of the steps, in the order in which they finished.</summary>
+    public Section<JsonText> Steps { get; init; } = Section<JsonText>.Empty;
+
+    public Section<JsonText> Cursors { get; init; } = Section<JsonText>.Empty;
+
+    public Section<StoredWait> Waits { get; init; } = Section<StoredWait>.Empty;
+
+    /// <summary>The failures that the handler has caught, for each step in the order of its calls.</summary>
+    public Section<StoredFailure[]> Failures { get; init; } = Section<StoredFailure[]>.Empty;
+
+    /// <summary>The <see cref="Keys"/> that were used directly in a step's body, or in a cursor's finished iterations.</summary>
+    public Section<string[]> Contains { get; init; } = Section<string[]>.Empty;
+
+    /// <summary>Returns the document of a leased job, or null if its state has another format.</summary>
+    public static ResumeDocument? Of(Job job)
+    {
+        if (job.ResumeState is not { IsNull: false } stored)
+            return new ResumeDocument();
+        try
+        {
+            using var json = JsonDocument.Parse(stored.Text, new JsonDocumentOptions { MaxDepth = ClientJson.MaxDepth });
+            if (json.RootElement.ValueKind != JsonValueKind.Object)
+                return null;
+            ResumeDocument document = json.RootElement.EnumerateObject().Aggregate(new ResumeDocument(), WithSection);
+            bool isValid =
+                document.Waits.Entries.TrueForAll(wait => wait.Value.IsValidFor(job))
+                && document.Failures.Entries.TrueForAll(step => step.Value.All(failure => failure is not null))
+                && document.Contains.Entries.TrueForAll(outer => outer.Value.All(key => key is not null));
+            return isValid ? document : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Bounds an error message. The cluster rejects unpaired surrogates, so they are replaced.</summary>
+    public static string Truncate(string message) =>
+        Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(message, 0, Math.Min(message.Length, MaxMessageLength)));
+
+    /// <summary>Returns the given keys and all keys that they contain, at any depth.</summary>
+    public HashSet<string> Expand(IEnumerable<string> keys)
+    {
+        HashSet<string> found = [];
+        for (var rest = new Stack<string>(keys); rest.TryPop(out string? key); )
+        {
+            if (found.Add(key))
+                Array.ForEach(KeysIn(key), rest.Push);
+        }
+
+        return found;
+    }
+
+    public string[] KeysIn(string key) => Contains.GetOrDefault(key) ?? [];
+
+    /// <summary>Returns whether this document has a step that an earlier one lacks, or a different cursor.</summary>
+    public bool HasProgressedSince(ResumeDocument earlier) =>
+        Steps.Entries.Count > earlier.Steps.Entries.Count
+        || Cursors.Entries.Exists(cursor => !earlier.Cursors.TryGet(cursor.Name, out JsonText value) || value != cursor.Value);
+
+    public JsonText ToJson() => new(Serialize().WrittenSpan);
+
+    public int CountBytes() => Serialize().WrittenCount;
+
+    private static ResumeDocument WithSection(ResumeDocument document, JsonProperty member)
+    {
+        ResumeJson types = ResumeJson.Default;
+        return member.Name switch
+        {
+            "steps" => document with { Steps = Read(value => new JsonText(value.GetRawText())) },
+            "cursors" => document with { Cursors = Read(value => new JsonText(value.GetRawText())) },
+            "waits" => document with { Waits = Read(value => value.Deserialize(types.StoredWait)) },
+            "failures" => document with { Failures = Read(value => value.Deserialize(types.StoredFailureArray)) },
+            "contains" => document with { Contains = Read(value => value.Deserialize(types.StringArray)) },
+            _ => throw new JsonException(),
+        };
+
+        Section<T> Read<T>(Func<JsonElement, T?> read) => Section<T>.Read(member.Value, read);
+    }
+
+    private ArrayBufferWriter<byte> Serialize()
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(buffer, WriterOptions);
+        json.WriteStartObject();
+        Steps.Write(json, "steps", ResumeJson.Default.JsonText);
+        Cursors.Write(json, "cursors", ResumeJson.Default.JsonText);
+        Waits.Write(json, "waits", ResumeJson.Default.StoredWait);
+        Failures.Write(json, "failures", ResumeJson.Default.StoredFailureArray);
+        Contains.Write(json, "contains", ResumeJson.Default.StringArray);
+        json.WriteEndObject();
+        json.Flush();
+        return buffer;
+    }
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true
+)]
+[JsonSerializable(typeof(StoredWait))]
+[JsonSerializable(typeof(StoredFailure[]))]
+[JsonSerializable(typeof(string[]))]
+internal sealed partial class ResumeJson : JsonSerializerContext;

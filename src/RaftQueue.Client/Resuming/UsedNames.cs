@@ -1,0 +1,80 @@
+namespace RaftQueue.Client;
+
+/// <summary>
+/// Keeps names unique across the runs of a job: skipped code uses the names that it used when it ran. Otherwise a duplicate would
+/// return another call's stored result after resuming. Guarded by the run's lock.
+/// </summary>
+internal sealed class UsedNames(ResumableRun run)
+{
+    private readonly HashSet<string> _used = [];
+
+    // Unlike the used keys, these are never freed.
+    private readonly HashSet<string> _visited = [];
+
+    public bool IsUsed(string key) => _used.Contains(key);
+
+    public bool WasVisited(string key) => _visited.Contains(key);
+
+    public void Use(RunScope scope, string key)
+    {
+        if (!_used.Add(key))
+        {
+            run.ThrowIfDecided();
+            throw run.Reject(
+                $"The {Keys.KindOf(key)} name \"{Keys.NameOf(key)}\" is used twice in one run. In a loop, add the item's id to "
+                    + "the name. A step that is not part of a loop belongs before the first read of the cursor's Value."
+            );
+        }
+
+        _visited.Add(key);
+        scope.UsedKeys.Add((key, run.Tick()));
+    }
+
+    /// <summary>Uses the names inside a replayed step, or inside the finished iterations of a cursor.</summary>
+    public void Skip(string key)
+    {
+        HashSet<string> skipped = run.Document.Expand(run.Document.KeysIn(key));
+        _used.UnionWith(skipped);
+        _visited.UnionWith(skipped);
+    }
+
+    public void Free(string key) => _used.Remove(key);
+
+    public void FreeAll() => _used.Clear();
+
+    /// <summary>Returns the document in which a step or a cursor contains these keys.</summary>
+    public ResumeDocument Contain(ResumeDocument document, string key, string[] keys)
+    {
+        if (keys.Length == 0)
+            return document;
+
+        // This includes the names of failed steps, which a later run could not use again either.
+        _used.UnionWith(keys);
+        return document with
+        {
+            Contains = document.Contains.With(key, [.. document.KeysIn(key).Union(keys, StringComparer.Ordinal)]),
+        };
+    }
+}
+
+/// <summary>A key is a name with its kind, such as <c>step:charge</c>.</summary>
+internal static class Keys
+{
+    public static string Step(string name) => Of("step", name);
+
+    public static string Cursor(string name) => Of("cursor", name);
+
+    public static string Wait(string name) => Of("wait", name);
+
+    public static string KindOf(string key) => key.Split(':', 2)[0];
+
+    public static string NameOf(string key) => key.Split(':', 2)[^1];
+
+    public static string Describe(string key) => $"{KindOf(key)} \"{NameOf(key)}\"";
+
+    private static string Of(string kind, string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return $"{kind}:{name}";
+    }
+}

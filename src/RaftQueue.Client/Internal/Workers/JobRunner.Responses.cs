@@ -5,34 +5,38 @@ internal sealed partial class JobRunner
     private static readonly TimeSpan MinPostponement = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Returns null if the result of a report is final. Otherwise the task completes when the job's outcome, which may have been
-    /// replaced, should be reported again.
+    /// Returns false if the result of a report is final. Otherwise <paramref name="prepared"/> completes when the job's outcome,
+    /// which may have been replaced, should be reported again.
     /// </summary>
-    private Task? PrepareRetry(JobRun run, LeaseResult result, ref TimeSpan pause, CancellationToken timeout)
+    private bool TryPrepareRetry(JobRun run, LeaseResult result, ref TimeSpan pause, CancellationToken timeout, out Task prepared)
     {
+        prepared = Task.CompletedTask;
         switch (OutcomeActions.For(run.Outcome!, result))
         {
             case OutcomeAction.Postpone when !timeout.IsCancellationRequested:
-                return PostponeAsync(run, result);
+                prepared = PostponeAsync(run, result);
+                return true;
             case OutcomeAction.Repeat when !timeout.IsCancellationRequested && MayRepeat(run, result):
-                Task delay = DelayAsync(pause, timeout);
+                prepared = DelayAsync(pause, timeout);
                 if (result.Code is "unauthorized" or "forbidden")
                     pause = Worker.NextBackoff(pause);
-                return delay;
-            case OutcomeAction.Strip when TryStrip(run, result):
-                return Task.CompletedTask;
+                return true;
+            case OutcomeAction.Strip:
+                return TryStrip(run, result);
             case OutcomeAction.AckWithFallback:
                 var success = (JobOutcome.Success)run.Outcome!;
                 run.Outcome = success with { Result = success.FallbackResult, FallbackResult = null };
                 string message = $"The result of job {run.RunningJob.Job.Id} was discarded: {result.Detail}";
                 options.OnError?.Invoke(new RaftQueueException(result.Code ?? "invalid_request", message));
-                return Task.CompletedTask;
+                return true;
             case OutcomeAction.FailAttempt:
-                return FailAsync(run, JobOutcome.Failed(DescribeRejection(run.Outcome!, result)));
+                prepared = FailAsync(run, JobOutcome.Failed(DescribeRejection(run.Outcome!, result)));
+                return true;
             case OutcomeAction.FailPermanently:
-                return FailAsync(run, JobOutcome.Dead(DescribeRejection(run.Outcome!, result)));
+                prepared = FailAsync(run, JobOutcome.Dead(DescribeRejection(run.Outcome!, result)));
+                return true;
             default:
-                return null;
+                return false;
         }
     }
 

@@ -121,7 +121,7 @@ internal sealed partial class JobRunner(
                     result = OutcomeActions.ResultOf(run.RunningJob.Token, exception);
                 }
 
-                if (PrepareRetry(run, result, ref pause, timeout.Token) is not { } prepared)
+                if (!TryPrepareRetry(run, result, ref pause, timeout.Token, out Task prepared))
                 {
                     options.OnFinished?.Invoke(run.RunningJob, run.Outcome, result);
                     return;

@@ -74,8 +74,12 @@ public sealed class SickNodeTests
         );
         using RaftQueueClient client = servers.Client(retryFor: TimeSpan.Zero);
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        var options = new WorkerOptions { Queues = ["q"], OnError = _ => stop.CancelAfter(calls < 4 ? 60_000 : 0) };
-        await new Worker(client, options, (_, _) => throw new InvalidOperationException()).RunAsync(stop.Token);
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, (_, _) => throw new InvalidOperationException());
+        Task running = Task.Run(() => worker.RunAsync(stop.Token));
+        while (Volatile.Read(ref calls) < 6)
+            await Task.Delay(10, stop.Token);
+        await stop.CancelAsync();
+        await running;
         Assert.Equal(5, servers.Requests.Count(request => request.Key == servers.Requests.First().Key));
     }
 

@@ -1,6 +1,5 @@
 """The rows of "From response to action" in docs/architecture.md that no other scenario covers."""
 
-from proxy import Once
 from trial import SHORT_LEASE_MS
 from waiting import expect, until
 
@@ -8,8 +7,13 @@ TOO_MANY_BYTES = (1 << 20) + 1
 
 
 def reject_acks(**result):
-    """Returns an action that responds to every ack of a request with this result."""
-    return lambda exchange: (200, {"jobs": [], "results": [{"token": ack["token"]} | result for ack in exchange.acks]})
+    """Returns a rule that responds to every ack with this result."""
+
+    def rule(exchange):
+        results = [{"token": ack["token"]} | result for ack in exchange.acks]
+        return (200, {"jobs": [], "results": results}) if results else None
+
+    return rule
 
 
 def invalid_outcome_is_dead(t):
@@ -33,7 +37,7 @@ def rejection_by_code(t):
         ("forbidden", "/then/0/queue", "scheduled"),
         ("a_future_code", "/then/0", "scheduled"),
     ]:
-        proxy.before = Once(lambda exchange: exchange.acks, reject_acks(status="invalid", code=code, pointer=pointer, detail=""))
+        proxy.before = reject_acks(status="invalid", code=code, pointer=pointer, detail="")
         job = t.await_job(t.enqueue(then=[follow_ups]), "the attempt fails", lambda job: job.get("error"))
         expect(f"the state after {code} at {pointer}", job["state"], state)
 

@@ -146,10 +146,10 @@ class Trial:
 
         return until("another worker starts the job", started)[0]
 
-    def delete_jobs(self, queue):
+    def delete_finished(self, queue):
         self._jobs.clear()
-        self.cluster.call("POST", "/v1/jobs/bulk", {"filter": {"queue": queue}, "action": "delete"})
-        until("the jobs are deleted", lambda: not self.cluster.jobs(queue))
+        operation = self.cluster.call("POST", "/v1/jobs/bulk", {"filter": {"queue": queue}, "action": "delete"})["operation"]
+        until("the jobs are deleted", lambda: self.cluster.call("GET", f"/v1/operations/{operation}")["state"] == "done")
 
     def count(self, queue, state):
         return self.cluster.call("GET", f"/v1/queues/{queue}")["counts"][state]

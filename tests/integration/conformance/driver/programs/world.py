@@ -64,7 +64,7 @@ class World:
     def clear(self):
         """Deletes the finished jobs, so that a long run needs constant memory."""
         for queue in self._trial.queue, self.follow_ups:
-            self._trial.delete_jobs(queue)
+            self._trial.delete_finished(queue)
         for records in self._executions, self._tokens, self._proxy.requests, self._proxy.exchanges:
             records.clear()
 

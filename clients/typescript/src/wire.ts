@@ -69,18 +69,19 @@ export function snapshot(value: unknown): unknown {
   return json === undefined ? undefined : JSON.parse(json);
 }
 
-/** Like `JSON.stringify`, but throws for a `Map` or a `Set`, whose content it would drop. */
+/** Like `JSON.stringify`, but throws for a class instance whose content it would drop, such as a `Set` or a `Response`. */
 export function stringifyResult(value: unknown): string | undefined {
   const json: string | undefined = JSON.stringify(value);
-  // Both become an empty object, so most values need no replacer, which is slow.
-  return json?.includes("{}") ? JSON.stringify(value, rejectCollection) : json;
+  // These become an empty object, so most values need no replacer, which is slow.
+  return json?.includes("{}") ? JSON.stringify(value, rejectOpaque) : json;
 }
 
-function rejectCollection(_name: string, value: unknown): unknown {
-  // Unlike instanceof, the tag also identifies the collections of another realm.
-  const tag = typeof value === "object" && (value as Partial<Set<unknown>> | null)?.[Symbol.toStringTag];
-  if (tag === "Map" || tag === "Set") throw new TypeError(`JSON cannot represent a ${tag}. Convert it to an object or an array.`);
-  return value;
+function rejectOpaque(_name: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  // Unlike a comparison with Object.prototype, this also identifies the plain objects of another realm.
+  const prototype = Object.getPrototypeOf(value);
+  if (!prototype || !Object.getPrototypeOf(prototype) || JSON.stringify(value) !== "{}") return value;
+  throw new TypeError(`JSON cannot represent a ${value.constructor?.name}. Convert it to an object or an array.`);
 }
 
 export function byteLength(text: string): number {

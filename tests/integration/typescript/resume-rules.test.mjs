@@ -101,7 +101,7 @@ describe("a name stays used", () => {
     const run = (job, count) => loop(job, "c", count, () => job.step("send", nothing));
     const first = testJob();
     await run(first, 1);
-    await assert.rejects(run(testJob({ resumeState: first.savedState }), 2), /step "send" twice/);
+    await assert.rejects(run(testJob({ resumeState: first.savedState }), 2), /step "send" .* twice/);
   });
 
   test("if an outer step skips it", async () => {
@@ -164,4 +164,36 @@ describe("a handler can", { concurrency: true }, () => {
     const { result } = await runJob(t, async (job) => [await ask(job, "a"), await ask(job, "b")]);
     assert.deepEqual(await result(), ["expired", "expired"]);
   });
+});
+
+test("a run that reaches a wait with fewer follow-ups is rejected", async (t) => {
+  const rows = [1];
+  const run = async ({ queue, followUp, waitForJobs }) => {
+    for (const payload of rows.splice(0)) followUp(queue, { type: "child", payload });
+    await waitForJobs("w", [{ type: "child" }]);
+  };
+  const { result } = await runJob(t, run, { handlers: { child: () => {} } });
+  await assert.rejects(result(), /0 follow-ups before wait "w", but 1/);
+});
+
+test("a cursor cannot return to its initial value", async () => {
+  for (const initial of [null, ""]) await assert.rejects(testJob().cursor("c", initial).advance(initial), /initial value/);
+  const cursor = testJob().cursor("c", 0);
+  for (const value of [0, 1]) await cursor.advance(value);
+  await assert.rejects(cursor.advance(0), /initial value/);
+});
+
+test("a duplicate name is attributed to an early read of the cursor", async () => {
+  const job = testJob({ resumeState: { steps: { count: 3 }, cursors: { c: 1 }, contains: { "cursor:c": ["step:count"] } } });
+  job.log(job.cursor("c", 0).value);
+  await assert.rejects(job.step("count", assert.fail), { message: /^The step "count" follows the first read of cursor "c"/ });
+});
+
+test("a step cannot return a class instance that would become an empty object", async () => {
+  const store = (value) => testJob().step("r", () => value);
+  for (const value of [new Response("a"), [Promise.resolve()]]) await assert.rejects(store(value), /step "r" cannot be stored/);
+  class Row {
+    id = 1;
+  }
+  assert.deepEqual(await store([{}, Object.create(null), new Row()]), [{}, {}, { id: 1 }]);
 });

@@ -1,6 +1,7 @@
 // A handler that catches the failure of a step takes the same branch in later runs.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { inspect } from "node:util";
 import { PermanentError, RetryAfterError } from "raftqueue";
 import { testJob } from "raftqueue/testing";
 import { client, runJob } from "./support.mjs";
@@ -43,8 +44,8 @@ describe("a caught failure", { concurrency: true }, () => {
     assert.deepEqual([timeout instanceof DOMException, timeout.name, timeout.message], [true, "TimeoutError", "c"]);
     assert.ok((await replayOf(new (class Fatal extends PermanentError {})())) instanceof PermanentError);
     const large = new CardError("x".repeat(1e5));
-    const { message, code, body } = await replayOf(Object.assign(large, { body: "x".repeat(1e5), self: large }));
-    assert.deepEqual([message.length, code, body], [500, 402, undefined]);
+    const { message, code } = await replayOf(Object.assign(large, { body: "x".repeat(1e5), self: large }));
+    assert.deepEqual([message.length, code], [500, 402]);
   });
 
   test("lets a loop retry the step, which reuses its inner results", async () => {
@@ -94,8 +95,7 @@ describe("a caught failure", { concurrency: true }, () => {
   for (const [what, otherwise] of [
     ["rethrows it", (_, error) => Promise.reject(error)],
     ["returns", nothing],
-    ["runs another step", (job) => job.step("invoice", assert.fail)],
-    ["adds other follow-ups", (job) => (job.followUp("q", {}), job.step("wallet", nothing))],
+    ["runs another step", (job) => job.step("invoice", nothing)],
   ]) {
     test(`whose class is lost rejects a handler that then ${what}`, async (t) => {
       const run = (job) => job.step("card", nothing).catch((error) => otherwise(job, error));
@@ -106,14 +106,71 @@ describe("a caught failure", { concurrency: true }, () => {
     });
   }
 
-  test("of a concurrent step allows any next call, but must be caught again if its class is lost", async () => {
+  test("whose class is lost must reach every stored step before a new wait", async (t) => {
+    const run = async ({ step, waitForJobs }) => {
+      const error = await step("card", failWith(new CardError())).catch((caught) => caught);
+      await step("undo", nothing);
+      if (error instanceof CardError) await step("mail", nothing);
+      await waitForJobs("first", [{ type: "ship" }]);
+      await waitForJobs("second", assert.fail);
+    };
+    const { result } = await runJob(t, run, { handlers: { ship: nothing }, job: { maxAttempts: 1 } });
+    await assert.rejects(result(), /"card" was replayed without its class, .* step "mail"/);
+  });
+
+  test("of a concurrent step may fail the attempt, and is then retried", async () => {
     const job = testJob();
     await Promise.allSettled([job.step("card", failWith(new CardError())), job.step("other", nothing)]);
-    await job.step("wallet", nothing);
-    assert.equal(await resumed(job).run(({ step }) => step("card", nothing).catch(({ code }) => code)), 402);
+    await job.step("further", nothing);
+    const [second, run] = [resumed(job), ({ step }) => step("card", () => "paid")];
+    await assert.rejects(second.run(run), { code: 402 });
+    assert.equal(await resumed(second).run(run), "paid");
+  });
+
+  test("does not require the steps that handled a retried failure", async () => {
+    const run =
+      (sync) =>
+      async ({ step }) => {
+        await step("before", failWith(new CardError())).catch(nothing);
+        await step("sync", sync).catch((error) => step("alert", nothing).then(failWith(error)));
+        await step("after", failWith(new CardError())).catch(nothing);
+        return step("last", () => "done");
+      };
+    let job = testJob();
+    await assert.rejects(job.run(run(failWith(new Error("down")))), /down/);
+    for (let i = 0; i < 2; i++) assert.equal(await (job = resumed(job)).run(run(nothing)), "done");
+  });
+
+  test("keeps two causes, and rejects a read of what it has lost", async () => {
+    const cause = new Error("a", { cause: new CardError("b", { cause: new Error("c") }) });
+    const original = Object.assign(new TypeError("fetch failed", { cause }), { response: new Map() });
+    const read = async (use) =>
+      (await afterFallback(original)).run(({ step }) =>
+        step("card", nothing)
+          .catch(use)
+          .finally(() => step("wallet", nothing)),
+      );
+    assert.equal(await read((error) => (inspect(error), JSON.stringify(error), error.cause.cause.code)), 402);
     await assert.rejects(
-      resumed(job).run(({ step }) => step("card", nothing)),
-      /inside the step/,
+      read((error) => error.response?.status),
+      /step "card" .* field "response"/,
     );
+    await assert.rejects(
+      read((error) => error.cause.cause.cause.code),
+      PermanentError,
+    );
+  });
+
+  test("is named in the error of a later attempt", async (t) => {
+    const run = ({ step }) => step("card", nothing).catch(failWith(new Error("sync failed")));
+    const { resumeState } = await afterFallback(new Error("down"));
+    const { result } = await runJob(t, run, { resumeState, job: { maxAttempts: 1 } });
+    await assert.rejects(result(), /sync failed .*step "card" did not run again/);
+  });
+
+  test("of a list function still fails the attempt", async (t) => {
+    const run = ({ waitForJobs, attempt }) =>
+      waitForJobs("w", attempt === 1 ? failWith(new Error("down")) : () => []).catch(() => "fallback");
+    assert.deepEqual(await (await runJob(t, run, { job: { retry: { baseMs: 1 } } })).result(), []);
   });
 });

@@ -61,7 +61,7 @@ export class HandlerCall {
   }
 
   get #steps(): ResumableRun {
-    return (this.resumable ??= new ResumableRun(this.#inputs));
+    return (this.resumable ??= new ResumableRun(this.#inputs, this.followUps.length));
   }
 
   #addFollowUp(parent: RunningJob, queue: string, job: NewJob): void {

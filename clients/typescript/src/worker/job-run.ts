@@ -153,7 +153,10 @@ export class JobRun {
     if (error instanceof JobInterruptedError && error.code === "waiting") return this.#waitingRelease();
     if (!this.#isFailure(error)) return SHUTDOWN;
     const delayMs = error instanceof RetryAfterError ? Math.ceil(error.delayMs) : undefined;
-    return this.#failure(error, describeError(error), { delayMs, dead: error instanceof PermanentError || undefined });
+    const note = this.#call.resumable?.failureNote;
+    // The note precedes the stack, which may be truncated.
+    const text = describeError(error).replace(/$/m, () => (note ? ` (${note})` : ""));
+    return this.#failure(error, text, { delayMs, dead: error instanceof PermanentError || undefined });
   }
 
   #waitingRelease(): Outcome {

@@ -2,7 +2,7 @@ import { nextTurn } from "../../async.js";
 import type { Cursor } from "../../types/steps.js";
 import type { Resumption } from "./resumption.js";
 import type { Scope } from "./scopes.js";
-import { describeKey, serialize, type Key } from "./state.js";
+import { describeKey, nameOf, serialize, type Key } from "./state.js";
 
 /** How long a loop may advance a cursor before the event loop gets a turn to extend leases and to receive signals. */
 const TIME_SLICE_MS = 10;
@@ -20,7 +20,8 @@ export function openCursor(run: Resumption, name: string, initial: unknown): Cur
   const ticks = { openedAt: scopes.tick(), advancedAt: 0 };
   scope.cursors.set(key, ticks);
   let value = state.get("cursors", name);
-  if (value === undefined) value = ending.orFail(() => JSON.parse(serialize("cursors", name, initial)));
+  const initialJson = ending.orFail(() => serialize("cursors", name, initial));
+  if (value === undefined) value = JSON.parse(initialJson);
   let iteration: Iteration | undefined;
   let wasRead = false;
   let yieldAt = 0;
@@ -31,8 +32,8 @@ export function openCursor(run: Resumption, name: string, initial: unknown): Cur
     if (run.inputs.signal.aborted) ending.throwIfEnding();
     const finished = iteration ?? beginIteration();
     requireSkippable(run, scope, key, finished);
-    failures.requireSameBranch(scope);
-    failures.commit(scope);
+    requireNoRestart(run, key, initialJson, next);
+    failures.commit();
     run.change(() => {
       names.complete(key, scope, finished.startedAt);
       state.set("cursors", name, next);
@@ -65,6 +66,17 @@ export function openCursor(run: Resumption, name: string, initial: unknown): Cur
     },
     advance: (next) => ending.expose(advance(next)),
   };
+}
+
+/** Rejects an advance that a later run could not distinguish from the start of the loop. */
+function requireNoRestart({ state, ending }: Resumption, key: Key, initialJson: string, next: unknown): void {
+  if (ending.orFail(() => serialize("cursors", nameOf(key), next)) !== initialJson) return;
+  const currentJson = JSON.stringify(state.get("cursors", nameOf(key))) ?? initialJson;
+  if (currentJson === initialJson && initialJson !== "null" && initialJson !== '""') return;
+  throw ending.reject(
+    `The ${describeKey(key)} advanced to its initial value, so a later run would repeat the whole loop.`,
+    "Put the cursor and its loop in a step, and leave it after the last page: if (!next) break; await cursor.advance(next).",
+  );
 }
 
 /** Rejects an advance if a run that skips the iteration would lose work. */

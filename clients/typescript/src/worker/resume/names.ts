@@ -30,6 +30,19 @@ export class Names {
     return this.#containers.get(key);
   }
 
+  /** The steps and cursors around a key, innermost first. */
+  containersOf(key: Key): Key[] {
+    const chain = new Set([key]);
+    for (const inner of chain) chain.add(this.#containers.get(inner) ?? key);
+    return [...chain].slice(1);
+  }
+
+  /** The stored steps or waits that this run has neither called nor skipped, except those inside a step that has ended. */
+  unreached(kind: "step" | "wait"): Key[] {
+    const keys = this.#state.names(`${kind}s`).map((name): Key => `${kind}:${name}`);
+    return keys.filter((key) => !this.isUsed(key) && !this.containersOf(key).some((outer) => outer.startsWith("step:")));
+  }
+
   /** Returns false if the key is a duplicate. */
   use(scope: Scope, key: Key, at: number): boolean {
     if (!scope.retryable.delete(key)) {
@@ -41,12 +54,12 @@ export class Names {
   }
 
   skipContent(container: Key): void {
-    for (const key of this.#withContent(this.#contentOf(container))) this.#calls.set(key, this.callsOf(key));
+    for (const key of this.withContent(this.#contentOf(container))) this.#calls.set(key, this.callsOf(key));
   }
 
   /** Lets the body of a failed step use its names again. */
   freeContent(container: Key): void {
-    for (const key of this.#withContent(this.#contentOf(container))) this.#calls.delete(key);
+    for (const key of this.withContent(this.#contentOf(container))) this.#calls.delete(key);
   }
 
   /** Moves the keys that a scope has used after the tick `since` into a container, and returns them. */
@@ -64,7 +77,7 @@ export class Names {
 
   /** Like `contain`, for code that never runs again, and whose failures are therefore not needed. */
   complete(container: Key, scope: Scope, since = 0): void {
-    for (const key of this.#withContent(this.contain(container, scope, since))) {
+    for (const key of this.withContent(this.contain(container, scope, since))) {
       if (key.startsWith("step:")) this.#state.delete("failures", nameOf(key));
     }
   }
@@ -73,7 +86,7 @@ export class Names {
     return (this.#state.get("contains", container) ?? []) as Key[];
   }
 
-  #withContent(keys: Key[]): Set<Key> {
+  withContent(keys: Key[]): Set<Key> {
     const all = new Set(keys);
     for (const key of all) for (const inner of this.#contentOf(key)) all.add(inner);
     return all;

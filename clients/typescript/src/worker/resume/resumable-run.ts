@@ -23,7 +23,9 @@ export class ResumableRun {
   readonly #ending: Ending;
   #parts: Parts | undefined;
 
-  constructor(inputs: RunInputs) {
+  /** `followUps` is the number of follow-up jobs that the handler has already added. */
+  constructor(inputs: RunInputs, followUps = 0) {
+    this.#scopes.handler.followUps = followUps;
     this.#inputs = inputs;
     this.#ending = new Ending(this.#scopes, inputs.worker.stopping, inputs.signal);
   }
@@ -34,6 +36,11 @@ export class ResumableRun {
 
   get unsaved(): StateWriter["unsaved"] {
     return this.#parts?.run.writer.unsaved;
+  }
+
+  /** A sentence to add to the error that the handler threw. */
+  get failureNote(): string | undefined {
+    return this.#ending.decision ? undefined : this.#parts?.run.failures.note;
   }
 
   waitingRelease(): Record<string, unknown> | undefined {

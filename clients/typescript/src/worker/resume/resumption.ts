@@ -41,14 +41,24 @@ export class Resumption {
     }
     const key: Key = `${kind}:${name}`;
     const scope = this.enter(key);
-    if (!this.names.use(scope, key, this.scopes.tick())) {
-      throw this.ending.reject(
-        `The handler used ${describeKey(key)} twice. Give each use its own name, such as \`send-\${cursor.value}\` in a loop.`,
-        "A step that is not part of a loop belongs before the first read of the cursor's value.",
+    if (!this.names.use(scope, key, this.scopes.tick())) throw this.#rejectDuplicate(scope, key);
+    this.failures.commit();
+    return { key, scope };
+  }
+
+  #rejectDuplicate(scope: Scope, key: Key): unknown {
+    const cursor = this.names.containersOf(key).find((outer) => scope.cursors.get(outer)?.advancedAt === 0);
+    if (cursor && this.names.callsOf(key) === 0) {
+      return this.ending.reject(
+        `The ${describeKey(key)} follows the first read of ${describeKey(cursor)}, so it belongs to a finished iteration.`,
+        "Call it before the first read of the cursor's value, and retry the job. If it is part of the loop, " +
+          "add the position so that no name is used twice, as in `send-${cursor.value}`.",
       );
     }
-    this.failures.commit(scope, key);
-    return { key, scope };
+    return this.ending.reject(
+      `The handler used ${describeKey(key)} twice. Give each use its own name, such as \`send-\${cursor.value}\` in a loop.`,
+      "A step that is not part of a loop belongs before the first read of the cursor's value.",
+    );
   }
 
   /** Returns the caller's scope if it may use `key` now. Code that has caught an interruption gets it again. */
@@ -84,7 +94,7 @@ export class Resumption {
         "Await every call, with Promise.allSettled if one may fail, and put a race or a timeout inside one step.",
       );
     }
-    this.failures.requireSameBranch(scope);
+    if (!scope.key) this.failures.requireSameBranch();
   }
 
   /** Ends a scope that threw. `Promise.all` rejects while other steps still run, and a retry would repeat their work. */

@@ -12,7 +12,7 @@ export class Scope {
   readonly retryable = new Set<Key>();
   readonly cursors = new Map<Key, { openedAt: number; advancedAt: number }>();
   followUps = 0;
-  /** Whether a sibling ran at the same time, so that the order of the parent's calls may differ between runs. */
+  /** Whether a sibling ran at the same time. */
   hasOverlapped = false;
   /** The error that stopped this code. If the code catches it, its work is incomplete and must not be stored. */
   interruption: { error: unknown } | undefined;

@@ -16,6 +16,8 @@ export interface WaitRange {
   failed?: Record<number, "dead" | "cancelled">;
   /** Identifies the children, unless a function built their list. */
   digest?: string;
+  /** The number of follow-up jobs that the handler had added before the wait, unless it is 0. */
+  followUps?: number;
   /** Why an event failed. */
   reason?: string;
   error?: string;
@@ -149,8 +151,8 @@ function isState(value: unknown): value is Partial<Record<Section, object>> {
 
 function isFailure(value: unknown): boolean {
   if (!isObject(value)) return false;
-  const { type, message, data = {}, next = {} } = value;
-  return typeof type === "string" && typeof message === "string" && isObject(data) && isObject(next);
+  const { type, message, data = {}, lost = [], optional = [] } = value;
+  return typeof type === "string" && typeof message === "string" && isObject(data) && [lost, optional].every(Array.isArray);
 }
 
 function isRange(value: unknown): boolean {

@@ -13,7 +13,6 @@ export async function runStep(run: Resumption, name: string, action: () => unkno
     return stored;
   }
   ending.throwIfEnding();
-  failures.requireSameBranch(scope);
   if (names.callsOf(key) > 1) names.freeContent(key);
   return run.scopes.run(key, async (body) => {
     if (writer.hasUnsavedBranch) {

@@ -4,6 +4,12 @@ import { byteLength, truncate } from "../../wire.js";
 const MAX_MESSAGE_BYTES = 500;
 const MAX_DATA_BYTES = 1_024;
 const MAX_DEPTH = 4;
+const MAX_CAUSES = 2;
+const MAX_LOST_NAMES = 16;
+const MAX_NAME_BYTES = 64;
+
+/** The losses that get no accessor, because they are not fields or because `console.log` reads them. */
+const UNGUARDED = ["class", "name", "message", "cause", "errors"];
 
 /** The type of a thrown value that is plain data, such as a string. */
 const VALUE_TYPE = "$value";
@@ -19,15 +25,21 @@ export interface StoredError {
   type: string;
   message: string;
   /** The error's fields. If its class cannot be restored, `$extends` names the nearest base class that can. */
-  data?: Record<string, unknown>;
+  data?: Record<string, unknown> & { $cause?: StoredError };
+  /** What `rebuildError` cannot restore exactly: "class", or the name of a field. */
+  lost?: string[];
 }
 
-/** Describes a thrown value. `isExact` is false if `rebuildError` loses anything but the stack. */
-export function storeError(thrown: unknown): { stored: StoredError; isExact: boolean } {
+/** A rebuilt error no longer shows what it has lost, so storing it again uses its source. */
+const sources = new WeakMap<object, StoredError>();
+
+/** Describes a thrown value. `depth` is its position in a chain of causes. */
+export function storeError(thrown: unknown, depth = 0): StoredError {
   const error = Object(thrown);
+  if (sources.has(error)) return sources.get(error)!;
   const text = error !== thrown ? String(thrown) : typeof error.message === "string" ? error.message : "";
   const message = truncate(text, MAX_MESSAGE_BYTES);
-  if (sizeOf(thrown) <= MAX_DATA_BYTES) return { stored: { type: VALUE_TYPE, message, data: { value: thrown } }, isExact: true };
+  if (sizeOf(thrown) <= MAX_DATA_BYTES) return { type: VALUE_TYPE, message, data: { value: thrown } };
 
   let base = Object.getPrototypeOf(error);
   const known = NAMES.get(base);
@@ -35,26 +47,51 @@ export function storeError(thrown: unknown): { stored: StoredError; isExact: boo
   const kept: [string, unknown][] = known ? [] : [["$extends", NAMES.get(base) ?? "Error"]];
   // The smallest fields come first, so that a response body does not displace a code.
   const fields = (error === thrown ? fieldsOf(error) : []).map((field) => ({ field, bytes: sizeOf(field) }));
+  const lost = known ? [] : ["class"];
+  if (message !== text) lost.push("message");
   let totalBytes = 0;
   for (const { field, bytes } of fields.sort((a, b) => a.bytes - b.bytes)) {
     if ((totalBytes += bytes) <= MAX_DATA_BYTES) kept.push(field);
+    else if (field[0] === "cause" && depth < MAX_CAUSES) {
+      const cause = storeError(field[1], depth + 1);
+      kept.push(["$cause", cause]);
+      if (cause.lost) lost.push("cause");
+    } else if (lost.length < MAX_LOST_NAMES) lost.push(truncate(field[0], MAX_NAME_BYTES));
   }
   const type = known ?? truncate(String(error.constructor?.name), MAX_MESSAGE_BYTES);
-  const stored = { type, message, data: kept.length > 0 ? Object.fromEntries(kept) : undefined };
-  return { stored, isExact: known !== undefined && message === text && totalBytes <= MAX_DATA_BYTES };
+  return {
+    type,
+    message,
+    data: kept.length > 0 ? Object.fromEntries(kept) : undefined,
+    lost: lost.length > 0 ? lost : undefined,
+  };
 }
 
-export function isClassLost({ type, data }: StoredError): boolean {
-  return type !== VALUE_TYPE && (data?.$extends !== undefined || !PROTOTYPES.has(type));
+/** Includes the class of an error that a client in another language stored. */
+export function lossesOf({ type, lost = [] }: StoredError): string[] {
+  return type === VALUE_TYPE || PROTOTYPES.has(type) || lost.includes("class") ? lost : ["class", ...lost];
 }
 
-export function rebuildError({ type, message, data = {} }: StoredError): unknown {
-  if (type === VALUE_TYPE) return data.value;
-  const { $extends = type, ...fields } = data;
+/** Whether the rebuilt error lacks a cause or the members of an aggregate, which have no accessor that reports a read. */
+export function lacksInnerErrors({ data, lost = [] }: StoredError): boolean {
+  return lost.includes("errors") || (data?.$cause ? lacksInnerErrors(data.$cause) : lost.includes("cause"));
+}
+
+export function rebuildError({ type, message, data, lost }: StoredError, onLostRead: (field: string) => void): unknown {
+  if (type === VALUE_TYPE) return data?.value;
+  const { $extends = type, $cause, ...fields } = data ?? {};
   const error =
     $extends === "DOMException"
       ? new DOMException(message, String(fields.name))
       : Object.setPrototypeOf(new Error(message), PROTOTYPES.get($extends) ?? Error.prototype);
+  const define = (name: string, value: unknown) =>
+    Object.defineProperty(error, name, { value, writable: true, configurable: true });
+  if ($cause) define("cause", rebuildError($cause, onLostRead));
+  for (const name of lost ?? []) {
+    if (UNGUARDED.includes(name)) continue;
+    Object.defineProperty(error, name, { get: () => onLostRead(name), set: (value) => define(name, value), configurable: true });
+  }
+  sources.set(error, { type, message, data, lost });
   return Object.defineProperties(error, Object.getOwnPropertyDescriptors(fields));
 }
 

@@ -24,7 +24,7 @@ interface Wait {
 export class Waits {
   readonly #run: Resumption;
   readonly #dependencies: Dependency[];
-  #started: (Wait & { key: Key }) | undefined;
+  #started: (Wait & { key: Key; followUps?: number }) | undefined;
 
   constructor(run: Resumption) {
     this.#run = run;
@@ -34,10 +34,15 @@ export class Waits {
   /** Returns the fields of the release that starts a wait. No other request may store the wait, because it could be rejected. */
   release(): Record<string, unknown> | undefined {
     if (!this.#started) return undefined;
-    const { key, digest, children, ...fields } = this.#started;
+    const { key, digest, followUps, children, ...fields } = this.#started;
     const { state, writer } = this.#run;
     const resumeState = new ResumeState(state.toJSON());
-    resumeState.set("waits", nameOf(key), { first: this.#dependencies.length, count: fields.dependsOn.length, digest });
+    resumeState.set("waits", nameOf(key), {
+      first: this.#dependencies.length,
+      count: fields.dependsOn.length,
+      digest,
+      followUps,
+    });
     return { ...fields, then: children, resumeState, resumeSequence: writer.nextSequence, progressed: state.hasProgressed };
   }
 
@@ -60,7 +65,7 @@ export class Waits {
     onFailure: Wait["onDependencyFailure"],
   ): Promise<Dependency[]> {
     const { ending, inputs } = this.#run;
-    const { key, range } = this.#claim(name);
+    const { key, range, followUps } = this.#claim(name);
     const isFunction = typeof source === "function";
     if (range && (isFunction || range.digest === undefined)) return this.#outcomes(key, range);
     const list = isFunction ? await this.#build(key, source) : source;
@@ -73,10 +78,10 @@ export class Waits {
       throw ending.reject(`The jobs of ${describeKey(key)} differ from those of an earlier run.`, USE_FUNCTION);
     }
     if (jobs.length === 0) {
-      this.#record(key, { first: this.#dependencies.length, count: 0, digest: await digest });
+      this.#record(key, { first: this.#dependencies.length, count: 0, digest: await digest, followUps });
       return [];
     }
-    return this.#suspend(key, jobs.length, async () => {
+    return this.#suspend(key, jobs.length, followUps, async () => {
       const { pipeline } = inputs.worker;
       const prepare = ({ queue, ...job }: ChildJob) => prepareFollowUp(pipeline, queue!, job, { method: "waitForJobs", parent });
       const prepared: EncodedChild[] = pipeline.wrapsEnqueues ? await Promise.all(jobs.map(prepare)) : encoded;
@@ -86,8 +91,8 @@ export class Waits {
   }
 
   async forEvent(name: string, id: string): Promise<Dependency> {
-    const { key, range } = this.#claim(name);
-    if (!range) return this.#suspend(key, 1, async () => ({ dependsOn: [id], onDependencyFailure: "run" }));
+    const { key, range, followUps } = this.#claim(name);
+    if (!range) return this.#suspend(key, 1, followUps, async () => ({ dependsOn: [id], onDependencyFailure: "run" }));
     const dependencies = await this.#load(key, range);
     if (dependencies.length !== 1 || dependencies[0]!.id !== id) {
       throw this.#run.ending.reject(
@@ -104,7 +109,7 @@ export class Waits {
     return { id, state: range.failed![0], result: undefined, reason: range.reason, error: range.error };
   }
 
-  #claim(name: string): { key: Key; range: WaitRange | undefined } {
+  #claim(name: string): { key: Key; range: WaitRange | undefined; followUps: number | undefined } {
     const { state, ending, failures } = this.#run;
     const { key, scope } = this.#run.claim("wait", name);
     if (scope.key) {
@@ -116,9 +121,14 @@ export class Waits {
     const range = state.get("waits", name) as WaitRange | undefined;
     if (!range) {
       this.#requireActive();
-      failures.requireSameBranch(scope);
+      failures.requireSameBranch();
+    } else if (scope.followUps < (range.followUps ?? 0)) {
+      throw ending.reject(
+        `The handler added ${scope.followUps} follow-ups before ${describeKey(key)}, but ${range.followUps} in an earlier run.`,
+        "Only those of the last run are enqueued, so read their data in a step, or call followUp after the last wait.",
+      );
     }
-    return { key, range };
+    return { key, range, followUps: scope.followUps || undefined };
   }
 
   /** A wait also frees a stopping worker, so only an earlier decision prevents it. */
@@ -127,18 +137,18 @@ export class Waits {
   }
 
   async #build(key: Key, build: Extract<ChildJobs, Function>): Promise<Iterable<ChildJob>> {
-    const { scopes } = this.#run;
+    const { scopes, ending } = this.#run;
     const list = await scopes
       .run(key, async () => build())
       .catch((error) => {
-        scopes.handler.retryable.add(key);
-        throw error;
+        // A handler that caught this error would take another branch than a run in which the function succeeds.
+        throw ending.fail(error);
       });
     if (!this.#run.suspending) this.#requireActive();
     return list;
   }
 
-  async #suspend(key: Key, count: number, plan: () => Promise<Wait>): Promise<never> {
+  async #suspend(key: Key, count: number, followUps: number | undefined, plan: () => Promise<Wait>): Promise<never> {
     const run = this.#run;
     const [running] = run.scopes.handler.running.keys();
     const concurrent = running?.key ?? run.suspending;
@@ -148,7 +158,7 @@ export class Waits {
     try {
       const wait = await plan();
       this.#requireActive();
-      this.#started = { ...wait, key };
+      this.#started = { ...wait, key, followUps };
       run.ending.begin(new JobInterruptedError("waiting"));
       // Concurrent branches make their calls during this turn, which distinguishes them from catch and finally blocks.
       await nextTurn();

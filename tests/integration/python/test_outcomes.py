@@ -1,5 +1,7 @@
 """What a worker does with the response to an outcome, and with a second lease of a running job."""
 
+import asyncio
+import contextlib
 import threading
 
 from support import NEVER_AGAIN, Case, api, first, new_name, until
@@ -27,6 +29,33 @@ class OutcomeTests(Case):
         for name, (_, state) in cases.items():
             with self.subTest(name):
                 self.assertEqual(state, await self.state_after_attempt(name))
+
+    async def test_a_broken_exception_fails_only_its_attempt(self):
+        def broken(*_):
+            raise KeyError
+
+        def throw(error):
+            raise error
+
+        def after_suspension(job, error):
+            with contextlib.suppress(raftqueue.JobSuspended):
+                job.wait_for_jobs("a", [raftqueue.NewJob(external=True, expire_after=0.001)], on_failure="run")
+            raise error
+
+        members = dict.fromkeys(["__str__", "__getattr__", "__getattribute__", "__bool__"], broken)
+        members |= dict.fromkeys(["__notes__", "__cause__"], property(broken))
+        errors = [
+            type("Broken", (base,), dict([each]))() for each in members.items() for base in (OSError, raftqueue.PermanentError)
+        ]
+        errors += [type("Broken", (raftqueue.RetryError,), {"__init__": lambda _: None})(), ExceptionGroup("", errors)]
+        ways = [lambda job, error: throw(error), lambda job, error: job.step("a", throw, error), after_suspension]
+        self.start(lambda job: ways[job.payload[0]](job, errors[job.payload[1]]))
+        ids = await self.enqueue_all([[way, error] for way in range(len(ways)) for error in range(len(errors))], max_attempts=1)
+        deaths = asyncio.gather(*map(self.death, ids))
+        await asyncio.wait([deaths, self.running], return_when=asyncio.FIRST_COMPLETED)
+        self.assertFalse(self.running.done())
+        for job in await deaths:
+            self.assertRegex(job.error, "Broken|ExceptionGroup", job.payload)
 
     async def test_the_code_and_the_pointer_of_a_response_decide(self):
         def invalid(code, pointer=""):

@@ -3,9 +3,13 @@
 import asyncio
 import contextlib
 import errno
+import io
+import traceback
 import unittest
 from datetime import timedelta
+from http import HTTPMethod
 from unittest.mock import Mock
+from urllib.error import HTTPError
 
 from raftqueue import JobSuspended, PermanentError, RetryError
 from raftqueue.testing import FakeJob
@@ -103,6 +107,21 @@ class SkippingTests(unittest.IsolatedAsyncioTestCase):
                 handler(resumed(job), 1)
                 self.assertRaisesRegex(PermanentError, "'send' is used twice", handler, resumed(job), 2)
 
+    def test_a_cursor_cannot_return_to_its_initial_value(self):
+        for initial, values in [(None, []), ("", []), (0, [0, 1])]:
+            cursor = FakeJob().cursor("page", initial)
+            for value in values:
+                cursor.advance(value)
+            self.assertRaisesRegex(PermanentError, "'page'.*initial value", cursor.advance, initial)
+
+    def test_a_step_after_an_early_read_of_a_cursor_is_explained(self):
+        def handle(job):
+            cursor = job.cursor("row", 0)
+            cursor.advance(cursor.value + job.step("count", lambda: 1))
+
+        handle(job := FakeJob())
+        self.assertRaisesRegex(PermanentError, "^The step 'count' follows the first read of.*'row'", handle, resumed(job))
+
     def test_a_finally_block_cannot_advance_past_a_suspended_step(self):
         job = FakeJob()
         cursor = job.cursor("row", 0)
@@ -189,21 +208,89 @@ class FailureTests(unittest.IsolatedAsyncioTestCase):
 
     def test_another_branch_after_an_incomplete_failure_is_rejected(self):
         caught(first := FakeJob(), "card", Declined(code=402, response=object()))
-        first.then("mail")
         first.step("wallet", int)
+        first.step("receipt", int)
         for branch in [
-            lambda job, error: job.step("invoice", self.fail),
+            lambda job, error: job.step("invoice", int),
             lambda job, error: job.step("wallet", int),
             lambda job, error: None,
             lambda job, error: throw(error),
             lambda job, error: error.response,
         ]:
-            with self.assertRaisesRegex(PermanentError, "'card'.*inside the step"), resumed(first) as job:
+            with self.assertRaisesRegex(PermanentError, "'card'.*response.*inside the step"), resumed(first) as job:
                 branch(job, caught(job, "card", AssertionError()))
         with resumed(first) as job:
             caught(job, "card", AssertionError())
-            job.then("mail")
+            job.step("sibling", int)
             job.step("wallet", self.fail)
+            job.step("receipt", self.fail)
+
+    def test_the_steps_that_followed_a_forgotten_failure_need_not_be_reached(self):
+        def card(job):
+            caught(job, "card", OSError(object()))
+            job.step("wallet", int)
+
+        def sync(job):
+            try:
+                job.step("sync", lambda: 1 / bool(job.resume_state))
+            except ZeroDivisionError:
+                job.step("alert", int)
+                raise
+
+        def handle(job, parts):
+            with job:
+                for part in parts:
+                    part(job)
+
+        for parts in ([card, sync], [sync, card]):
+            with self.subTest(parts):
+                self.assertRaises(ZeroDivisionError, handle, job := FakeJob(), parts)
+                handle(job := resumed(job), parts)
+                handle(resumed(job), parts)
+
+    def test_the_inner_steps_of_a_failed_call_count_as_reached(self):
+        def handle(job):
+            with job:
+                with contextlib.suppress(OSError):
+                    job.step("pay", lambda: job.step("reserve", int) or throw(OSError(object())))
+                job.step("pay", int)
+
+        handle(job := FakeJob())
+        handle(resumed(job))
+
+    def test_a_copy_is_printable_and_reading_a_lost_field_is_rejected(self):
+        caught(first := FakeJob(), "get", HTTPError("/", 404, "Missing", object(), io.BytesIO()))
+        first.cursor("page", 0)
+        with self.assertRaisesRegex(PermanentError, "'get'.*hdrs"), resumed(first) as job:
+            error = caught(job, "get", AssertionError())
+            self.assertIn("HTTP Error 404", traceback.format_exception(error)[-1])
+            job.step("report", lambda: error.headers)
+
+    def test_a_copy_keeps_its_cause_and_the_types_of_its_fields(self):
+        error = ValueError(HTTPMethod.GET, b"\xff", {"a": (1,)})
+        error.__cause__, error.label = KeyError("to"), type("Label", (str,), {})()
+        caught(job := FakeJob(), "card", error)
+        job.step("wallet", int)
+        copy = caught(resumed(job), "card", AssertionError())
+        self.assertEqual(repr([error, error.__cause__]), repr([copy, copy.__cause__]))
+        self.assertEqual(["label"], job.stored_state["failures"]["card"][0]["lost"])
+
+    async def test_an_uncaught_failure_of_a_concurrent_step_only_fails_the_attempt(self):
+        class Local(Exception):
+            pass
+
+        async def limited(limit, *step):
+            async with limit:
+                await first.step_async(*step)
+
+        for limit in (asyncio.Semaphore(1), asyncio.Semaphore(2)):
+            first = FakeJob()
+            steps = [("a", throw, Local()), ("b", int), ("c", int)]
+            await asyncio.gather(*(limited(limit, *step) for step in steps), return_exceptions=True)
+            with self.assertRaises(Exception) as raised, resumed(first) as job:
+                await job.step_async("a", int)
+            self.assertIn("Local", type(raised.exception).__name__)
+            self.assertNotIn("failures", job.stored_state)
 
     def test_a_failure_without_a_loaded_exception_class_must_be_caught(self):
         for name in ("this:Error", "builtins:dict"):
@@ -215,5 +302,5 @@ class FailureTests(unittest.IsolatedAsyncioTestCase):
         for _ in range(2):
             with self.assertRaises(TimeoutError):
                 await asyncio.wait_for(job.step_async("card", asyncio.Event().wait), 0.001)
-        with self.assertRaisesRegex(PermanentError, "'card'.*timeout inside"):
+        with self.assertRaisesRegex(PermanentError, "'card'.*timeout inside.*return_exceptions=True"):
             await job.step_async("wallet", int)

@@ -134,7 +134,7 @@ class StepTests(Case):
             "must be a string": lambda job: job.step(1, int),
             "step 'a' is not valid JSON": lambda job: job.step("a", object),
             "With the step 'a'": lambda job: job.step("a", lambda: "é" * 32768),
-            "With the cursor 'a'": lambda job: [cursor := job.cursor("a", ""), cursor.advance(""), cursor.advance("x" * 65536)],
+            "With the cursor 'a'": lambda job: [cursor := job.cursor("a", 0), cursor.advance(""), cursor.advance("x" * 65536)],
             "Call job.then after the step": lambda job: job.step("a", job.then, job.queue),
             "The resume state was rejected": lambda job: job.step("a", nested, 300),
         }

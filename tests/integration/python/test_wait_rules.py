@@ -66,6 +66,44 @@ class WaitRuleTests(Case):
         self.start(handle)
         self.assertEqual(1, await self.result(await self.enqueue(max_attempts=2, retry=raftqueue.Backoff("fixed", 0))))
 
+    async def test_an_error_after_a_replayed_failure_says_how_to_retry_the_step(self):
+        def handle(job):
+            with contextlib.suppress(ValueError):
+                job.step("sync", int, "x")
+            job.step("alert", int)
+            raise OSError("x" * 5000)
+
+        self.start(handle)
+        job = await self.death(await self.enqueue(max_attempts=2, retry=raftqueue.Backoff("fixed", 0)))
+        self.assertIn("'sync' did not run again", job.error[-300:])
+
+    async def test_a_caught_error_of_the_function_of_a_wait_fails_the_attempt(self):
+        def handle(job):
+            with contextlib.suppress(ZeroDivisionError):
+                return job.wait_for_jobs("a", lambda: children(1 / (job.attempt - 1)))[0].result
+            return job.step("fallback", str)
+
+        self.start(handle).handler("child")(lambda job: job.payload)
+        self.assertEqual(1, await self.result(await self.enqueue(retry=raftqueue.Backoff("fixed", 0))))
+
+    async def test_a_run_that_omits_earlier_work_cannot_pass_a_wait(self):
+        def follow_up(job):
+            if not job.dependencies:
+                job.then(new_name())
+            job.wait_for_jobs("a", children(1))
+
+        def step(job):
+            with contextlib.suppress(KeyError):
+                job.step("card", {}.pop, object())
+            job.step("alert", int)
+            if not job.dependencies:
+                job.step("wallet", int)
+            job.wait_for_jobs("a", children(1))
+            job.wait_for_jobs("b", [])
+            job.step("wallet", int)
+
+        await self.expect_rejections(("'a'.*follow-up", follow_up), ("'card'.*'wallet'", step))
+
     async def test_a_changed_list_is_rejected_until_a_function_builds_it(self):
         lists = [children({"b": 1, "a": "é"}, b"\xff"), iter(children("ada", "bob")), self.fail]
         job = await self.death(await self.begin(lambda job: len(job.wait_for_jobs("all", lists.pop(0))), lambda job: None))

@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 from types import TracebackType
 from typing import Any
 
+from ._error_text import native_field
 from ._invocation import Ending, Invocation, Invoker
 from ._running_job import RunningJob
 
@@ -31,7 +32,7 @@ class _Batch:
 
     def end(self, ending: Ending) -> None:
         for token, entry in zip(self.jobs, batch_entries(ending, len(self.jobs)), strict=True):
-            self.entries[token] = entry, entry.__traceback__ if isinstance(entry, BaseException) else None
+            self.entries[token] = entry, native_field(entry, "__traceback__")
         self.ended.set()
 
     def cancel_if_unneeded(self) -> None:

@@ -1,17 +1,50 @@
 """Formats an exception as the error of an attempt."""
 
+import contextlib
 import itertools
 import traceback
 from collections.abc import Iterable
+from typing import Any
 
 from ._errors import PermanentError
-from ._logs import valid_text
+from ._logs import logger, valid_text
 from ._outcomes import RetryError
 
 _MAX_ERROR_BYTES = 4096
 
 
-def describe(error: BaseException) -> str:
+def describe(error: BaseException, note: str = "") -> str:
+    """Never fails, although reading any attribute of an exception can run the application's code."""
+    try:
+        text = _format(error)
+    except BaseException:
+        frames = "".join(traceback.format_tb(native_field(error, "__traceback__")))
+        text = f"{type(error).__module__}.{type(error).__qualname__}: {message_of(error)}\n{frames}".strip()
+    suffix = valid_text(f"\n{note}", _MAX_ERROR_BYTES // 4) if note else ""
+    return valid_text(text, _MAX_ERROR_BYTES - _size(suffix)) + suffix
+
+
+def log_error(level: int, error: BaseException, message: str, *arguments: object) -> None:
+    """Logs the text of an exception that `logging` cannot format."""
+    with contextlib.suppress(BaseException):
+        logger.log(level, message, *arguments, exc_info=error)
+        return
+    logger.log(level, message + "\n%s", *arguments, describe(error))
+
+
+def message_of(error: BaseException) -> str:
+    try:
+        return str(error)
+    except BaseException:
+        return "<exception str() failed>"
+
+
+def native_field(error: BaseException, name: str, owner: type = BaseException) -> Any:
+    """Reads a field of a built-in class without running a subclass's code. Returns None for an instance of another class."""
+    return vars(owner)[name].__get__(error) if issubclass(type(error), owner) else None
+
+
+def _format(error: BaseException) -> str:
     """Puts the exception before its traceback, because the cluster truncates errors and groups dead jobs by them."""
     if isinstance(error, PermanentError | RetryError) and error.__cause__ is None and str(error):
         return valid_text(str(error), _MAX_ERROR_BYTES)

@@ -9,8 +9,8 @@ from datetime import datetime
 from typing import Any, Protocol
 
 from ._client import read_pages
-from ._error_text import describe
-from ._errors import JobSuspended, PermanentError
+from ._error_text import describe, log_error
+from ._errors import JobSuspended
 from ._invocation import Ending, Invocation, Invoker
 from ._leasing import active_jobs
 from ._leasing.lease_api import LeaseApi
@@ -18,7 +18,7 @@ from ._leasing.lease_keeper import LeaseKeeper
 from ._leasing.outcome_action import OutcomeAction, outcome_action, rejection_error
 from ._logs import logger
 from ._models import Json, parse_dependency
-from ._outcomes import Reschedule, RetryError, deciding_error, result_error
+from ._outcomes import Reschedule, deciding_error, result_error, retry_fields
 from ._resuming.resumable_run import ResumableRun
 from ._running_job import RunningJob
 
@@ -198,10 +198,11 @@ class JobRun:
 
     async def _suspend(self, resumable: ResumableRun, error: BaseException | None) -> BaseException | None:
         """Ends the run as a step, a cursor or a wait has decided. Returns the error that fails the attempt, if any."""
-        if isinstance(error, BaseExceptionGroup):
-            error = error.split(lambda each: isinstance(each, JobSuspended) or each is resumable.failure)[1]
-        if isinstance(error, Exception) and error is not resumable.failure:
-            logger.warning("The handler of job %s raised an exception while its run was ending.", self.job.id, exc_info=error)
+        with contextlib.suppress(BaseException):  # A broken exception is logged as it is.
+            if isinstance(error, BaseExceptionGroup):
+                error = error.split(lambda each: isinstance(each, JobSuspended) or each is resumable.failure)[1]
+        if error is not None and issubclass(type(error), Exception) and error is not resumable.failure:
+            log_error(logging.WARNING, error, "The handler of job %s raised an exception while its run was ending.", self.job.id)
         wait = resumable.waiting_release()
         if resumable.failure:
             return resumable.failure
@@ -276,18 +277,15 @@ class JobRun:
 
     async def _fail(self, error: BaseException) -> None:
         job, error = self.job, deciding_error(error)
-        fields: Json = {"error": "cancelled" if job.cancel_requested else describe(error)}
-        if isinstance(error, PermanentError):
-            fields["dead"] = True
-        elif isinstance(error, RetryError):
-            fields["delayMs"] = max(0, error._delay_ms or 0)
+        note = job._resumable.error_note if job._resumable else ""
+        fields: Json = {"error": "cancelled" if job.cancel_requested else describe(error, note), **retry_fields(error)}
         if job.cancel_requested:
             logger.info("Job %s was cancelled while it was running.", job.id)
         else:
             dead = "dead" in fields or job.attempt >= job._attempt_limit
             message = "Job %s in queue %s %s (attempt %d of %d)."
             arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", job.attempt, job._attempt_limit
-            logger.log(logging.ERROR if dead else logging.WARNING, message, *arguments, exc_info=error)
+            log_error(logging.ERROR if dead else logging.WARNING, error, message, *arguments)
         result = await self._lease.finish_with_state("nack", fields)
         if result["status"] == "invalid":
             result = await self._lease.finish("nack", {"error": f"{result.get('detail')}\n{fields['error']}"})

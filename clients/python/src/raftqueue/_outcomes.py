@@ -1,6 +1,7 @@
 """What a handler can return or raise."""
 
 import concurrent.futures
+import contextlib
 import inspect
 from datetime import datetime
 from typing import Any
@@ -61,6 +62,17 @@ def result_error(value: object) -> PermanentError | None:
 
 def deciding_error(error: BaseException) -> BaseException:
     """Returns the error that determines how the attempt fails. A task group wraps the exceptions of its tasks."""
-    while isinstance(error, BaseExceptionGroup) and error.split((PermanentError, RetryError))[1] is None:
-        error = error.exceptions[0]
+    with contextlib.suppress(BaseException):  # A broken exception is reported as it is.
+        while isinstance(error, BaseExceptionGroup) and error.split((PermanentError, RetryError))[1] is None:
+            error = error.exceptions[0]
     return error
+
+
+def retry_fields(error: BaseException) -> Json:
+    """Returns the fields of a nack that replace the job's backoff."""
+    if issubclass(type(error), PermanentError):
+        return {"dead": True}
+    with contextlib.suppress(BaseException):  # A subclass may not have set a delay.
+        if isinstance(error, RetryError):
+            return {"delayMs": max(0, error._delay_ms or 0)}
+    return {}

@@ -258,6 +258,7 @@ class RunningJob(Job):
                     self.raise_if_cancelled()
                     raise RuntimeError("Steps, cursors and waits are not available in a batch handler, or after a handler ends.")
                 self._resumable = ResumableRun(run, self.raw.get("resumeState"), self.dependencies)
+                self._resumable.root.follow_ups = len(self._follow_ups)
             return self._resumable
 
 

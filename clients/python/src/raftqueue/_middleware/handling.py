@@ -78,12 +78,12 @@ class _BatchScope:
         entries = batch_entries(ending, len(self.admitted))
         outcomes = []
         for context, scope in reversed(self._scopes):
-            entry = scope.entry_error or entries.pop()
+            entry = entries.pop() if scope.entry_error is None else scope.entry_error
             traceback = entry.__traceback__ if isinstance(entry, BaseException) else None
             value, error = context.run(scope.exit, (None, entry) if isinstance(entry, BaseException) else (entry, None))
             if isinstance(entry, BaseException):
                 entry.__traceback__ = traceback  # Jobs can share an exception, whose traceback would grow with each of them.
-            outcomes.append(error or value)
+            outcomes.append(value if error is None else error)
         return outcomes[::-1], None
 
 

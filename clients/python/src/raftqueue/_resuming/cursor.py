@@ -1,7 +1,9 @@
 """The position of a long loop."""
 
+import json
 from typing import Generic, TypeVar
 
+from .._options import ENCODING_ERRORS, encode
 from .failures import Failures
 from .names import Names
 from .run_control import RunControl
@@ -25,6 +27,10 @@ class Cursor(Generic[_T]):
     def __init__(self, control: RunControl, names: Names, failures: Failures, name: str, initial: _T) -> None:
         self._control, self._names, self._failures = control, names, failures
         self._key = Key("cursor", name)
+        try:
+            self._initial = json.loads(encode(initial))  # The handler may change the original in place.
+        except ENCODING_ERRORS:
+            self._initial = object()  # No position can equal it.
         with control.transaction():
             self._scope = names.claim(self._key)
             self._iteration = self._scope.cursors[self._key] = Iteration(self._scope.tick())
@@ -57,21 +63,31 @@ class Cursor(Generic[_T]):
                 )
             if (began_at := self._begin()) != scope.clock or key not in scope.cursors:
                 self._check_iteration(began_at)
-                self._failures.check_branch(scope)
                 self._names.contain(key, scope.take_keys(began_at), is_finished=True)
-            self._failures.on_call(key, scope)
+            self._failures.on_call()
             self._failures.check_new_work(scope)
-            control.state = control.state.with_entry("cursor", key.name, value)
+            state = control.state.with_entry("cursor", key.name, value)
+            if (position := state.get(*key)) == self._initial:
+                self._check_restart()
+            control.state = state
             self._iteration.began_at = self._iteration.advanced_at = scope.tick()
             control.raise_if_ended()
             control.suspend_if_stopping()
-            self._value = control.state.get(*key)
+            self._value = position
 
     def _begin(self) -> int:
         if self._iteration.began_at is None:
             self._names.skip(self._key)
             self._iteration.began_at = self._scope.tick()
         return self._iteration.began_at
+
+    def _check_restart(self) -> None:
+        state, key = self._control.state, self._key
+        if self._initial in (None, "") or (state.has(*key) and state.get(*key) != self._initial):
+            raise StateError(
+                f"The cursor {key.name!r} cannot advance to its initial value, because a later run would start the loop again. "
+                "Put the loop in a step, and leave it before advancing past the last page: if not next_token: break"
+            )
 
     def _check_iteration(self, began_at: int) -> None:
         scope, subject = self._scope, f"The cursor {self._key.name!r} cannot advance"

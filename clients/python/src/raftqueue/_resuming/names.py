@@ -22,6 +22,7 @@ class Names:
         if not isinstance(name, str) or not name:
             raise StateError(f"The name of a {kind} must be a string that is not empty, but is {name!r}.")
         if str(key) in control.used and key not in scope.repeatable:
+            self._require_outside_skipped_iterations(key, scope)
             raise StateError(
                 f"The {kind} name {name!r} is used twice. Give each {kind} its own name, in a loop for example "
                 f'f"{name}-{{cursor.value}}". A step that is not part of a loop belongs before the first read of the cursor.'
@@ -30,7 +31,7 @@ class Names:
         scope.keys.setdefault(key, scope.tick())
         scope.repeatable.discard(key)
         scope.cancelled.discard(key)
-        self._failures.on_call(key, scope)
+        self._failures.on_call()
         return scope
 
     def skip(self, key: Key) -> None:
@@ -46,8 +47,22 @@ class Names:
         control = self._control
         if is_finished and keys:
             self._failures.drop(self._closure(keys))
-        earlier = control.state.contained(str(key)) if key.kind == "cursor" else []
+        earlier = control.state.contained(str(key))
+        if key.kind == "step":  # Results that only a failed call of the step has used still belong to it.
+            earlier = [each for each in earlier if each not in control.used and each not in keys]
+            control.used |= self._closure(earlier)
         control.state = control.state.with_contained(str(key), earlier + keys)
+
+    def _require_outside_skipped_iterations(self, key: Key, scope: Scope) -> None:
+        for cursor, iteration in scope.cursors.items():
+            if not iteration.advanced_at and str(key) in self._closure(self._control.state.contained(str(cursor))):
+                raise StateError(
+                    f"The {key.kind} {key.name!r} follows the first read of the cursor {cursor.name!r}, so it belongs to a "
+                    f"finished iteration, and the name {key.name!r} is used twice. Call it before that read, and retry the job. "
+                    f'If it is part of the loop, add the position to its name: f"{key.name}-{{cursor.value}}"'
+                )
+        if scope.parent:
+            self._require_outside_skipped_iterations(key, scope.parent)
 
     def _closure(self, keys: list[str]) -> set[str]:
         found, remaining = set(), list(keys)

@@ -34,6 +34,7 @@ class ResumableRun(RunControl):
         self.events = Events(self, self.waits.expired_events)
         self._step_tasks: set[asyncio.Task[Ending]] = set()
         self._stored_sequence = 0
+        self.error_note = ""
 
     def step(self, name: str, function: Callable[[], Any], result: StepResult) -> Any:
         if _running_loop() is self.run.loop:
@@ -91,9 +92,10 @@ class ResumableRun(RunControl):
             try:
                 if error is not None:
                     self._failures.on_left(self.root, error)
+                    self.error_note = self._failures.note_for(error)
                 elif not self.is_suspended:
                     _require_finished(list(self.running), "the handler")
-                    self._failures.check_branch(self.root)
+                    self._failures.check_branch()
                     if message := unreached_wait(self.state, self.used):
                         raise StateError(message)
             except StateError as rejection:
@@ -186,7 +188,6 @@ class ResumableRun(RunControl):
         value = self._convert(key.name, result.dump, value)
         with self.transaction():
             _require_finished(list(body.running), f"the step {key.name!r}")
-            self._failures.check_branch(body)
             self._names.contain(key, list(map(str, body.keys)), is_finished=True)
             self.state = self.state.with_entry("step", key.name, value)
 
@@ -194,10 +195,10 @@ class ResumableRun(RunControl):
         with self.transaction():
             self._failures.on_left(body, error)
             self._names.contain(key, list(map(str, body.keys)), is_finished=False)
-            if isinstance(error, asyncio.CancelledError):
+            if issubclass(type(error), asyncio.CancelledError):
                 self._record_cancellation(key, scope)
             else:
-                self._failures.add(key, scope, error, has_overlapped=body.has_overlapped)
+                self._failures.add(key, scope, error, body)
 
     def _record_cancellation(self, key: Key, scope: Scope) -> None:
         # A replayed `CancelledError` would not become the `TimeoutError` that the handler saw, so it is not stored.

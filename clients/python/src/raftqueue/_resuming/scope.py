@@ -1,10 +1,20 @@
 """The parts of a handler that a later run skips as a whole."""
 
+import asyncio
+import threading
 from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from .state import Kind
+
+
+def current_branch() -> object:
+    """Returns the caller's task, or else its thread."""
+    try:
+        return asyncio.current_task()
+    except RuntimeError:
+        return threading.current_thread()
 
 
 class Key(NamedTuple):
@@ -36,6 +46,7 @@ class Scope:
         cancelled: The repeatable steps that the handler has cancelled.
         is_interrupted: Whether the error that ends the run was raised here, so that the code may have skipped work.
         has_overlapped: Whether another step of the parent ran at the same time.
+        caller: The task or thread that started the step.
     """
 
     key: Key | None = None
@@ -50,7 +61,12 @@ class Scope:
     follow_up_at: int = 0
     is_interrupted: bool = False
     has_overlapped: bool = False
+    caller: object = field(default_factory=current_branch)
     ended: Future[None] = field(default_factory=Future)
+
+    @property
+    def is_concurrent(self) -> bool:
+        return self.has_overlapped or (self.parent is not None and self.parent.is_concurrent)
 
     def tick(self) -> int:
         self.clock += 1

@@ -102,12 +102,16 @@ def _check_size(members: Json, addition: str) -> None:
         )
 
 
+def _is_names(names: object) -> bool:
+    return isinstance(names, list) and all(isinstance(name, str) for name in names)
+
+
 def _is_failure(failure: object) -> bool:
     return (
         isinstance(failure, dict)
         and all(isinstance(failure.get(name), str) for name in ("type", "message"))
         and isinstance(failure.get("data", {}), dict)
-        and ("next" not in failure or (isinstance(failure["next"], dict) and failure["next"].keys() >= {"key", "followUps"}))
+        and all(_is_names(failure.get(name, [])) for name in ("lost", "optional"))
     )
 
 
@@ -115,6 +119,7 @@ def _is_wait(wait: object) -> bool:
     return (
         isinstance(wait, dict)
         and all(type(wait.get(name)) is int and wait[name] >= 0 for name in ("first", "count"))
+        and type(wait.get("followUps", 0)) is int
         and isinstance(failed := wait.get("failed", {}), dict)
         and all(state in ("dead", "cancelled") for state in failed.values())
     )
@@ -125,5 +130,5 @@ _SECTIONS: dict[str, Callable[[object], bool]] = {
     "cursors": lambda _: True,
     "waits": _is_wait,
     "failures": lambda failures: isinstance(failures, list) and all(map(_is_failure, failures)),
-    "contains": lambda keys: isinstance(keys, list) and all(isinstance(key, str) for key in keys),
+    "contains": _is_names,
 }

@@ -1,5 +1,6 @@
 """Suspends a run until other jobs have finished, and returns their outcomes to the later runs."""
 
+import asyncio
 import contextlib
 import contextvars
 import hashlib
@@ -8,7 +9,9 @@ import sys
 from collections.abc import Callable, Collection, Iterator
 from typing import NoReturn
 
+from .._error_text import describe
 from .._errors import JobSuspended
+from .._invocation import call_ending
 from .._models import Dependency, Json
 from .._options import ENCODING_ERRORS, encode, without_none
 from .failures import Failures
@@ -44,6 +47,7 @@ class Waits:
                 )
             if not control.state.has(*key):
                 self._failures.check_new_work(scope)
+                self._failures.check_branch()
                 return None
             wait = control.state.get(*key)
             found = self._dependencies[wait["first"] : wait["first"] + wait["count"]]
@@ -51,6 +55,12 @@ class Waits:
                 raise StateError(
                     f"The job no longer has the dependencies of the wait {name!r}, for example because it was moved. "
                     "Clear its resume state, and retry the job."
+                )
+            if scope.follow_ups < wait.get("followUps", 0):
+                raise StateError(
+                    f"An earlier run reached the wait {name!r} with {wait['followUps']} follow-up jobs, but this one has "
+                    f"{scope.follow_ups}. Every run must add them again, so read the data that decides about them in a step: "
+                    'if job.step("is new", is_new): job.then(…)'
                 )
             if digest and wait.get("digest", digest) != digest:
                 raise StateError(
@@ -66,15 +76,23 @@ class Waits:
 
     @contextlib.contextmanager
     def building(self, name: str) -> Iterator[None]:
-        """Surrounds the function that builds the list. If that fails, the handler may call the wait again."""
+        """Surrounds the function that builds the list. Its error is not replayed, so it fails the attempt even if caught."""
         control, key = self._control, Key("wait", name)
         with control.lock:
             self._building.add(key)
         try:
             with control.inside(Scope(key, control.root)):
                 yield
-        except BaseException:
-            control.root.repeatable.add(key)
+        except Exception as error:
+            with control.transaction():
+                self._failures.on_left(control.root, error)
+                # The run tests `failure` for truth, which an exception can override.
+                control.failure = control.failure or (error if call_ending(bool, error)[0] else RuntimeError(describe(error)))
+            raise
+        except asyncio.CancelledError:
+            with control.lock:
+                control.root.repeatable.add(key)
+                control.root.cancelled.add(key)
             raise
         finally:
             with control.lock:
@@ -85,7 +103,7 @@ class Waits:
     ) -> list[Dependency]:
         """Suspends the run, unless there are no children."""
         control = self._control
-        wait: Json = {"first": len(self._dependencies), "count": len(children)}
+        wait = self._new_wait(len(children))
         wait |= {"digest": digest} if digest else {}
         if len(children) > _MAX_CHILDREN:
             control.reject(
@@ -105,7 +123,7 @@ class Waits:
     def event(self, name: str, event_id: str) -> Dependency:
         if (found := self.resume(name, event_id=event_id)) is None:
             fields: Json = {"dependsOn": [event_id], "onDependencyFailure": "run"}
-            self._suspend(name, {"first": len(self._dependencies), "count": 1}, fields)
+            self._suspend(name, self._new_wait(1), fields)
         if found[0].reason == "expired":
             self.expired_events.add(event_id)
         return found[0]
@@ -121,6 +139,11 @@ class Waits:
             return None
         name, wait, fields = self._suspending
         return fields | self._control.state.with_entry("wait", name, wait).fields
+
+    def _new_wait(self, count: int) -> Json:
+        return without_none(
+            {"first": len(self._dependencies), "count": count, "followUps": self._control.root.follow_ups or None}
+        )
 
     def _suspend(self, name: str, wait: Json, fields: Json) -> NoReturn:
         control = self._control

@@ -69,11 +69,22 @@ export function snapshot(value: unknown): unknown {
   return json === undefined ? undefined : JSON.parse(json);
 }
 
-/** Like `JSON.stringify`, but throws for a class instance whose content it would drop, such as a `Set` or a `Response`. */
-export function stringifyResult(value: unknown): string | undefined {
+/** Like `JSON.stringify`, but throws for a `Map` or a `Set`, whose content it would drop. */
+export const stringifyResult = (value: unknown): string | undefined => stringifyChecked(value, rejectCollection);
+
+/** The handler continues with a stored value, so this throws for any instance whose content is dropped, such as a `Response`. */
+export const stringifyStored = (value: unknown): string | undefined => stringifyChecked(value, rejectOpaque);
+
+function stringifyChecked(value: unknown, check: typeof rejectOpaque): string | undefined {
   const json: string | undefined = JSON.stringify(value);
-  // These become an empty object, so most values need no replacer, which is slow.
-  return json?.includes("{}") ? JSON.stringify(value, rejectOpaque) : json;
+  // The rejected values become an empty object, so most values need no replacer, which is slow.
+  return json?.includes("{}") ? JSON.stringify(value, check) : json;
+}
+
+function rejectCollection(name: string, value: unknown): unknown {
+  // Unlike instanceof, the tag also identifies the collections of another realm.
+  const tag = typeof value === "object" && (value as Partial<Set<unknown>> | null)?.[Symbol.toStringTag];
+  return tag === "Map" || tag === "Set" ? rejectOpaque(name, value) : value;
 }
 
 function rejectOpaque(_name: string, value: unknown): unknown {

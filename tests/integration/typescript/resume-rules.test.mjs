@@ -197,3 +197,8 @@ test("a step cannot return a class instance that would become an empty object", 
   }
   assert.deepEqual(await store([{}, Object.create(null), new Row()]), [{}, {}, { id: 1 }]);
 });
+
+test("a handler that returns the response of its request succeeds", async (t) => {
+  const { result } = await runJob(t, () => new Response("a"));
+  assert.deepEqual(await result(), {});
+});

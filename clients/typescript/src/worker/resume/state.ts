@@ -1,5 +1,5 @@
 import { PermanentError } from "../../errors.js";
-import { byteLength, stringifyResult } from "../../wire.js";
+import { byteLength, stringifyStored } from "../../wire.js";
 
 const MAX_BYTES = 64 * 1024;
 const SECTIONS = ["steps", "cursors", "waits", "failures", "contains"] as const;
@@ -132,7 +132,7 @@ export function hasWaits(stored: unknown): boolean {
 /** Throws a `PermanentError` if the value cannot be serialized. */
 export function serialize(section: Section, name: string, value: unknown): string {
   try {
-    const json = stringifyResult(value ?? null);
+    const json = stringifyStored(value ?? null);
     if (json === undefined) throw new TypeError(`JSON cannot represent this ${typeof value}.`);
     return json;
   } catch (cause) {

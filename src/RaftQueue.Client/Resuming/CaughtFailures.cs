@@ -8,7 +8,13 @@ internal sealed class CaughtFailures(ResumableRun run)
 {
     // The failures that the steps have thrown in this run, in order.
     private readonly List<Thrown> _thrown = [];
+
+    // The stored steps that may belong to the catch block of a failure that has since been retried.
+    private readonly HashSet<string> _optional = [];
     private bool _hasPending;
+
+    // The latest replayed failure that has lost something, and may therefore have led the handler into another branch.
+    private Thrown? _inexact;
 
     public bool HasFailed(string name) => _thrown.Exists(each => each.Name == name);
 
@@ -24,18 +30,22 @@ internal sealed class CaughtFailures(ResumableRun run)
         StoredFailure[]? failures = run.Document.Failures.GetOrDefault(name);
         if (failures?.ElementAtOrDefault(_thrown.Count(each => each.Name == name)) is not { } failure)
             return null;
-        Exception exception = failure.Rebuild() ?? new UnrestoredException($"{failure.Type}: {failure.Message}");
-        _thrown.Add(
-            new Thrown(name, scope, exception) { MustBeCaught = exception is UnrestoredException && failure.Next is null }
-        );
-        if (failure.Next is { } next)
-            scope.ExpectedCalls.Add((name, next with { FollowUps = scope.FollowUps + next.FollowUps }));
-        return exception;
+        LoadOptional();
+        Exception? rebuilt = failure.Rebuild();
+        var thrown = new Thrown(name, scope, rebuilt ?? new UnrestoredException($"{failure.Type}: {failure.Message}"))
+        {
+            IsReplayed = true,
+            HasOverlapped = failure.Overlapped,
+            Lost = failure.LostIn(rebuilt),
+        };
+        _thrown.Add(thrown);
+        if (thrown.Lost.Length > 0)
+            _inexact = thrown;
+        return thrown.Exception;
     }
 
     /// <summary>Adds the pending failures to the state, because the handler has continued.</summary>
-    /// <param name="key">The step, cursor or wait that is called, or null for an advance.</param>
-    public void Commit(RunScope scope, string? key)
+    public void Commit()
     {
         if (!_hasPending || run.Outcome is JobOutcome.Failure)
             return;
@@ -43,52 +53,56 @@ internal sealed class CaughtFailures(ResumableRun run)
         foreach (Thrown thrown in _thrown.Where(each => each.IsPending))
         {
             thrown.IsPending = false;
-            var failure = StoredFailure.Of(thrown.Exception, out bool isExact);
-            if (!isExact && key is not null && thrown.Scope == scope && !thrown.HasOverlapped)
-                failure = failure with { Next = new NextCall(key, scope.FollowUps - thrown.FollowUps) };
+            StoredFailure failure = StoredFailure.Of(thrown.Exception) with { Overlapped = thrown.HasOverlapped };
             Section<StoredFailure[]> failures = run.Document.Failures;
             failures = failures.With(thrown.Name, [.. failures.GetOrDefault(thrown.Name) ?? [], failure]);
-            run.RecordBranch(run.Document with { Failures = failures }, $"The failure of step \"{thrown.Name}\"");
+            if (failure.Lost is not null && _inexact is null)
+                _optional.UnionWith(run.Names.FindUnreachedSteps());
+            run.RecordBranch(DocumentWith(failures), $"The failure of step \"{thrown.Name}\"");
         }
     }
 
-    public void OnCalled(RunScope scope, string key)
+    /// <summary>Forgets the failures that a failed step has not continued past, so that its next call repeats them.</summary>
+    public void DropPending(RunScope step) => _thrown.RemoveAll(each => each.IsPending && each.Scope == step);
+
+    /// <summary>
+    /// Rejects a suspension or a success if a replayed failure has led the handler into another branch. Any earlier, a concurrent
+    /// branch could still reach the remaining steps.
+    /// </summary>
+    public void RequireSameBranch()
     {
-        if (scope.ExpectedCalls.Find(each => each.Call.Key == key && each.Call.FollowUps != scope.FollowUps).Step is { } step)
-            throw RejectBranch(step);
-        scope.ExpectedCalls.RemoveAll(each => each.Call.Key == key);
+        if (_inexact is not null && MissesStep())
+            throw RejectBranch(_inexact);
     }
 
-    /// <summary>Rejects new work, or the end of a scope, if a replayed failure has led the scope into another branch.</summary>
-    public void RequireSameBranch(RunScope scope)
-    {
-        foreach ((string step, NextCall call) in scope.ExpectedCalls)
-        {
-            if (!run.Names.IsUsed(call.Key))
-                throw RejectBranch(step);
-        }
-
-        scope.ExpectedCalls.Clear();
-    }
+    /// <summary>Adds to an attempt's error why a step whose failure is still stored was not retried.</summary>
+    public string Explain(string error) =>
+        _thrown.FindLast(each => each.IsReplayed && !run.Document.Steps.TryGet(each.Name, out _)) is { } replayed
+            ? $"{error}\nStep \"{replayed.Name}\" did not run again because its failure was caught earlier; to retry it, rethrow "
+                + "that exception or pass it as the inner exception."
+            : error;
 
     /// <summary>Removes the failures that have caused the exception that leaves a scope.</summary>
     public void OnLeft(RunScope scope, Exception exception)
     {
         foreach (Thrown thrown in _thrown.FindAll(each => each.Scope == scope && IsCausedBy(exception, each.Exception)))
         {
-            bool wasCaughtBefore = scope.ExpectedCalls.Exists(each =>
-                each.Step == thrown.Name && !run.Names.IsUsed(each.Call.Key)
-            );
-            if (thrown.MustBeCaught || wasCaughtBefore)
+            if (
+                thrown is { Lost.Length: > 0, HasOverlapped: false }
+                && (thrown.Lost is ["class", ..] || MissesStep() || run.Names.FindUnreachedWait() is not null)
+            )
             {
                 // The failure stays, because a retry would otherwise run both branches.
-                _ = RejectBranch(thrown.Name);
+                _ = RejectBranch(thrown);
                 return;
             }
 
             _thrown.RemoveAll(each => each.Name == thrown.Name);
-            if (run.Document.Failures.TryGet(thrown.Name, out _))
-                run.Change(run.Document with { Failures = run.Document.Failures.Without(thrown.Name) });
+            if (!run.Document.Failures.TryGet(thrown.Name, out _))
+                continue;
+            IEnumerable<string> later = scope.UsedKeys.Where(used => used.UsedAt > thrown.At).Select(used => used.Key);
+            _optional.UnionWith(run.Document.Expand(later));
+            run.Change(DocumentWith(run.Document.Failures.Without(thrown.Name)));
         }
     }
 
@@ -120,22 +134,39 @@ internal sealed class CaughtFailures(ResumableRun run)
                 : exception.InnerException is { } inner && IsCausedBy(inner, cause)
         );
 
-    private Exception RejectBranch(string step) =>
+    private bool MissesStep() => !_optional.IsSupersetOf(run.Names.FindUnreachedSteps());
+
+    private void LoadOptional() =>
+        _optional.UnionWith(run.Document.Failures.Entries.SelectMany(step => step.Value).SelectMany(each => each.Optional ?? []));
+
+    /// <summary>Stores the optional steps only once, so that the state does not grow quadratically.</summary>
+    private ResumeDocument DocumentWith(Section<StoredFailure[]> failures)
+    {
+        LoadOptional();
+        (string? name, StoredFailure[] list) = failures.Entries.Find(step => step.Value.Any(each => each.Lost is not null));
+        if (name is not null && _optional.Count > 0)
+            failures = failures.With(name, [list[0] with { Optional = [.. _optional] }, .. list[1..]]);
+        return run.Document with { Failures = failures };
+    }
+
+    private Exception RejectBranch(Thrown thrown) =>
         run.Reject(
-            $"The handler caught a failure of step \"{step}\" in an earlier run, and now takes another branch, because that "
-                + "exception cannot be restored exactly. Catch the exception inside the step, and return a value to branch on."
+            $"The caught exception of step \"{thrown.Name}\" was replayed without its {string.Join(", ", thrown.Lost)}, and the "
+                + "handler now takes another branch. Catch only the expected exception inside the step, and return a value to "
+                + "branch on: catch (CardException e) when (e.IsDeclined) { return false; }"
         );
 
     private sealed record Thrown(string Name, RunScope Scope, Exception Exception)
     {
-        public int FollowUps { get; } = Scope.FollowUps;
+        public long At { get; } = Scope.Run.Tick();
+
+        public bool IsReplayed { get; init; }
 
         public bool IsPending { get; set; }
 
         public bool HasOverlapped { get; init; }
 
-        /// <summary>Whether nothing else would detect that a catch clause for the original class no longer matches.</summary>
-        public bool MustBeCaught { get; init; }
+        public string[] Lost { get; init; } = [];
     }
 
     private sealed class UnrestoredException(string message) : Exception(message);

@@ -47,7 +47,7 @@ internal sealed class CursorLoop
         }
     }
 
-    public void Advance(JsonText position)
+    public void Advance(JsonText position, JsonText initial)
     {
         lock (_run.Lock)
         {
@@ -55,8 +55,10 @@ internal sealed class CursorLoop
             if (_scope.IsInterrupted || _run.HandlerToken.IsCancellationRequested)
                 _run.ThrowIfEnding();
             RequireFinishedIteration();
-            _run.Failures.RequireSameBranch(_scope);
-            _run.Failures.Commit(_scope, key: null);
+            if (position == initial)
+                RequireUnmoved(initial);
+            _run.Failures.Commit();
+            _run.Names.OnAdvanced(_key);
             string[] keys = _scope.TakeKeys(after: _beganAt);
             ResumeDocument document = _run.Document;
 
@@ -75,6 +77,18 @@ internal sealed class CursorLoop
 
             _beganAt = _advancedAt = _run.Tick();
             _followUpsBefore = _scope.FollowUps;
+        }
+    }
+
+    /// <summary>A loop that ends at its initial position, as with a null page token, would look as if it had not run.</summary>
+    private void RequireUnmoved(JsonText initial)
+    {
+        if (initial.IsNull || initial.Text == "\"\"" || (_run.Document.Cursors.TryGet(_name, out JsonText at) && at != initial))
+        {
+            throw _run.Reject(
+                $"Cursor \"{_name}\" advances to its initial value, so a later run would repeat the loop. Put the loop in a "
+                    + "step, and leave it before advancing past the last page: if (next is null) break; cursor.Advance(next);"
+            );
         }
     }
 

@@ -8,9 +8,10 @@ public sealed class JobCursor<T>
     private readonly ResumableRun _run;
     private readonly CursorLoop _loop;
     private readonly JsonTypeInfo<T> _type;
+    private readonly JsonText _initial;
 
-    internal JobCursor(ResumableRun run, CursorLoop loop, T value, JsonTypeInfo<T> type) =>
-        (_run, _loop, Value, _type) = (run, loop, value, type);
+    internal JobCursor(ResumableRun run, CursorLoop loop, T value, JsonText initial, JsonTypeInfo<T> type) =>
+        (_run, _loop, Value, _initial, _type) = (run, loop, value, initial, type);
 
     /// <summary>
     /// Gets the position of the last <see cref="Advance"/> in this run or an earlier one, or the initial one. The first read
@@ -35,11 +36,11 @@ public sealed class JobCursor<T>
     /// <exception cref="InvalidOperationException">
     /// The position cannot be serialized, the job's state would exceed 64 KiB, or the call is in another step than the one that
     /// opened the cursor. Or the iteration has added a follow-up job, left a step running, or advanced a cursor that it did not
-    /// open. The job fails permanently.
+    /// open. Or the cursor returns to its initial position. The job fails permanently.
     /// </exception>
     public void Advance(T value)
     {
-        _loop.Advance(_run.Serialize(value, _type, _loop.Subject));
+        _loop.Advance(_run.Serialize(value, _type, _loop.Subject), _initial);
         Value = value;
         _run.ThrowIfEnding();
     }

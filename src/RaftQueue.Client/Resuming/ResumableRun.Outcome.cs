@@ -2,6 +2,8 @@ namespace RaftQueue.Client;
 
 internal sealed partial class ResumableRun
 {
+    private Exception? _handlerException;
+
     /// <summary>Fails the job permanently, because every retry would repeat the work and then fail in the same way.</summary>
     public Exception Reject(string error, Exception? cause = null)
     {
@@ -51,7 +53,18 @@ internal sealed partial class ResumableRun
     public void OnHandlerThrew(Exception exception)
     {
         lock (Lock)
+        {
+            _handlerException = exception;
             Failures.OnLeft(_handlerScope, exception);
+        }
+    }
+
+    /// <summary>Fails the attempt, because a later run could not repeat the branch of a handler that catches the error.</summary>
+    public void OnListingThrew(Exception exception)
+    {
+        ThrowIfAborted();
+        string error = _running.IsCancelRequested ? "cancelled" : exception.ToString();
+        _ = End(new JobOutcome.Failure(error, Delay: null, exception is PermanentFailureException) { Exception = exception });
     }
 
     /// <summary>
@@ -65,9 +78,19 @@ internal sealed partial class ResumableRun
         {
             if (_outcome is null && handlerOutcome.IsSuccess)
                 return Succeed(handlerOutcome);
+
+            // Middleware may choose the kind of failure for an exception that the handler did not catch.
+            if (_outcome is JobOutcome.Failure { Final: false } own && own.Exception == _handlerException)
+                _outcome = handlerOutcome as JobOutcome.Failure ?? own;
             if (handlerOutcome is JobOutcome.Failure { Exception: { } exception })
                 OnHandlerThrew(exception);
-            _outcome ??= handlerOutcome;
+            _outcome ??=
+                handlerOutcome is JobOutcome.Failure { Final: false } failure && !_running.IsCancelRequested
+                    ? failure with
+                    {
+                        Error = Failures.Explain(failure.Error),
+                    }
+                    : handlerOutcome;
             steps = [.. _runningSteps.Values.Select(step => step.Task)];
         }
 
@@ -81,6 +104,7 @@ internal sealed partial class ResumableRun
         try
         {
             RequireFinished(_handlerScope, RunningStep);
+            Failures.RequireSameBranch();
             Waits.RequireAllFinished();
             return success;
         }
@@ -99,8 +123,6 @@ internal sealed partial class ResumableRun
                     + "race or a timeout inside one step."
             );
         }
-
-        Failures.RequireSameBranch(scope);
     }
 
     private Exception OnStateRejected(RaftQueueException rejection) =>

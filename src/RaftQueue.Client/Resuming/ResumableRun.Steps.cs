@@ -61,7 +61,6 @@ internal sealed partial class ResumableRun
     private RunScope Begin(RunScope scope, string name, string key)
     {
         ThrowIfEnding();
-        Failures.RequireSameBranch(scope);
 
         // The body of a failed step runs again like a resumed handler: with its names, its results and its caught failures.
         if (Failures.HasFailed(name))
@@ -95,6 +94,7 @@ internal sealed partial class ResumableRun
         }
         catch (Exception exception)
         {
+            await WaitForInnerStepsAsync(step).ConfigureAwait(false);
             lock (Lock)
                 OnBodyThrew(step, name, exception);
             throw;
@@ -111,6 +111,23 @@ internal sealed partial class ResumableRun
         return value;
     }
 
+    /// <summary>Keeps the next call of a failed step from overlapping with the inner steps of this one.</summary>
+    private async Task WaitForInnerStepsAsync(RunScope step)
+    {
+        while (true)
+        {
+            Task inner;
+            lock (Lock)
+            {
+                if (step.RunningSteps.Count == 0)
+                    return;
+                inner = _runningSteps[step.RunningSteps[0]].Task;
+            }
+
+            await inner.ConfigureAwait(false);
+        }
+    }
+
     private void OnBodyThrew(RunScope step, string name, Exception exception)
     {
         Names.Free(step.Key!);
@@ -118,6 +135,7 @@ internal sealed partial class ResumableRun
         if (HandlerToken.IsCancellationRequested)
             return;
         Failures.OnLeft(step, exception);
+        Failures.DropPending(step);
         if (step.IsInterrupted || exception is JobInterruptedException)
             return;
         if (step.TakeKeys(after: 0) is [_, ..] keys)

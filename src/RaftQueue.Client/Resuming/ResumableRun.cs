@@ -51,6 +51,8 @@ internal sealed partial class ResumableRun
 
     public Job Job => _running.Job;
 
+    public int FollowUpCount => _running.FollowUpCount;
+
     public RaftQueueClient Client => _owner.Client;
 
     /// <summary>The caller's scope. A change lasts until the asynchronous method that makes it returns.</summary>
@@ -83,8 +85,7 @@ internal sealed partial class ResumableRun
                 $"The function of {scope} uses {Keys.Describe(key)}, but later runs skip it. Move that before the wait."
             );
         Names.Use(scope, key);
-        Failures.OnCalled(scope, key);
-        Failures.Commit(scope, key);
+        Failures.Commit();
         return scope;
     }
 
@@ -93,7 +94,7 @@ internal sealed partial class ResumableRun
         var loop = new CursorLoop(this, name);
         type ??= TypeInfoOf<T>(loop.Subject);
         T value = Document.Cursors.TryGet(name, out JsonText stored) ? Deserialize(stored, type, loop.Subject) : initial;
-        return new JobCursor<T>(this, loop, value, type);
+        return new JobCursor<T>(this, loop, value, Serialize(initial, type, loop.Subject), type);
     }
 
     /// <summary>Counts a follow-up job, and rejects it in code that a later run would skip.</summary>
@@ -118,7 +119,6 @@ internal sealed partial class ResumableRun
         {
             Names.FreeAll();
             Failures.RewindAll();
-            _handlerScope.ExpectedCalls.Clear();
         }
     }
 

@@ -20,17 +20,18 @@ internal sealed class RunScope(ResumableRun run, RunScope? parent, string? key)
 
     public List<RunScope> RunningSteps { get; } = [];
 
-    /// <summary>The calls that must follow the replayed failures, with the value of <see cref="FollowUps"/> at each.</summary>
-    public List<(string Step, NextCall Call)> ExpectedCalls { get; } = [];
-
     /// <summary>The number of follow-up jobs that were added here.</summary>
     public int FollowUps { get; set; }
 
     /// <summary>The logical time at which the step began.</summary>
     public long BeganAt { get; init; }
 
-    /// <summary>Whether another step of the same scope ran at the same time as this one.</summary>
-    public bool HasOverlapped { get; set; }
+    /// <summary>Whether this step, or one that encloses it, ran at the same time as a sibling.</summary>
+    public bool HasOverlapped
+    {
+        get => field || parent?.HasOverlapped == true;
+        set;
+    }
 
     /// <summary>Whether the exception that ends the run was thrown here, so that code may have been skipped.</summary>
     public bool IsInterrupted { get; set; }

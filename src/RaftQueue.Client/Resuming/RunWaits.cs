@@ -41,7 +41,7 @@ internal sealed class RunWaits(ResumableRun run)
                 jobs[i] = child with { Ref = child.Ref ?? $"wait-{i}" };
             }
 
-            stored = new StoredWait(run.Job.Dependencies.Count, jobs.Length, digest);
+            stored = new StoredWait(run.Job.Dependencies.Count, jobs.Length, digest, FollowUps: call.FollowUps);
             Begin(call, new JobWait(name, [.. jobs.Select(child => "#" + child.Ref)], onFailure, stored), jobs);
             return [];
         });
@@ -50,7 +50,7 @@ internal sealed class RunWaits(ResumableRun run)
         {
             if (!run.Document.Waits.TryGet(name, out StoredWait? stored))
             {
-                stored = new StoredWait(run.Job.Dependencies.Count, Count: 1);
+                stored = new StoredWait(run.Job.Dependencies.Count, Count: 1, FollowUps: call.FollowUps);
                 Begin(call, new JobWait(name, [id], DependencyFailureBehavior.Run, stored), children: null);
                 return null;
             }
@@ -93,7 +93,7 @@ internal sealed class RunWaits(ResumableRun run)
     {
         if (_preparing is [var call, ..])
             throw run.Reject($"The handler returned without awaiting the {Keys.Describe(call.Key)}. Await each wait by itself.");
-        if (run.Document.Waits.Entries.Find(wait => !run.Names.WasVisited(Keys.Wait(wait.Name))).Name is { } name)
+        if (run.Names.FindUnreachedWait() is { } name)
         {
             throw run.Reject(
                 $"The handler returned without reaching the wait \"{name}\" of an earlier run. Decide in a step whether to wait. "
@@ -122,7 +122,7 @@ internal sealed class RunWaits(ResumableRun run)
             }
             catch
             {
-                // The handler may try again if its query has failed.
+                // The handler may try again if a request has failed.
                 lock (run.Lock)
                     run.Names.Free(call.Key);
                 throw;
@@ -145,6 +145,15 @@ internal sealed class RunWaits(ResumableRun run)
             RunScope scope = run.Enter(call.Key);
             if (scope.Key is not null)
                 throw run.Reject($"The {Keys.Describe(call.Key)} is inside {scope}, which would run twice. Wait after the step.");
+            if (run.FollowUpCount < run.Document.Waits.GetOrDefault(Keys.NameOf(call.Key))?.FollowUps)
+            {
+                throw run.Reject(
+                    $"The {Keys.Describe(call.Key)} is reached with fewer follow-up jobs than in an earlier run. Every run must "
+                        + "add them again. Add them after the wait, or decide in a step whether to add them."
+                );
+            }
+
+            call.FollowUps = run.FollowUpCount > 0 ? run.FollowUpCount : null;
             call.At = run.Tick();
             _preparing.Add(call);
         }
@@ -154,7 +163,17 @@ internal sealed class RunWaits(ResumableRun run)
     {
         if (!isCompared)
             run.Scope = new RunScope(run, run.Scope, call.Key) { IsListingChildren = true };
-        T[] children = [.. (await list().ConfigureAwait(false)).Take(MaxChildren + 1)];
+        T[] children;
+        try
+        {
+            children = [.. (await list().ConfigureAwait(false)).Take(MaxChildren + 1)];
+        }
+        catch (Exception exception) when (!isCompared && exception is not JobInterruptedException)
+        {
+            run.OnListingThrew(exception);
+            throw;
+        }
+
         if (children.Length > MaxChildren)
         {
             throw run.Reject(
@@ -182,7 +201,6 @@ internal sealed class RunWaits(ResumableRun run)
         lock (run.Lock)
         {
             run.ThrowIfDecided();
-            run.Failures.RequireSameBranch(run.Scope);
             if (wait.DependsOn.Count == 0)
             {
                 run.RecordBranch(DocumentWith(wait.Name, wait.Stored), subject);
@@ -191,6 +209,7 @@ internal sealed class RunWaits(ResumableRun run)
 
             if ((run.RunningStep?.Key ?? _preparing.Find(each => each != call)?.Key) is { } other)
                 throw RejectConcurrent(call, other);
+            run.Failures.RequireSameBranch();
             if (wait.Stored.First + wait.Stored.Count > MaxDependencies)
             {
                 throw run.Reject(
@@ -239,6 +258,8 @@ internal sealed class RunWaits(ResumableRun run)
 
         /// <summary>The logical time of the call.</summary>
         public long At { get; set; }
+
+        public int? FollowUps { get; set; }
 
         /// <summary>The exception in the wait's task. It is first thrown, and gets a stack trace, when that is awaited.</summary>
         public Exception? Suspension { get; set; }

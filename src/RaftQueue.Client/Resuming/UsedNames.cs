@@ -11,19 +11,28 @@ internal sealed class UsedNames(ResumableRun run)
     // Unlike the used keys, these are never freed.
     private readonly HashSet<string> _visited = [];
 
+    // The keys that each cursor has skipped, until its first advance in this run.
+    private readonly Dictionary<string, HashSet<string>> _skippedByCursor = [];
+
     public bool IsUsed(string key) => _used.Contains(key);
 
-    public bool WasVisited(string key) => _visited.Contains(key);
+    /// <summary>Returns the keys of the stored steps that were neither called nor skipped, outside finished steps.</summary>
+    public string[] FindUnreachedSteps()
+    {
+        ResumeDocument document = run.Document;
+        string[] steps = [.. document.Steps.Entries.Select(step => Keys.Step(step.Name))];
+        HashSet<string> inner = document.Expand(steps.SelectMany(document.KeysIn));
+        return Array.FindAll(steps, key => !_visited.Contains(key) && !inner.Contains(key));
+    }
+
+    public string? FindUnreachedWait() => run.Document.Waits.Entries.Find(wait => !_visited.Contains(Keys.Wait(wait.Name))).Name;
 
     public void Use(RunScope scope, string key)
     {
         if (!_used.Add(key))
         {
             run.ThrowIfDecided();
-            throw run.Reject(
-                $"The {Keys.KindOf(key)} name \"{Keys.NameOf(key)}\" is used twice in one run. In a loop, add the item's id to "
-                    + "the name. A step that is not part of a loop belongs before the first read of the cursor's Value."
-            );
+            throw RejectDuplicate(key);
         }
 
         _visited.Add(key);
@@ -36,7 +45,11 @@ internal sealed class UsedNames(ResumableRun run)
         HashSet<string> skipped = run.Document.Expand(run.Document.KeysIn(key));
         _used.UnionWith(skipped);
         _visited.UnionWith(skipped);
+        if (Keys.KindOf(key) == "cursor")
+            _skippedByCursor[key] = skipped;
     }
+
+    public void OnAdvanced(string cursorKey) => _skippedByCursor.Remove(cursorKey);
 
     public void Free(string key) => _used.Remove(key);
 
@@ -54,6 +67,19 @@ internal sealed class UsedNames(ResumableRun run)
         {
             Contains = document.Contains.With(key, [.. document.KeysIn(key).Union(keys, StringComparer.Ordinal)]),
         };
+    }
+
+    private Exception RejectDuplicate(string key)
+    {
+        string duplicate = $"{Keys.KindOf(key)} name \"{Keys.NameOf(key)}\" is used twice";
+        return run.Reject(
+            _skippedByCursor.FirstOrDefault(each => each.Value.Contains(key)).Key is { } cursor
+                ? $"The {Keys.Describe(key)} is called after the first read of {Keys.Describe(cursor)}, so it belongs to a "
+                    + $"finished iteration, and the {duplicate}. Call it before the first read of the cursor's Value, and retry "
+                    + "the job. If it is part of the loop, add the position to its name."
+                : $"The {duplicate} in one run. In a loop, add the item's id to the name. A step that is not part of a loop "
+                    + "belongs before the first read of the cursor's Value."
+        );
     }
 }
 

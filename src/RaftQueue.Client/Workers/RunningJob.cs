@@ -59,6 +59,12 @@ public sealed partial class RunningJob
 
     internal int FollowUpCount => Volatile.Read(ref _followUps).Count;
 
+    /// <summary>Identifies the call of a batch handler that the current code belongs to.</summary>
+    internal static AsyncLocal<object?> BatchCall { get; } = new();
+
+    /// <summary>The batch call that is repeated for this job alone. Its remaining tasks must not add follow-up jobs.</summary>
+    internal object? DiscardedBatchCall { get; set; }
+
     /// <summary>The lines to send, or null if the run has logged nothing.</summary>
     internal RunLog? Logs => Volatile.Read(ref _log);
 
@@ -125,8 +131,8 @@ public sealed partial class RunningJob
         Resumable?.OnFollowUp();
         ImmutableInterlocked.Update(
             ref _followUps,
-            static (all, followUp) => all.Add(followUp),
-            new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture())
+            static (all, added) => added.To.DiscardedBatchCall is { } call && call == BatchCall.Value ? all : all.Add(added.Job),
+            (To: this, Job: new FollowUp(job with { Queue = queue }, ifDead, ExecutionContext.Capture()))
         );
     }
 

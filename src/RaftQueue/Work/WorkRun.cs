@@ -115,9 +115,9 @@ internal sealed class WorkRun(
     }
 
     /// <summary>
-    /// Reads the follow-up jobs that the worker's command wrote to files, and adds them to <c>running</c>. Those for the case that
-    /// the job becomes dead are read even after a success, because the worker chooses between the two lists by the outcome that
-    /// it finally reports. After a success, an invalid file makes the job dead, as a job that the cluster rejects does.
+    /// Reads the follow-up jobs that the worker's command wrote to files, and adds them to <c>running</c>. Those for the case
+    /// that the job becomes dead are read even after a success, because the worker chooses between the two lists by the outcome
+    /// that it finally reports. After a success, an invalid file makes the job dead, as a job that the cluster rejects does.
     /// </summary>
     private async Task<JobOutcome> AddFollowUpsAsync(RunningJob running, JobOutcome outcome)
     {

@@ -120,33 +120,36 @@ public sealed class CaughtFailureTests() : ResumingFixture(new RetryingMiddlewar
         Assert.Equal("""{"cursors":{"c":2},"contains":{"cursor:c":["step:0","step:1"]}}""", Parent.ResumeState?.Text);
     }
 
-    [Theory]
-    [InlineData("step")]
-    [InlineData("wait")]
-    [InlineData("follow-up")]
-    [InlineData("throw")]
-    [InlineData("return")]
-    public async Task AnotherBranchAfterAnInexactReplayIsRejected(string branch)
+    [Fact]
+    public async Task AnotherErrorExplainsWhyTheStepDidNotRunAgain()
     {
         await RunAsync(async () =>
         {
-            Exception failure = await Record.ExceptionAsync(() => Step("card", new IOException("", new TimeoutException())));
-            if (failure.InnerException is not null && branch == "follow-up")
-                Context.Then("work", 1);
-            await (
-                (failure.InnerException, branch) switch
-                {
-                    (not null, _) or (_, "follow-up") => Step("wallet"),
-                    (_, "step") => Step("invoice"),
-                    (_, "wait") => Wait("invoice"),
-                    (_, "throw") => throw failure,
-                    _ => Task.CompletedTask,
-                }
-            );
-            FailFirstRun();
+            await Assert.ThrowsAsync<IOException>(() => Step("sync", new IOException()));
+            await Step("alert");
+            throw new FormatException();
         });
-        AssertRejected("Catch the exception inside the step", runs: 2);
-        Assert.Equal(["card", "wallet"], Ran);
+        AssertRejected("Step \"sync\" did not run again", runs: 4);
+    }
+
+    [Fact]
+    public async Task AFailingStepWaitsForItsInnerStepsAndDropsTheirFailures()
+    {
+        await RunAsync(async () =>
+        {
+            var gate = new TaskCompletionSource();
+            Task outer = Context.StepAsync("outer", () =>
+            {
+                _ = Context.StepAsync("inner", () => gate.Task);
+                throw new FormatException();
+            });
+            bool hasWaited = !outer.IsCompleted;
+            gate.SetException(new IOException());
+            await Assert.ThrowsAsync<FormatException>(() => outer);
+            await Context.StepAsync("outer", () => Step("inner"));
+            Assert.True(hasWaited);
+        });
+        AssertSucceeded("inner");
     }
 
     [Theory]
@@ -163,7 +166,7 @@ public sealed class CaughtFailureTests() : ResumingFixture(new RetryingMiddlewar
             FailFirstRun();
             return Step("card");
         });
-        AssertRejected("Catch the exception inside the step", runs: 2);
+        AssertRejected("without its class", runs: 2);
     }
 
     [Fact]

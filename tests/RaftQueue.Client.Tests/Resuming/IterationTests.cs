@@ -115,6 +115,40 @@ public sealed class IterationTests : ResumingFixture
         AssertRejected("\"inner\" is used twice", runs: 2);
     }
 
+    [Theory]
+    [InlineData(null, null, true)]
+    [InlineData("", "", true)]
+    [InlineData("start", "page", true)]
+    [InlineData("start", "start", false)]
+    public async Task AnAdvanceBackToTheInitialValueIsRejected(string? initial, string? next, bool isRejected)
+    {
+        await RunAsync(() =>
+        {
+            JobCursor<string?> cursor = Context.Cursor<string?>("page", initial);
+            cursor.Advance(next);
+            cursor.Advance(initial);
+            return Task.CompletedTask;
+        });
+        if (isRejected)
+            AssertRejected("advances to its initial value");
+        else
+            AssertSucceeded();
+    }
+
+    [Fact]
+    public async Task AStepAfterAnEarlyReadIsReportedWithItsCause()
+    {
+        await RunAsync(async () =>
+        {
+            JobCursor<int> cursor = Context.Cursor("c", 0);
+            int start = cursor.Value;
+            await Step("count");
+            cursor.Advance(start + 1);
+            FailFirstRun();
+        });
+        AssertRejected("The step \"count\" is called after the first read of cursor \"c\"", runs: 2);
+    }
+
     [Fact]
     public async Task ACaughtSuspensionDoesNotAdvanceTheCursor()
     {

@@ -142,6 +142,38 @@ public sealed class WaitRuleTests : ResumingFixture
         AssertSucceeded();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task EveryRunMustAddTheFollowUpsBeforeAWait(bool addsAgain)
+    {
+        await RunAsync(() =>
+        {
+            if (Runs == 1 || addsAgain)
+                Context.Then("work", 2);
+            return Wait("w");
+        });
+        if (addsAgain)
+            AssertSucceeded();
+        else
+            AssertRejected("fewer follow-up jobs", runs: 2);
+    }
+
+    [Theory]
+    [InlineData(false, 4)]
+    [InlineData(true, 1)]
+    public async Task ACaughtErrorOfTheFunctionFailsTheAttempt(bool isPermanent, int runs)
+    {
+        Exception error = isPermanent ? new PermanentFailureException("no rows") : new IOException("no rows");
+        await RunAsync(async () =>
+        {
+            await Record.ExceptionAsync(() => Context.WaitForJobsAsync("w", () => Task.FromException<List<int>>(error)));
+            await Step("fallback");
+        });
+        AssertRejected("no rows", runs);
+        Assert.Empty(Ran);
+    }
+
     [Fact]
     public async Task TooManyChildrenAreRejected()
     {

@@ -56,6 +56,30 @@ public sealed class HostedBatchTests
         Assert.Equal(3, steps);
     }
 
+    [Fact]
+    public async Task LateFollowUpsOfADiscardedCallAreIgnored()
+    {
+        var gate = new TaskCompletionSource();
+        Task late = Task.CompletedTask;
+        _handle = async jobs =>
+        {
+            late = Task.WhenAll([late, .. jobs.Select(AddLaterAsync)]);
+            if (jobs.Count > 1)
+                throw new PermanentFailureException("no");
+            gate.TrySetResult();
+            await late;
+        };
+        FakeQueue queue = QueueOf("aa");
+        await RunAsync(queue, maxSize: 2, outcomes: 2);
+        Assert.Equal([1, 1], queue.Calls("ack").Select(ack => ack.GetProperty("then").GetArrayLength()));
+
+        async Task AddLaterAsync(BatchJob<int> job)
+        {
+            await gate.Task;
+            job.Context.Then("next", job.Payload);
+        }
+    }
+
     private static FakeQueue QueueOf(string types) =>
         new([.. types.Select((_, i) => $"{i + 1}")]) { TypeOf = fence => $"{types[(int)fence - 1]}" };
 

@@ -88,6 +88,7 @@ internal sealed class JobBatcher<TItem>(
 
     private async Task CallAsync(Batch batch)
     {
+        RunningJob.BatchCall.Value = batch;
         try
         {
             await handle(batch.Members.ConvertAll(member => member.Item), batch.Cancellation.Token).ConfigureAwait(false);
@@ -112,6 +113,8 @@ internal sealed class JobBatcher<TItem>(
 
     private async Task CallAloneAsync(Member member)
     {
+        member.Job.DiscardedBatchCall = RunningJob.BatchCall.Value;
+        RunningJob.BatchCall.Value = null;
         try
         {
             member.Job.DiscardFollowUps(member.EarlierFollowUps, keepIfDead: false);

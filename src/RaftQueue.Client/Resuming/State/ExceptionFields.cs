@@ -48,9 +48,9 @@ internal static class ExceptionFields
         }
     }
 
-    public static bool AreEqual(Exception first, Exception second) =>
-        first.GetType() == second.GetType()
-        && AllFields(first).TrueForAll(each => Equals(each.GetValue(first), each.GetValue(second)));
+    /// <summary>Returns the names of the fields in which two exceptions of the same class differ.</summary>
+    public static IEnumerable<string> Differences(Exception first, Exception second) =>
+        AllFields(first).Where(each => !Equals(each.GetValue(first), each.GetValue(second))).Select(NameOf);
 
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = StoredFailure.MayBeTrimmed)]
     private static List<FieldInfo> AllFields(Exception exception)

@@ -1,24 +1,29 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization;
 
 namespace RaftQueue.Client;
 
 /// <summary>An exception of a step that the handler has caught, from which a later run rebuilds the exception.</summary>
 /// <param name="Type">The full name of the exception's class.</param>
 /// <param name="Data">The <see cref="ExceptionFields"/>.</param>
-/// <param name="Next">What the handler did next, if the rebuilt exception may lead it into another branch.</param>
+/// <param name="Lost">The names of what <see cref="Rebuild"/> does not restore, apart from the stack trace.</param>
+/// <param name="Optional">The keys of stored steps that a run need not reach. One failure holds them for all others.</param>
+/// <param name="Overlapped">Whether the step ran concurrently, so that its failure may be stored without being caught.</param>
 internal sealed record StoredFailure(
     string Type,
     string Message,
     IReadOnlyDictionary<string, JsonText>? Data = null,
-    NextCall? Next = null
+    StoredFailure? Cause = null,
+    string[]? Lost = null,
+    string[]? Optional = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Overlapped = false
 )
 {
     public const string MayBeTrimmed =
         "A class or a field that was trimmed is not restored, and the handler's branch is checked.";
 
-    /// <param name="isExact">Whether <see cref="Rebuild"/> restores everything except the stack trace.</param>
-    public static StoredFailure Of(Exception exception, out bool isExact)
+    public static StoredFailure Of(Exception exception, int maxCauses = 2)
     {
         Type type = exception.GetType();
         var failure = new StoredFailure(type.ToString(), Message: "", ExceptionFields.Read(exception));
@@ -32,16 +37,17 @@ internal sealed record StoredFailure(
         )
             message = message[..^suffix.Length];
         failure = failure with { Message = ResumeDocument.Truncate(message) };
-
-        // Native AOT may hide fields from reflection, so that their loss cannot be detected.
-        isExact =
-            RuntimeFeature.IsDynamicCodeSupported
-            && exception is { InnerException: null, Data.Count: 0 }
-            && failure.Rebuild() is { } rebuilt
-            && rebuilt.Message == exception.Message
-            && ExceptionFields.AreEqual(exception, rebuilt);
-        return failure;
+        if (maxCauses > 0 && exception is { InnerException: { } inner } and not AggregateException)
+            failure = failure with { Cause = Of(inner, maxCauses - 1) };
+        string[] lost = [.. failure.FindLost(exception)];
+        return lost.Length > 0 ? failure with { Lost = lost } : failure;
     }
+
+    /// <summary>Returns what a rebuilt exception lacks. This process may not have the classes that the storing one had.</summary>
+    public string[] LostIn(Exception? rebuilt) =>
+        rebuilt is null ? ["class"]
+        : Cause?.LostIn(rebuilt.InnerException).Length > 0 ? [.. (Lost ?? []).Union(["cause"], StringComparer.Ordinal)]
+        : Lost ?? [];
 
     /// <summary>Returns the exception, or null if its class is not loaded or is unusable without the lost fields.</summary>
     /// <param name="type">The class, if it is known. Its constructors do not run.</param>
@@ -58,7 +64,7 @@ internal sealed record StoredFailure(
             if (exception is AggregateException aggregate)
                 InitializeAggregate(aggregate, Message);
             else
-                Initialize(exception, Message);
+                Initialize(exception, Message, Cause?.Rebuild());
             ExceptionFields.Write(exception, Data);
 
             // Loggers and the worker use these members, whose overrides may depend on a field that was not stored.
@@ -71,10 +77,32 @@ internal sealed record StoredFailure(
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = ".ctor")]
-    private static extern void Initialize(Exception exception, string message);
+    private static extern void Initialize(Exception exception, string message, Exception? cause);
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = ".ctor")]
     private static extern void InitializeAggregate(AggregateException exception, string message);
+
+    private IEnumerable<string> FindLost(Exception original)
+    {
+        if (Rebuild() is not { } rebuilt || rebuilt.GetType() != original.GetType())
+        {
+            yield return "class";
+            yield break;
+        }
+
+        foreach (string field in ExceptionFields.Differences(original, rebuilt))
+            yield return field;
+        if (rebuilt.Message != original.Message)
+            yield return "message";
+        if (original.Data.Count > 0)
+            yield return nameof(original.Data);
+        if (original.InnerException is not null && Cause is not { Lost: null })
+            yield return "cause";
+
+        // Native AOT may hide fields from reflection, so that their loss cannot be detected.
+        if (!RuntimeFeature.IsDynamicCodeSupported)
+            yield return "trimmed fields";
+    }
 
     /// <summary>A name with a comma is not looked up, because it could name an assembly, which would then be loaded.</summary>
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = MayBeTrimmed)]
@@ -86,7 +114,3 @@ internal sealed record StoredFailure(
                 .Select(assembly => assembly.GetType(Type))
                 .FirstOrDefault(typeof(Exception).IsAssignableFrom);
 }
-
-/// <summary>The call that followed a caught failure.</summary>
-/// <param name="FollowUps">The number of follow-up jobs that were added between the failure and the call.</param>
-internal sealed record NextCall(string Key, int FollowUps = 0);

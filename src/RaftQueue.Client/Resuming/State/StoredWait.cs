@@ -5,13 +5,15 @@ namespace RaftQueue.Client;
 /// <param name="Failed">The jobs that were "dead" or "cancelled" when the wait returned, by their index within the wait.</param>
 /// <param name="Reason">The reason of a failed event.</param>
 /// <param name="Error">The beginning of a failed event's error.</param>
+/// <param name="FollowUps">The number of follow-up jobs that were added before the wait, or null for none.</param>
 internal sealed record StoredWait(
     int First,
     int Count,
     string? Digest = null,
     IReadOnlyDictionary<int, string>? Failed = null,
     string? Reason = null,
-    string? Error = null
+    string? Error = null,
+    int? FollowUps = null
 )
 {
     public bool IsValidFor(Job job) =>
@@ -28,7 +30,12 @@ internal sealed record StoredWait(
             failed.TryAdd(index, job.State == JobState.Cancelled ? "cancelled" : "dead");
         if (failed.Count == (Failed?.Count ?? 0))
             return null;
-        return isEvent ? new(First, Count, Digest, failed, jobs[0].Reason, ErrorOf(jobs[0])) : this with { Failed = failed };
+        return isEvent
+            ? new(First, Count, Digest, failed, jobs[0].Reason, ErrorOf(jobs[0]), FollowUps)
+            : this with
+            {
+                Failed = failed,
+            };
     }
 
     /// <summary>Returns a job as the handler first saw it, because an operator may have retried it since.</summary>

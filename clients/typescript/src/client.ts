@@ -20,9 +20,10 @@ import type { AnyJobs, Completion, Dependency, EnqueuedJob, Job, JobLogs, NewJob
 import type { Middleware } from "./types/middleware.js";
 import type { Limit, LimitSettings, Queue, QueueChanges, QueueSettings } from "./types/queues.js";
 import type { NewSchedule, Schedule } from "./types/schedules.js";
-import type { WorkerOptions } from "./types/worker.js";
+import type { StuckJob, WorkerOptions } from "./types/worker.js";
 import { Validator } from "./validator.js";
 import { decodePayload, encodeJob, encodeQuery, encodeSettings, segment } from "./wire.js";
+import { stuckJobsOf } from "./worker/stuck.js";
 import { Worker } from "./worker/worker.js";
 
 const POLL_MS = 20_000;
@@ -286,6 +287,11 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   async work(options: WorkerOptions<Jobs>): Promise<void> {
     const pipeline = this.#workerPipeline(options as WorkerOptions);
     await detached(() => new Worker(this as RaftQueue<any>, this.#transport, pipeline, options as WorkerOptions).run());
+  }
+
+  /** The jobs of this client's workers whose handlers ignore their aborted signals. A liveness check should fail on any. */
+  get stuckJobs(): StuckJob[] {
+    return stuckJobsOf(this);
   }
 
   #workerPipeline({ handlers, middleware = [], schemas }: WorkerOptions & { schemas?: unknown }): Pipeline {

@@ -104,3 +104,9 @@ export type NextRun<Payload = any> = ({ delayMs: number; runAt?: never } | { run
   contentType?: string;
   priority?: number;
 };
+
+/** A job whose handler is still running 5 seconds after its signal was aborted. */
+export interface StuckJob extends Pick<Job, "id" | "queue" | "type" | "attempt"> {
+  /** A timeout counts as a lost lease. */
+  cause: "cancelled" | "lease_lost";
+}

@@ -4,6 +4,7 @@ import { PermanentError } from "../errors.js";
 import { requireAtLeast, requireInteger } from "../settings.js";
 import type { BatchFunction, BatchOptions, RunningJob } from "../types/worker.js";
 import { describeError } from "./logging.js";
+import { isSuspect } from "./suspects.js";
 
 export const RESTART = Symbol("restart");
 
@@ -83,7 +84,8 @@ export class OpenBatch {
       // Middleware can delay a job until after its signal is aborted, or after the worker has begun to stop.
       job.signal.throwIfAborted();
       // Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
-      if (job.failures > 0 && job.failures + 1 >= job.maxAttempts) return void this.#run([{ job, resolve, reject }]);
+      const isLastRetry = job.failures > 0 && job.failures + 1 >= job.maxAttempts;
+      if (isLastRetry || isSuspect(job)) return void this.#run([{ job, resolve, reject }]);
       const unsubscribe = onAbort(job.signal, () => {
         this.#members.delete(member);
         if (this.#members.size === 0) this.#cancelTimer?.();

@@ -12,6 +12,7 @@ import type { LeasedJob, LeaseResult, Verb } from "./leases.js";
 import { about, describeError } from "./logging.js";
 import { outcomeAction } from "./outcome-action.js";
 import { snapshotResult } from "./results.js";
+import { watchHandler } from "./stuck.js";
 
 const MAX_ERROR_BYTES = 4 * 1024;
 
@@ -47,6 +48,7 @@ export class JobRun {
   readonly #abandoned = deferred<Outcome>();
   readonly #cleanups: (() => void)[] = [];
   #call: HandlerCall;
+  #handling: Promise<Outcome> | undefined;
   #isCancelRequested = false;
 
   /** `grantedAt` is the `performance.now()` at which the grant arrived. */
@@ -62,14 +64,16 @@ export class JobRun {
     return this.#report({ verb: "release", fields });
   }
 
-  /** Runs the handler and reports its outcome. In between, it calls `onEnded`. */
-  async run(handler: Handler, onEnded: () => void): Promise<void> {
+  /** Runs the handler once `ready` resolves, and reports its outcome. In between, it calls `onEnded`. */
+  async run(handler: Handler, onEnded: () => void, ready?: Promise<void>): Promise<void> {
     this.#cleanups.push(onAbort(this.#worker.aborting, () => this.#abort("shutdown")));
     this.#keeper.start();
     let outcome = SHUTDOWN;
     try {
-      outcome = await Promise.race([this.#handle(handler), this.#abandoned.promise]);
+      this.#handling = this.#handle(handler, ready);
+      outcome = await Promise.race([this.#handling, this.#abandoned.promise]);
     } finally {
+      this.#handling = undefined;
       for (const cleanup of this.#cleanups) cleanup();
       this.#call.resumable?.finish();
       onEnded();
@@ -84,6 +88,8 @@ export class JobRun {
 
   #abort(code: JobAbortedError["code"]): void {
     const { logger, stopping } = this.#worker;
+    if (this.#handling && code !== "shutdown" && !this.#controller.signal.aborted)
+      this.#cleanups.push(watchHandler(this.#worker, this.#job, code, this.#handling));
     this.#controller.abort(new JobAbortedError(code));
     if (code === "cancelled") {
       this.#isCancelRequested = true;
@@ -99,9 +105,10 @@ export class JobRun {
     }
   }
 
-  async #handle(handler: Handler): Promise<Outcome> {
+  async #handle(handler: Handler, ready?: Promise<void>): Promise<Outcome> {
     addAttempt(this.#job);
     try {
+      if (ready) await ready.then(() => this.#controller.signal.throwIfAborted());
       const job = this.#describe();
       const { wrapsHandlers, wrapsEnqueues } = this.#worker.pipeline;
       const result = await detached(() => (wrapsHandlers ? this.#callWithMiddleware(handler, job) : handler(job)));

@@ -1,9 +1,9 @@
-import { after, deferred, onAbort, onNextTurn } from "../async.js";
+import { after, deferred, onAbort, onNextTurn, sleep } from "../async.js";
 import { Enqueuer } from "../enqueuer.js";
 import type { Pipeline } from "../middleware.js";
 import { defaultWorkerName, requireAtLeast, requireInteger } from "../settings.js";
 import type { Transport } from "../transport.js";
-import type { WorkerOptions } from "../types/worker.js";
+import type { Handler, WorkerOptions } from "../types/worker.js";
 import { requireFinite } from "../wire.js";
 import { hasEarlierAttempt, STILL_RUNNING } from "./active-attempts.js";
 import type { WorkerContext } from "./context.js";
@@ -16,6 +16,7 @@ import { MAX_JOBS, LeaseLoop, type Demand } from "./lease-loop.js";
 import { PostponedJobs } from "./postponed.js";
 import { Prefetch } from "./prefetch.js";
 import { onTermination } from "./signals.js";
+import { isSuspect, SUSPECT_PAUSE_MS, suspectRelease, suspects } from "./suspects.js";
 
 /** How long the last requests may take after the grace period. */
 const DEADLINE_AFTER_MS = 9_000;
@@ -55,6 +56,7 @@ export class Worker {
   #hasPrefetched = false;
   #sliceEndsAt = 0;
   #pullAheadResumesAt = 0;
+  #isPausedForSuspect = false;
   #isAwake = false;
   #failure: { error: unknown } | undefined;
 
@@ -118,10 +120,11 @@ export class Worker {
     this.#sliceEndsAt = performance.now() + TIME_SLICE_MS;
     this.#startWaitingJobs();
     const isStopping = this.#stopping.signal.aborted;
-    if (!isStopping && !this.#demand && this.#prefetch.isEmpty) this.#leaseForFreeSlots();
+    const mayLease = !isStopping && !this.#isPausedForSuspect;
+    if (mayLease && !this.#demand && this.#prefetch.isEmpty) this.#leaseForFreeSlots();
     // After a response with prefetched jobs, the next request is likely to follow soon, unless a long poll is in its way.
     const isLongPolling = this.#demand && !this.#demand.finish;
-    if (isStopping || isLongPolling || !this.#hasPrefetched) this.#pendingOutcomes.flush();
+    if (!mayLease || isLongPolling || !this.#hasPrefetched) this.#pendingOutcomes.flush();
     if (isStopping && !this.#demand && this.#unresolved === 0) this.#stopped.resolve();
   }
 
@@ -157,9 +160,19 @@ export class Worker {
     this.#grantedAt = performance.now();
     this.#sliceEndsAt = this.#grantedAt + TIME_SLICE_MS;
     this.#hasPrefetched = jobs.length > maxJobs;
-    if (!this.#stopping.signal.aborted) this.#prefetch.hold(jobs.splice(maxJobs), this.#grantedAt);
+    if (!this.#stopping.signal.aborted) this.#hold(jobs.splice(maxJobs));
     for (const job of jobs) this.#start(job);
     this.#startWaitingJobs();
+  }
+
+  /** A suspect never waits for a slot, because the crash of another one would cost it an attempt. */
+  #hold(jobs: LeasedJob[]): void {
+    for (const job of jobs.filter(isSuspect))
+      this.#track(job, (run) => suspects.trackRelease(run.release({ reason: BUSY_REASON })));
+    this.#prefetch.hold(
+      jobs.filter((job) => !isSuspect(job)),
+      this.#grantedAt,
+    );
   }
 
   #startWaitingJobs(): void {
@@ -178,16 +191,40 @@ export class Worker {
       this.#pullAheadResumesAt = performance.now() + PULL_AHEAD_PAUSE_MS;
       return this.#track(job, (run) => run.release(handler ? STILL_RUNNING : this.#handlers.decline(job)));
     }
+    this.#track(job, (run) => (isSuspect(job) ? this.#runSuspect(run, handler) : this.#run(run, handler)));
+  }
+
+  async #runSuspect(run: JobRun, handler: Handler): Promise<void> {
+    if (suspects.isRunning) {
+      this.#pullAheadResumesAt = performance.now() + PULL_AHEAD_PAUSE_MS;
+      return suspects.trackRelease(run.release(suspectRelease()));
+    }
+    suspects.isRunning = this.#isPausedForSuspect = true;
+    const ended = new AbortController();
+    const ready = suspects.waitForReleases();
+    void ready.then(async () => {
+      await sleep(SUSPECT_PAUSE_MS, ended.signal);
+      this.#isPausedForSuspect = false;
+      this.#wake();
+    });
+    try {
+      await this.#run(run, handler, ready);
+    } finally {
+      suspects.isRunning = false;
+      ended.abort();
+    }
+  }
+
+  #run(run: JobRun, handler: Handler, ready?: Promise<void>): Promise<void> {
     const startedAt = performance.now();
     this.#running++;
-    this.#track(job, (run) =>
-      run.run(handler, () => {
-        this.#running--;
-        this.#prefetch.recordHandler(performance.now() - startedAt);
-        this.#startWaitingJobs();
-        this.#wake();
-      }),
-    );
+    const onEnded = () => {
+      this.#running--;
+      this.#prefetch.recordHandler(performance.now() - startedAt);
+      this.#startWaitingJobs();
+      this.#wake();
+    };
+    return run.run(handler, onEnded, ready);
   }
 
   /** Counts a job of the last response as unresolved until `action` has ended. */

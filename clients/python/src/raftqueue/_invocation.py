@@ -41,7 +41,8 @@ class Invoker:
 
     def __init__(self, max_threads: int) -> None:
         self.loop = asyncio.get_running_loop()
-        self.context = contextvars.copy_context()
+        # Startup code may have stored a connection in a context variable, which concurrent handlers must not share.
+        self.context = contextvars.Context()
         self.threads = DaemonExecutor(max_threads)
 
 

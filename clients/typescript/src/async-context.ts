@@ -1,6 +1,8 @@
+import { nodeProcess } from "./settings.js";
+
 // Tracers and loggers keep the current request in an AsyncLocalStorage. Work that serves several callers or jobs must not run in
 // the context of whichever of them happened to start it.
-const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+const hooks = nodeProcess()?.getBuiltinModule?.("node:async_hooks");
 
 export type Scope = <T>(action: () => T) => T;
 

@@ -1,3 +1,5 @@
+import { nodeProcess } from "./settings.js";
+
 /** The longest delay that `setTimeout` supports. It treats a longer one as 1 ms. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -59,7 +61,7 @@ export async function withTimeout<T>(
 
 /** Calls `callback` after all pending promise callbacks have run. */
 export function onNextTurn(callback: () => void): void {
-  (globalThis.setImmediate ?? setTimeout)(callback);
+  ((nodeProcess() && globalThis.setImmediate) ?? setTimeout)(callback);
 }
 
 export function nextTurn(): Promise<void> {

@@ -1,7 +1,8 @@
 import { detached } from "./async-context.js";
-import { withTimeout } from "./async.js";
+import { backoffMs, sleep, withTimeout } from "./async.js";
 import { Enqueuer, toEnqueuedJob } from "./enqueuer.js";
 import { JobCancelledError, JobDeadError, RequestError, RequestFailedError, WaitTimeoutError } from "./errors.js";
+import { watchEvents } from "./http/events.js";
 import { internals } from "./internals.js";
 import { Pipeline } from "./middleware.js";
 import { requireAtLeast } from "./settings.js";
@@ -10,9 +11,13 @@ import type {
   CallOptions,
   ClientArguments,
   ClientOptions,
+  DeletionFilter,
   EnqueueOptions,
+  JobEvent,
   JobFilter,
+  Operation,
   WaitOptions,
+  WatchOptions,
   WriteOptions,
 } from "./types/client.js";
 import type { JobId, ResultOf } from "./types/definitions.js";
@@ -22,12 +27,13 @@ import type { Limit, LimitSettings, Queue, QueueChanges, QueueSettings } from ".
 import type { NewSchedule, Schedule } from "./types/schedules.js";
 import type { StuckJob, WorkerOptions } from "./types/worker.js";
 import { Validator } from "./validator.js";
-import { decodePayload, encodeJob, encodeQuery, encodeSettings, segment } from "./wire.js";
+import { decodePayload, encodeJob, encodeQuery, encodeSettings, requireFinite, segment } from "./wire.js";
 import { stuckJobsOf } from "./worker/stuck.js";
 import { Worker } from "./worker/worker.js";
 
 const POLL_MS = 20_000;
 const NOT_FOUND_CODES = ["job_not_found", "queue_not_found", "schedule_not_found"];
+const FINISHED_STATES = ["succeeded", "dead", "cancelled"];
 const DEATH_REASONS = ["expired", "attempts", "nacked", "external"];
 
 /** How long the response to the last poll of `waitForResult` may take after the timeout. */
@@ -42,6 +48,7 @@ const LAST_RESPONSE_MS = 1_000;
  */
 export class RaftQueue<Jobs extends object = AnyJobs> {
   readonly #transport: Transport;
+  readonly #fetch: ClientOptions["fetch"];
   readonly #enqueuer: Enqueuer;
   readonly #middleware: readonly Middleware[];
   readonly #validator: Validator;
@@ -49,6 +56,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
   constructor(...args: ClientArguments<Jobs>) {
     const options = (args[0] ?? {}) as ClientOptions;
     this.#transport = new Transport(options);
+    this.#fetch = options.fetch;
     this.#middleware = [...(options.middleware ?? [])];
     this.#validator = new Validator(options.schemas);
     const pipeline = new Pipeline([...this.#middleware, ...this.#validator.middleware()]);
@@ -259,6 +267,44 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     return this.#post(`${queuePath(name)}/redrive`, options);
   }
 
+  /** Starts to delete all jobs of a queue that are not running, and returns the id of that operation. The settings are kept. */
+  async purgeQueue(name: string, options: WriteOptions = {}): Promise<{ operation: string }> {
+    return this.#post(`${queuePath(name)}/purge`, options);
+  }
+
+  /** Starts to delete the finished jobs of a queue that match the filter, and returns the id of that operation. */
+  async deleteJobs(queue: string, filter: DeletionFilter = {}, options: WriteOptions = {}): Promise<{ operation: string }> {
+    const conditions = { ...filter, queue };
+    // A value that is missing by accident must not widen a deletion.
+    requireFinite(conditions);
+    for (const [name, value] of Object.entries(conditions)) {
+      if (value === undefined || value === null) throw new TypeError(`${name} must not be ${value}.`);
+    }
+    if (![filter.state ?? []].flat().every((state) => FINISHED_STATES.includes(state))) {
+      throw new TypeError("Only finished jobs can be deleted. Cancel the others first, or purge the queue.");
+    }
+    return this.#post("v1/jobs/bulk", options, JSON.stringify({ action: "delete", filter: conditions }));
+  }
+
+  /** Waits until a purge, a redrive or a deletion is done. */
+  async waitForOperation(id: string, { signal }: CallOptions = {}): Promise<Operation> {
+    const path = `v1/operations/${segment(id)}`;
+    for (let round = 0; ; round++) {
+      const { state, ...counts } = await this.#transport.send<Operation & { state: string }>({ method: "GET", path, signal });
+      if (state === "done") return counts;
+      await sleep(backoffMs(round, 50, 2_000), signal);
+    }
+  }
+
+  /**
+   * Streams the state changes of the jobs in one queue or in all. If a node fails, the stream resumes on another.
+   *
+   * @throws `RequestFailedError` if no node responds within `retryForMs`.
+   */
+  watch(queue?: string, options: WatchOptions = {}): AsyncGenerator<JobEvent, void> {
+    return watchEvents(this.#transport, this.#fetch, queue, options);
+  }
+
   /** Creates or replaces a named limit. A name that ends in `*` applies separately to each name with that prefix. */
   async putLimit(name: string, settings: LimitSettings, { signal }: CallOptions = {}): Promise<Limit> {
     return this.#transport.send({ method: "PUT", path: limitPath(name), body: encodeSettings(settings), signal });
@@ -296,7 +342,8 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 
   #workerPipeline({ handlers, middleware = [], schemas }: WorkerOptions & { schemas?: unknown }): Pipeline {
     if (schemas !== undefined) throw new TypeError("schemas is an option of the client. Pass it to new RaftQueue.");
-    return new Pipeline([...this.#middleware, ...middleware, ...this.#validator.middleware(Object.keys(handlers ?? {})[0])]);
+    const defaultType = handlers?.["*"] ? undefined : Object.keys(handlers ?? {})[0];
+    return new Pipeline([...this.#middleware, ...middleware, ...this.#validator.middleware(defaultType)]);
   }
 
   /** Returns `undefined` if the job is unfinished at the deadline. */
@@ -304,13 +351,13 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     for (;;) {
       const waitMs = Math.max(0, Math.min(POLL_MS, Math.ceil(deadline - performance.now())));
       const job = await this.#transport.send<Job>({ method: "GET", path: `${jobPath(id)}?waitMs=${waitMs}`, waitMs, signal });
-      if (["succeeded", "dead", "cancelled"].includes(job.state)) return decodePayload(job);
+      if (FINISHED_STATES.includes(job.state)) return decodePayload(job);
       if (performance.now() >= deadline) return undefined;
     }
   }
 
-  #post<T>(path: string, { idempotencyKey = crypto.randomUUID(), signal }: WriteOptions): Promise<T> {
-    return this.#transport.send({ method: "POST", path, body: "{}", idempotencyKey, signal });
+  #post<T>(path: string, { idempotencyKey = crypto.randomUUID(), signal }: WriteOptions, body = "{}"): Promise<T> {
+    return this.#transport.send({ method: "POST", path, body, idempotencyKey, signal });
   }
 
   async #find<T>(request: ApiRequest, codes = NOT_FOUND_CODES): Promise<T | undefined> {

@@ -3,6 +3,9 @@ import type { ClientOptions } from "./types/client.js";
 // The package imports no Node.js module, so that it also loads where only web APIs exist.
 const environment = (name: string) => globalThis.process?.env[name] || undefined;
 
+/** The edge runtime of Next.js has a `process` whose functions throw. */
+export const nodeProcess = () => ("EdgeRuntime" in globalThis ? undefined : globalThis.process);
+
 /** Returns the base URLs of the servers, each with a trailing slash. */
 export function resolveServers(servers: ClientOptions["servers"]): string[] {
   servers ??= environment("RAFTQUEUE_SERVER") ?? "http://127.0.0.1:8001";
@@ -32,7 +35,7 @@ function tokenFromEnvironment(): string | undefined {
 }
 
 export function defaultWorkerName(): string {
-  const host = globalThis.process?.getBuiltinModule?.("node:os").hostname();
+  const host = nodeProcess()?.getBuiltinModule?.("node:os").hostname();
   return host ? `${host}-${process.pid}` : `worker-${crypto.randomUUID()}`;
 }
 

@@ -26,6 +26,10 @@ export interface ApiRequest {
   /** Whether the first attempt ignores a grown timeout, so that a repetition can recover a lost grant before it expires. */
   isNewPoll?: boolean;
   signal?: AbortSignal;
+  /** Replaces the client's exchange. */
+  exchange?: Exchange;
+  /** The index of the server to try before the preferred one. */
+  firstServer?: number;
   /** Called for each attempt that failed or was aborted, with whether it may have been applied. */
   onFailedAttempt?: (isAmbiguous: boolean) => void;
 }
@@ -73,7 +77,7 @@ export class Transport {
     const timeout = request.isUrgent ? this.urgentTimeout : this.#requestTimeout;
     const { waitMs = 0 } = request;
     let timeoutMs = 0;
-    let first = this.#preferred;
+    let first = (request.firstServer ?? this.#preferred) % count;
     let ambiguous: Failure | undefined;
     let deadline: number | undefined;
     for (let attempt = 0, moves = 0, pacedUntil = 0; ; attempt++) {
@@ -135,12 +139,12 @@ export class Transport {
     timeoutMs: number,
     watch?: NodeWatch,
   ): Promise<{ value: unknown } | Failure> {
-    const { method, path, body, isShared, signal } = request;
+    const { method, path, body, isShared, signal, exchange = this.#exchange } = request;
     const headers = this.#commonHeaders();
     if (body !== undefined) headers["Content-Type"] = "application/json";
     if (request.idempotencyKey !== undefined) headers["Idempotency-Key"] = request.idempotencyKey;
     if (request.traceparent !== undefined) headers["traceparent"] = request.traceparent;
-    const result = await this.#exchange({ method, server, path, headers, body, isShared, timeoutMs, watch, signal });
+    const result = await exchange({ method, server, path, headers, body, isShared, timeoutMs, watch, signal });
     if ("error" in result) {
       const cause = rootCause(result.error);
       const message = `No response from ${server}: ${cause?.message ?? cause}`;

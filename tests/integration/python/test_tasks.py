@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from pathlib import Path
 from typing import Literal, NewType, NotRequired, TypedDict
 from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
@@ -81,6 +82,9 @@ class ConversionTests(unittest.TestCase):
             (Literal["a", Size.SMALL], Size.SMALL, "s"),
             (NewType("Id", int), 7, 7),
             (float, 2, 2),
+            (Path, Path("a/b.pdf"), "a/b.pdf"),
+            (bytes, b"\xff\0", "/wA="),
+            (dict[int, Size], {-7: Size.SMALL}, {"-7": "s"}),
             (tuple[int, Size], (1, Size.SMALL), [1, "s"]),
             (tuple[int, ...], (1, 2), [1, 2]),
             (set[str], set("fedcba"), list("abcdef")),
@@ -98,6 +102,10 @@ class ConversionTests(unittest.TestCase):
         cases = [
             (int, True),
             (int, 1.5),
+            (Path, 1),
+            (bytes, "?"),
+            (dict[int, int], {"07": 1}),
+            (dict[int, int], {True: 1}),
             (str, None),
             (Sequence[str], "ab"),
             (tuple[int, int], [1]),
@@ -124,6 +132,16 @@ class ConversionTests(unittest.TestCase):
                     return value
 
                 self.assertRaisesRegex(raftqueue.PermanentError, "would", raftqueue.task("q")(produce).handle, FakeJob())
+
+    def test_further_keyword_arguments_are_members_of_the_payload(self):
+        @raftqueue.task("unused")
+        def suffixes(count: int, **files: Path) -> list[str]:
+            return [file.suffix for file in files.values()] * count
+
+        payload = suffixes.bind(1, scan=Path("a.pdf"), files=Path("b.zip")).payload
+        self.assertEqual({"count": 1, "scan": "a.pdf", "files": "b.zip"}, payload)
+        self.assertEqual([".pdf", ".zip"], suffixes.handle(FakeJob(payload)))
+        self.assertRaisesRegex(TypeError, "scan", suffixes.bind, 1, scan=2)
 
     def test_a_time_zone_becomes_an_offset_even_in_a_repeated_hour(self):
         time = datetime(2030, 10, 27, 2, 30, fold=1, tzinfo=ZoneInfo("Europe/Berlin"))

@@ -129,3 +129,13 @@ test("the package imports nothing but its own files, except for the API that raf
   const foreign = imports.filter(([, specifier]) => !/^\.\.?\//.test(specifier) || specifier.endsWith("/otel.js"));
   assert.deepEqual(foreign, [["otel.js", "@opentelemetry/api"]]);
 });
+
+test("the client enqueues in an edge runtime, whose Node.js functions throw", async (t) => {
+  const code = `globalThis.EdgeRuntime = "edge-runtime";
+    globalThis.fetch = async () => ({ status: 201, text: async () => '{"id":"1"}' });
+    globalThis.setImmediate = process.getBuiltinModule = () => { throw new Error("Not supported."); };
+    const { RaftQueue } = await import("raftqueue");
+    await new RaftQueue().enqueue("q", {});`;
+  const run = startNode(t, ["--input-type=module", "-e", code]);
+  assert.equal(await run.exited, 0, run.output);
+});

@@ -97,3 +97,6 @@ tested.plain(testJob({ payload: { n: "1" } }));
 tested.plain(testJob());
 // @ts-expect-error The payload has the wrong type.
 new JobOutbox(new RaftQueue<Tested>()).enqueue({ query: async () => {} }, "q", { type: "plain", payload: 1 });
+
+void new RaftQueue<{ a: number }>().work({ queues: ["q"], handlers: { a: (job) => job.payload + 1, "*": (job) => job.type } });
+void new RaftQueue().work({ queues: ["q"], handlers: { "*": (job) => job.type } });

@@ -16,6 +16,8 @@ from ._errors import (
     ResultTimeoutError,
     UniqueConflictError,
 )
+from ._management.bulk import Operation
+from ._management.events import JobEvent
 from ._management.models import Limit, Queue, Rate
 from ._management.settings import JobDefaults, QueueSettings
 from ._middleware.middleware import Middleware
@@ -45,6 +47,7 @@ __all__ = [
     "JobCancelledError",
     "JobDeadError",
     "JobDefaults",
+    "JobEvent",
     "JobLog",
     "JobOptions",
     "JobSuspended",
@@ -53,6 +56,7 @@ __all__ = [
     "Middleware",
     "NewJob",
     "NotFoundError",
+    "Operation",
     "OutcomeUnknownError",
     "OutgoingJob",
     "PermanentError",

@@ -5,13 +5,14 @@ import json
 import math
 import os
 import time
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Sequence
 from typing import Any, Literal, TypeVar, Unpack, overload
 from urllib.parse import quote
 
 from ._batcher import Batcher
 from ._errors import AccessDeniedError, JobCancelledError, JobDeadError, ResultTimeoutError
 from ._management.client import Management
+from ._management.events import EventTransport, JobEvent
 from ._middleware.enqueuing import sending
 from ._middleware.middleware import Middleware, checked
 from ._models import EnqueuedJob, Job, JobLog, Json, Schedule, job_fields, parse_enqueued, parse_log, parse_schedule
@@ -227,6 +228,14 @@ class AsyncClient(Management):
                 return _result_of(job)
             if time.monotonic() >= deadline:
                 raise ResultTimeoutError(f"Job {job_id} is still {job.state}.", job_id=job_id)
+
+    def watch(self, queue: str | None = None, *, after: str | None = None) -> AsyncGenerator[JobEvent, None]:
+        """Iterates over the state changes in one queue or in all, from the first iteration or after the event with this id.
+
+        If a node fails, the stream resumes on another. It raises `RequestFailedError` if none responds within `retry_for`.
+        """
+        transport = EventTransport(self._cluster, timeout_seconds=self._timeout_seconds, retry_seconds=self._retry_seconds)
+        return transport.events(queue, after)
 
     async def put_schedule(
         self,

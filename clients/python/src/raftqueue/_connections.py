@@ -161,7 +161,7 @@ class Connections:
         if not self._slots.locked():
             return await self._slots.acquire()
         with contextlib.suppress(TimeoutError):
-            async with _watched_timeout(timeout_seconds, watch):
+            async with watched_timeout(timeout_seconds, watch):
                 return await self._slots.acquire()
         return False
 
@@ -169,7 +169,7 @@ class Connections:
         connection, keep = self._take(), False
         connect_seconds = self._connect_timeout.current_seconds
         try:
-            async with _watched_timeout(timeout_seconds, watch):
+            async with watched_timeout(timeout_seconds, watch):
                 response = await connection.exchange(self._server, request, connect_seconds)
             self._responded_at = time.monotonic()
             keep = len(self._idle) < self._max_idle
@@ -206,7 +206,7 @@ def new_connect_timeout() -> GrowingTimeout:
 
 
 @contextlib.asynccontextmanager
-async def _watched_timeout(seconds: float, watch: NodeWatch | None) -> AsyncIterator[None]:
+async def watched_timeout(seconds: float, watch: NodeWatch | None) -> AsyncIterator[None]:
     """Like `asyncio.timeout`, but also expires when the request should move to another node."""
     loop = asyncio.get_running_loop()
     timer: asyncio.TimerHandle | None

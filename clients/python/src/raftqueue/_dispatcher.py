@@ -191,6 +191,8 @@ class Dispatcher:
         run = self._new_run(data)
         job, handlers = run.job, self._handlers[run.job.queue]
         handler = next(iter(handlers.values())) if job.type is None and len(handlers) == 1 else handlers.get(job.type)
+        if handler is None:
+            handler = handlers.get("*")
         if not self._state.is_leasing:
             run.release({"reason": STOPPED_REASON})
         elif handler is None:

@@ -29,6 +29,7 @@ CLEANUP_SECONDS = 1.0
 
 STOPPED_REASON = "The worker stopped."
 
+_POSTPONED_REASON = "The worker stopped while the job's follow-up jobs waited for a quota."
 _MIN_POSTPONEMENT_SECONDS = 0.05
 
 
@@ -238,8 +239,8 @@ class JobRun:
             verb, fields = "ack", {} if value is None else {"result": value}
         if error := self.job._check_return() or result_error(value):
             return error
-        if self.job._follow_ups:
-            fields["then"] = self.job._follow_ups
+        if self.job._follow_ups and (follow_ups := self.job._follow_ups_for(dead=False)):
+            fields["then"] = follow_ups
         return await self._finish(verb, fields, "The handler's result or follow-up jobs were rejected")
 
     async def _finish(self, verb: str, fields: Json, rejection: str) -> BaseException | None:
@@ -252,7 +253,7 @@ class JobRun:
         if action is OutcomeAction.POSTPONE:
             if self.job.cancel_requested:
                 return asyncio.CancelledError()
-            await self._release({"reason": "The worker stopped while the job's follow-up jobs waited for a quota."})
+            await self._release({"reason": _POSTPONED_REASON})
         elif action in (OutcomeAction.FAIL_PERMANENTLY, OutcomeAction.FAIL_ATTEMPT):
             return rejection_error(rejection, result)
         else:
@@ -263,6 +264,7 @@ class JobRun:
         """Keeps the lease and repeats the outcome. The result is still postponed if the job is cancelled or the worker stops."""
         self._observer.on_postponed(self, result)
         keeper = self._invoker.loop.create_task(self._lease.hold())
+        finish = self._lease.finish_with_state if verb == "nack" else self._lease.finish
         try:
             while outcome_action(result) is OutcomeAction.POSTPONE:
                 with contextlib.suppress(TimeoutError):
@@ -270,7 +272,7 @@ class JobRun:
                         await self._observer.aborting.wait()
                 if self.job.cancel_requested or self._observer.aborting.is_set():
                     break
-                result = await self._lease.finish(verb, fields, with_lease_request=False)
+                result = await finish(verb, fields, with_lease_request=False)
             return result
         finally:
             keeper.cancel()
@@ -286,6 +288,29 @@ class JobRun:
             message = "Job %s in queue %s %s (attempt %d of %d)."
             arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", job.attempt, job._attempt_limit
             log_error(logging.ERROR if dead else logging.WARNING, error, message, *arguments)
+        # Only the cluster knows whether progress has reset the failures, so it decides whether the jobs are enqueued.
+        may_die = not job.cancel_requested and ("dead" in fields or job.failures + 1 >= job.max_attempts)
+        if may_die and (follow_ups := job._follow_ups_for(dead=True)):
+            await self._nack_with_follow_ups(fields, follow_ups)
+        else:
+            await self._nack(fields)
+
+    async def _nack_with_follow_ups(self, fields: Json, follow_ups: list[Json]) -> None:
+        complete = fields | {"then": follow_ups, "thenOnlyIfDead": True}
+        result = await self._lease.finish_with_state("nack", complete)
+        if outcome_action(result) is OutcomeAction.POSTPONE:
+            result = await self._repeat_postponed("nack", complete, result)
+        if result["status"] == "invalid":
+            logger.error("The follow-up jobs of job %s were rejected: %s", self.job.id, result.get("detail"))
+            await self._nack(fields | {"error": f"The follow-up jobs were rejected: {result.get('detail')}\n{fields['error']}"})
+        elif outcome_action(result) is not OutcomeAction.POSTPONE:
+            self._check(result)
+        elif self.job.cancel_requested:
+            await self._nack({"error": "cancelled"})
+        else:
+            await self._release({"reason": _POSTPONED_REASON})
+
+    async def _nack(self, fields: Json) -> None:
         result = await self._lease.finish_with_state("nack", fields)
         if result["status"] == "invalid":
             result = await self._lease.finish("nack", {"error": f"{result.get('detail')}\n{fields['error']}"})

@@ -28,6 +28,10 @@ _T = TypeVar("_T")
 _resumable_lock = threading.Lock()
 
 
+class _IfDead(dict[str, Any]):
+    """A follow-up job of `then_if_dead`."""
+
+
 class RunningJob(Job):
     """A job that a handler is processing. Its methods can be called from any thread. Only `step` and `create_external` block.
 
@@ -74,7 +78,19 @@ class RunningJob(Job):
         The result of `Task.bind` replaces the queue and the payload. A job can depend on earlier ones by their `ref`.
         Calling this inside a step or in an iteration of a cursor makes the job dead, because later runs skip those.
         """
-        queue, job = resolve(queue, payload, options)
+        self._add_follow_up(self._follow_up(*resolve(queue, payload, options)))
+
+    def then_if_dead(self, queue: str | TaskCall[Any], payload: Any = None, **options: Unpack[JobOptions]) -> None:
+        """Like `then`, but enqueues the job only if this run's failure makes this job dead. Call it before the code that fails.
+
+        Nothing is enqueued if this job is retried or cancelled, or if it dies by a crash, a timeout or its expiry.
+        """
+        self._add_follow_up(_IfDead(self._follow_up(*resolve(queue, payload, options))))
+
+    def _follow_ups_for(self, *, dead: bool) -> list[Json]:
+        return [job for job in self._follow_ups if isinstance(job, _IfDead) == dead]
+
+    def _follow_up(self, queue: str, job: Json) -> Json:
         job = self._deferred({"queue": queue, **job})
         try:
             job = _snapshot(job)
@@ -82,7 +98,7 @@ class RunningJob(Job):
             raise PermanentError(f"The follow-up job for the queue {queue!r} is not valid JSON: {error}") from None
         if self._resumable:
             self._resumable.add_follow_up()
-        self._add_follow_up(job)
+        return job
 
     def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
         """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.

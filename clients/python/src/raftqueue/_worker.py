@@ -113,7 +113,8 @@ class Worker:
         The function receives a `RunningJob`. An `async def` function runs on the event loop, and any other in a thread. It
         returns the job's result or a `Reschedule`, and fails the attempt by raising an exception.
 
-        A job without a type goes to the handler without a type, or else to its queue's only handler.
+        A job without a type goes to the handler without a type, or else to its queue's only handler. The handler for
+        the type `*` receives all jobs that no other handler takes.
         """
         queues = self._queues_for(job_type, queue)
 

@@ -1,5 +1,6 @@
 import type { Agent, ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { after, onAbort, timeoutError } from "../async.js";
+import { nodeProcess } from "../settings.js";
 import { failedToConnect, type Exchange, type HttpRequest, type HttpResult } from "./exchange.js";
 import { GrowingTimeout } from "./failover.js";
 
@@ -24,7 +25,7 @@ const agents: Record<string, Agent> = {};
  */
 export function nodeExchange(servers: readonly string[]): Exchange | undefined {
   const { userAgent = "Node.js" } = (globalThis as { navigator?: { userAgent?: string } }).navigator ?? {};
-  if (!globalThis.process?.getBuiltinModule || !userAgent.startsWith("Node.js")) return undefined;
+  if (!nodeProcess()?.getBuiltinModule || !userAgent.startsWith("Node.js")) return undefined;
   const endpoints = new Map(servers.map((server) => [server, toEndpoint(new URL(server))]));
   return (request) => exchange(endpoints.get(request.server)!, request);
 }

@@ -13,6 +13,8 @@ export interface TestJob<Payload = any> extends RunningJob {
   payload: Payload;
   /** The arguments of `followUp`, in the order of the calls. */
   readonly followUps: readonly (NewJob & { queue: string })[];
+  /** The arguments of `followUpIfDead`, in the order of the calls. */
+  readonly followUpsIfDead: readonly (NewJob & { queue: string })[];
   readonly logs: readonly { level: string; message: string }[];
   /** The latest argument of `setProgress`. */
   readonly progress?: unknown;
@@ -32,6 +34,7 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
   const { fence = 1, signal = new AbortController().signal, ...fields } = options;
   const job = asStored({ ...defaults(fields.attempt), ...fields, payload: fields.payload ?? null }) as LeasedJob;
   const followUps: (NewJob & { queue: string })[] = [];
+  const followUpsIfDead: typeof followUps = [];
   const logs: { level: string; message: string }[] = [];
   let storedState = job.resumeState;
 
@@ -39,12 +42,13 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
   const worker = { ...NO_CLUSTER, pipeline: new Pipeline([]), stopping: never, deadline: never };
   const store = async ({ resumeState }: { resumeState: object }) => ((storedState = resumeState), { status: "ok" as const });
   const call = new HandlerCall({ worker, job, keeper: { isLost: false, saveDelayMs: Infinity, store }, signal });
-  const { followUp, reschedule, step, cursor } = call.attach({});
+  const { followUp, followUpIfDead, reschedule, step, cursor } = call.attach({});
 
   const recording: Omit<TestJob, keyof Job> = {
     fence,
     signal,
     followUps,
+    followUpsIfDead,
     logs,
     get savedState() {
       return call.resumable?.unsaved?.resumeState ?? storedState;
@@ -54,6 +58,10 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
     followUp: (queue, next) => {
       followUp(queue, next);
       followUps.push({ ...asStored(next), queue });
+    },
+    followUpIfDead: (queue, next) => {
+      followUpIfDead(queue, next);
+      followUpsIfDead.push({ ...asStored(next), queue });
     },
     reschedule: (next) => {
       reschedule(next);

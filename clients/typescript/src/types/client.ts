@@ -16,7 +16,7 @@ export interface ClientOptions<Jobs = AnyJobs> {
    * Sends the requests, for example through a proxy or with a private certificate authority. It must not retry them. Default:
    * `node:http` and `node:https` in Node.js, and the global `fetch` in other runtimes.
    */
-  fetch?: (url: string, init: FetchInit) => Promise<{ status: number; text(): Promise<string> }>;
+  fetch?: (url: string, init: FetchInit) => Promise<FetchResponse>;
   /**
    * A fixed timeout for one attempt, in addition to any time that the request asks the server to wait. By default, the timeout is
    * 15,000, and grows up to 60,000 while requests are slow.
@@ -40,6 +40,14 @@ export interface FetchInit {
   body?: string;
   redirect: "manual";
   signal: AbortSignal;
+}
+
+/** What the client reads of a response. Only `watch` needs the headers and the body, which must be an async iterable. */
+export interface FetchResponse {
+  status: number;
+  text(): Promise<string>;
+  headers?: { get(name: string): string | null };
+  body?: unknown;
 }
 
 export interface CallOptions {
@@ -93,3 +101,30 @@ export interface WaitOptions extends CallOptions {
   /** How long to wait for the job to finish. Default: no limit. */
   timeoutMs?: number;
 }
+
+type FinishedState = "succeeded" | "dead" | "cancelled";
+
+/** Selects the finished jobs that match all of the given fields. */
+export interface DeletionFilter extends Omit<JobFilter, "queue" | "state" | "holdsLimit" | "retrying" | "order"> {
+  state?: FinishedState | readonly FinishedState[];
+}
+
+/** The numbers of jobs that a bulk operation has matched, has changed, and could not change. */
+export interface Operation {
+  matched: number;
+  changed: number;
+  skipped: number;
+}
+
+export interface WatchOptions extends CallOptions {
+  /** The id of the event after which the stream starts. By default, it starts with the first iteration. */
+  after?: string;
+}
+
+/**
+ * A change of the state of the job with the id `job`, or a gap in which events may have been missed. `from` is absent for a new
+ * job, and `to` for a job that was deleted before it finished.
+ */
+export type JobEvent =
+  | { id: string; isGap: false; job: string; queue: string; from?: JobState; to?: JobState; at: string }
+  | { id: string; isGap: true; from?: undefined; to?: undefined };

@@ -8,8 +8,8 @@ export interface WorkerOptions<Jobs = AnyJobs> {
   /** The queues in strict order of priority, or with weights that determine their shares. */
   queues: readonly string[] | readonly { name: string; weight: number }[];
   /**
-   * The handler of each job type. Jobs of other types are released for other workers. A job without a type is handled only if
-   * there is exactly one handler.
+   * The handler of each job type. The handler for `*` receives all other jobs. Without it, they are released for other workers,
+   * except that a job without a type is handled if there is exactly one handler.
    */
   handlers: Handlers<Jobs>;
   /**
@@ -53,7 +53,9 @@ export interface LogDetails {
   job?: Pick<Job, "id" | "queue" | "type" | "attempt" | "maxAttempts">;
 }
 
-export type Handlers<Jobs = AnyJobs> = { [Type in keyof Jobs]?: Handler<Jobs[Type], Jobs> | BatchHandler<Jobs[Type], Jobs> };
+export type Handlers<Jobs = AnyJobs> = {
+  [Type in keyof Jobs]?: Handler<Jobs[Type], Jobs> | BatchHandler<Jobs[Type], Jobs>;
+} & (string extends keyof Jobs ? unknown : { "*"?: Handler<any, Jobs> | BatchHandler<any, Jobs> });
 
 /**
  * Runs a job. The value that it returns or resolves to is stored as the job's result, and an exception fails the attempt. `Entry`
@@ -93,6 +95,11 @@ export interface RunningJob<Entry = any, Jobs = any> extends Omit<Job<PayloadOf<
    * So does advancing a cursor past this call, or adding more than 1,000 jobs.
    */
   readonly followUp: (queue: string, job: NewJob<Jobs>) => void;
+  /**
+   * Like `followUp`, but enqueues the job only if this run's failure makes this job dead. Call it before the code that can fail.
+   * Nothing is enqueued if this job is retried or cancelled, or if it dies by a crash, a timeout or its expiry.
+   */
+  readonly followUpIfDead: (queue: string, job: NewJob<Jobs>) => void;
   /** Makes the same job run again later if this run succeeds. Such a run has no result, so the handler must return nothing. */
   readonly reschedule: (next: NextRun<InputOf<Entry>>) => void;
 }

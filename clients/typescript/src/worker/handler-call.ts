@@ -14,6 +14,7 @@ type Functions = Omit<RunningJob, keyof Job | "fence" | "signal" | "setProgress"
 export class HandlerCall {
   /** The entries are promises if the worker has middleware for enqueues. */
   readonly followUps: object[] = [];
+  followUpsIfDead: object[] | undefined;
   nextRun: object | undefined;
   /** Created on first use, so that a plain job does not pay for it. */
   resumable: ResumableRun | undefined;
@@ -27,7 +28,8 @@ export class HandlerCall {
   attach(target: object): RunningJob {
     const job = target as RunningJob;
     const functions: Functions = {
-      followUp: (queue, next) => this.#orFail(() => this.#addFollowUp(job, queue, next)),
+      followUp: (queue, next) => this.#orFail(() => this.#addFollowUp(this.followUps, job, queue, next)),
+      followUpIfDead: (queue, next) => this.#orFail(() => this.#addFollowUp((this.followUpsIfDead ??= []), job, queue, next)),
       reschedule: (next) => {
         this.resumable?.requireOutsideSteps("reschedule");
         this.#orFail(
@@ -61,19 +63,19 @@ export class HandlerCall {
   }
 
   get #steps(): ResumableRun {
-    return (this.resumable ??= new ResumableRun(this.#inputs, this.followUps.length));
+    return (this.resumable ??= new ResumableRun(this.#inputs, this.followUps.length + (this.followUpsIfDead?.length ?? 0)));
   }
 
-  #addFollowUp(parent: RunningJob, queue: string, job: NewJob): void {
+  #addFollowUp(list: object[], parent: RunningJob, queue: string, job: NewJob): void {
     this.resumable?.recordFollowUp();
-    if (this.followUps.length === MAX_FOLLOW_UPS) {
+    if (list.length === MAX_FOLLOW_UPS) {
       throw new PermanentError(
         `The handler added more than ${MAX_FOLLOW_UPS} follow-up jobs. Add one page per run, and reschedule.`,
       );
     }
     const { pipeline } = this.#inputs.worker;
     const context = { method: "followUp", parent } as const;
-    this.followUps.push(pipeline.wrapsEnqueues ? prepareFollowUp(pipeline, queue, job, context) : encodeFollowUp(queue, job));
+    list.push(pipeline.wrapsEnqueues ? prepareFollowUp(pipeline, queue, job, context) : encodeFollowUp(queue, job));
   }
 
   #orFail(action: () => void): void {

@@ -34,8 +34,8 @@ export class HandlerTable {
   }
 
   find({ type }: LeasedJob): Handler | undefined {
-    if (type !== undefined) return this.#byType.get(type);
-    return this.#byType.size === 1 ? this.#byType.values().next().value : undefined;
+    if (type !== undefined) return this.#byType.get(type) ?? this.#byType.get("*");
+    return this.#byType.size === 1 ? this.#byType.values().next().value : this.#byType.get("*");
   }
 
   /** Returns the fields of the release of a job that has no handler, and warns once per type. */

@@ -202,7 +202,8 @@ export class JobRun {
   }
 
   /** Reports the outcome. If the cluster rejects its content, the attempt fails with that reason instead of expiring. */
-  async #report(outcome: Outcome): Promise<void> {
+  async #report(outcome: Outcome, mayAddFollowUps = true): Promise<void> {
+    if (outcome.verb === "nack" && mayAddFollowUps) outcome = await this.#withFollowUpsIfDead(outcome);
     let result = await this.#sendWithState(outcome);
     if (isPostponed(result)) result = await this.#repeatPostponed(outcome, result);
     if (isPostponed(result) && outcome.fields.then) {
@@ -210,11 +211,16 @@ export class JobRun {
       await this.#keeper.stop(true);
       return this.#report({ verb: "release", fields: { reason: POSTPONED_REASON, started: true } });
     }
+    if (outcome.fields.thenOnlyIfDead && isRejected(result)) {
+      return this.#report(this.#withoutFollowUps(outcome, result.detail ?? result.code), false);
+    }
     const subject = outcome.fields.dependsOn ? "wait" : outcome.verb;
     if (isRejected(result) && subject !== "release") {
       const error = new RaftQueueError(`The cluster rejected the job's ${subject}: ${result.detail ?? result.code}`);
       const dead = (subject === "nack" ? outcome.fields.dead === true : outcomeAction(result) === "failJob") || undefined;
-      result = await this.#sendWithState(this.#failure(error, error.message, { dead }));
+      const failure = this.#failure(error, error.message, { dead });
+      if (subject !== "nack") return this.#report(failure);
+      result = await this.#sendWithState(failure);
     }
     const action = outcomeAction(result);
     // A released job is meant to run again, so it does not matter if it has already been leased again.
@@ -226,18 +232,36 @@ export class JobRun {
     );
   }
 
+  /** Only the cluster knows whether progress has reset the failures, so it decides whether the jobs are enqueued. */
+  async #withFollowUpsIfDead(nack: Outcome): Promise<Outcome> {
+    const jobs = this.#call.followUpsIfDead;
+    const mayDie = nack.fields.dead || this.#job.failures + 1 >= this.#job.maxAttempts;
+    if (!jobs?.length || !mayDie || this.#isCancelRequested) return nack;
+    try {
+      return { verb: "nack", fields: { ...nack.fields, then: await Promise.all(jobs), thenOnlyIfDead: true } };
+    } catch (error) {
+      return this.#withoutFollowUps(nack, describeError(error).split("\n")[0]);
+    }
+  }
+
+  #withoutFollowUps({ verb, fields: { then, thenOnlyIfDead, ...fields } }: Outcome, reason: string | undefined): Outcome {
+    this.#worker.logger.error(`The follow-up jobs of job ${this.#job.id} were rejected: ${reason}`, about(this.#job));
+    const error = truncate(`The follow-up jobs were rejected: ${reason}\n${fields.error}`, MAX_ERROR_BYTES);
+    return { verb, fields: { ...fields, error } };
+  }
+
   /** Adds the unconfirmed resume state to a nack or a release. A state that the cluster rejects must not cost the outcome. */
-  #sendWithState(outcome: Outcome): Promise<LeaseResult> {
+  #sendWithState(outcome: Outcome, mayJoinLeaseRequest = true): Promise<LeaseResult> {
     const { verb, fields } = outcome;
     const unsaved = (verb === "nack" || verb === "release") && !fields.resumeState && this.#call.resumable?.unsaved;
-    if (!unsaved) return this.#send(outcome);
-    return this.#send({ verb, fields: { ...fields, ...unsaved } }).then((result) => {
-      if (!isRejected(result)) return result;
+    if (!unsaved) return this.#send(outcome, mayJoinLeaseRequest);
+    return this.#send({ verb, fields: { ...fields, ...unsaved } }, mayJoinLeaseRequest).then((result) => {
+      if (!isRejected(result) || result.pointer?.startsWith("/then")) return result;
       this.#worker.logger.warn(
         `The latest resume state of job ${this.#job.id} was discarded: ${result.detail ?? result.code}`,
         about(this.#job),
       );
-      return this.#send(outcome);
+      return this.#send(outcome, mayJoinLeaseRequest);
     });
   }
 
@@ -251,7 +275,7 @@ export class JobRun {
       while (isPostponed(result)) {
         await sleep(Math.max(result.retryAfterMs!, MIN_POSTPONEMENT_MS), aborting);
         if (aborting.aborted || this.#isCancelRequested) break;
-        result = await this.#send(outcome, false);
+        result = await this.#sendWithState(outcome, false);
       }
       return result;
     } finally {

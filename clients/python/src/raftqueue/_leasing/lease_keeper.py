@@ -137,14 +137,14 @@ class LeaseKeeper:
         self._may_only_finish = result.get("mayFinish") is True
         return result["status"] != "lease_lost" or self._may_only_finish
 
-    async def finish_with_state(self, verb: str, fields: Json) -> Json:
+    async def finish_with_state(self, verb: str, fields: Json, *, with_lease_request: bool = True) -> Json:
         """Sends a nack or a release with the resume state, or without it if the cluster rejects that."""
         if state := self._unsent_state:
-            result = await self.finish(verb, fields | state)
-            if result["status"] != "invalid":
+            result = await self.finish(verb, fields | state, with_lease_request=with_lease_request)
+            if result["status"] != "invalid" or result.get("pointer", "").startswith("/then"):
                 return result
             logger.warning("The latest resume state of job %s was not stored: %s", self._job.id, result.get("detail"))
-        return await self.finish(verb, fields)
+        return await self.finish(verb, fields, with_lease_request=with_lease_request)
 
     async def finish(self, verb: str, fields: Json, *, with_lease_request: bool = True) -> Json:
         """Ends the lease, and returns the last result. Giving up wastes finished work, so it is retried until it is abandoned.

@@ -1,6 +1,7 @@
 """The methods of `AsyncClient` that list jobs and manage queues and limits."""
 
 import abc
+import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from datetime import datetime
 from typing import Literal, TypeVar, Unpack
@@ -9,7 +10,8 @@ from urllib.parse import urlencode
 from .._errors import RaftQueueError
 from .._models import Job, Json, job_fields
 from .._options import encode, strings, timestamp, without_none
-from .._transport import path_of
+from .._transport import backoff_seconds, path_of
+from .bulk import DeletionFilter, Operation, filter_json
 from .models import Limit, Queue, Rate, parse_limit, parse_queue
 from .settings import QueueSettings, rate_json, settings_patch, without_nulls
 
@@ -105,6 +107,29 @@ class Management(abc.ABC):
     async def delete_queue(self, name: str, *, force: bool = False) -> None:
         """Deletes a queue and its jobs, if it exists. Without `force`, fails if the queue has unfinished jobs."""
         await self._delete(path_of("queues", name) + ("?force=true" if force else ""), "queue_not_found")
+
+    async def purge_queue(self, name: str) -> str:
+        """Starts to delete all jobs of a queue that are not running, and returns the operation's id. The settings are kept."""
+        return str((await self._request("POST", path_of("queues", name) + "/purge"))["operation"])
+
+    async def redrive_queue(self, name: str) -> str:
+        """Starts to retry a queue's dead jobs, except those that moved to a dead letter queue. Returns the operation's id."""
+        return str((await self._request("POST", path_of("queues", name) + "/redrive"))["operation"])
+
+    async def delete_jobs(self, queue: str, **conditions: Unpack[DeletionFilter]) -> str:
+        """Starts to delete a queue's finished jobs that match as in `list_jobs`, and returns the operation's id."""
+        if not queue:
+            raise ValueError("A queue is required.")
+        body = encode({"action": "delete", "filter": {"queue": queue, **filter_json(conditions)}})
+        return str((await self._request("POST", "/v1/jobs/bulk", body))["operation"])
+
+    async def wait_for_operation(self, operation_id: str) -> Operation:
+        """Waits until a purge, a redrive or a deletion is done."""
+        polls = 0
+        while (data := await self._request("GET", path_of("operations", operation_id)))["state"] != "done":
+            await asyncio.sleep(backoff_seconds(polls))
+            polls += 1
+        return Operation(data["matched"], data["changed"], data["skipped"])
 
     def list_limits(self) -> AsyncIterator[Limit]:
         """Iterates over all named limits, in the order of their names."""

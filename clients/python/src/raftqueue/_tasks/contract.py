@@ -14,7 +14,9 @@ class Contract:
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self._signature = inspect.signature(function)
-        parameters = self._signature.parameters
+        parameters = dict(self._signature.parameters)
+        self._kwargs_name = next((name for name, each in parameters.items() if each.kind is each.VAR_KEYWORD), "")
+        parameters.pop(self._kwargs_name, None)
         for name, parameter in parameters.items():
             if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
                 raise TypeError(f"A task's arguments are stored by name, so {name!r} cannot be {parameter.kind.description}.")
@@ -25,10 +27,15 @@ class Contract:
         cases = get_args(returned) if get_origin(returned) in (Union, UnionType) else [returned]
         results = [case for case in cases if case is not Reschedule] or [NoneType]
         dumping, loading = Converters(dumps=True), Converters(dumps=False)
-        self.load_arguments = loading.fields(arguments, required)
+        dump_arguments, self.load_arguments = (
+            each.fields(arguments, required, each.of(hints.get(self._kwargs_name, Any)) if self._kwargs_name else None)
+            for each in (dumping, loading)
+        )
         self.load_result = loading.any_of(results)
-        self._dump_arguments = lossless(dumping.fields(arguments, required), self.load_arguments)
+        self._dump_arguments = lossless(dump_arguments, self.load_arguments)
         self.dump_result = lossless(dumping.any_of(results), self.load_result)
 
     def dump_arguments(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Any:
-        return self._dump_arguments(self._signature.bind(*args, **kwargs).arguments)
+        arguments = self._signature.bind(*args, **kwargs).arguments
+        arguments.update(arguments.pop(self._kwargs_name, ()))
+        return self._dump_arguments(arguments)

@@ -1,11 +1,14 @@
 """Converts between Python values and JSON values, as type annotations direct."""
 
+import base64
 import dataclasses
 import enum
+import re
 import typing
 from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import date, datetime, time
 from decimal import Decimal
+from pathlib import PurePath
 from types import NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
@@ -65,6 +68,8 @@ class Converters:
             return self._collection(list if origin is Sequence else origin, self.of(arguments[0] if arguments else Any))
         if origin in (dict, Mapping) and (not arguments or arguments[0] in (str, Any)):
             return _mapping(self.of(arguments[1] if arguments else Any))
+        if origin in (dict, Mapping) and getattr(arguments[0], "__supertype__", arguments[0]) is int:
+            return self._integer_mapping(self.of(arguments[1]))
         if hint is None or (isinstance(hint, type) and not arguments):
             return self._class(NoneType if hint is None else hint)
         raise _unsupported(hint)
@@ -91,17 +96,17 @@ class Converters:
 
         return convert
 
-    def fields(self, hints: Mapping[str, Any], required: Collection[str]) -> Convert:
-        """Returns a function that converts a dictionary with these keys."""
-        converters = {name: self.of(hint) for name, hint in hints.items()}
+    def fields(self, hints: Mapping[str, Any], required: Collection[str], others: Convert | None = None) -> Convert:
+        """Returns a function that converts a dictionary with these keys, and with any further ones if `others` is set."""
+        converters: dict[str, Any] = {name: self.of(hint) for name, hint in hints.items()}
 
         def convert(value: Any) -> Any:
             _expect(isinstance(value, dict), "an object", value)
             if missing := [name for name in required if name not in value]:
                 raise MismatchError("a value is required", (missing[0],))
-            if unknown := [name for name in value if name not in converters]:
+            if others is None and (unknown := [name for name in value if name not in converters]):
                 raise MismatchError("the name is unknown", (unknown[0],))
-            return {name: _at(name, converters[name], item) for name, item in value.items()}
+            return {name: _at(name, converters.get(name, others), item) for name, item in value.items()}
 
         return convert
 
@@ -110,6 +115,12 @@ class Converters:
             return _scalar(cls)
         if cls in _PARSERS:
             return self._object(cls, lambda value: _to_text(cls, value), lambda value: _PARSERS[cls](_scalar(str)(value)))
+        if cls is bytes:
+            return self._object(
+                cls, lambda value: base64.b64encode(value).decode(), lambda text: base64.b64decode(text, validate=True)
+            )
+        if issubclass(cls, PurePath):
+            return self._object(cls, str, cls)
         if issubclass(cls, enum.Enum):
             return self._object(cls, lambda member: member.value, cls)
         if is_model(cls):
@@ -147,11 +158,12 @@ class Converters:
 
     def _object(self, cls: Any, dump: Convert, load: Convert) -> Convert:
         self.converts_objects = True
+        # The fields of a subclass would be lost. Those of a datetime, as from a frozen clock, and of a path have none.
+        allows_subclasses = cls is datetime or issubclass(cls, PurePath)
 
         def convert(value: object) -> Any:
             if self._dumps:
-                # The fields of a subclass would be lost. A datetime's subclass, as from a frozen clock, has none.
-                _expect(isinstance(value, cls) if cls is datetime else type(value) is cls, cls.__name__, value)
+                _expect(isinstance(value, cls) if allows_subclasses else type(value) is cls, cls.__name__, value)
             try:
                 return dump(value) if self._dumps else load(value)
             except MismatchError:
@@ -179,6 +191,21 @@ class Converters:
             _expect(isinstance(value, list | tuple) and len(value) == len(converters), f"{len(converters)} items", value)
             items = [_at(index, converters[index], item) for index, item in enumerate(value)]
             return items if self._dumps else tuple(items)
+
+        return convert
+
+    def _integer_mapping(self, convert_item: Convert) -> Convert:
+        self.converts_objects = True
+
+        def convert_key(key: Any) -> Any:
+            # Only one spelling is valid, so that two keys cannot become the same integer.
+            is_valid = type(key) is int if self._dumps else re.fullmatch("0|-?[1-9][0-9]{0,639}", str(key)) is not None
+            _expect(is_valid, "an integer key", key)
+            return str(key) if self._dumps else int(key)
+
+        def convert(value: Any) -> Any:
+            _expect(isinstance(value, Mapping), "an object", value)
+            return {_at(key, convert_key, key): _at(key, convert_item, item) for key, item in value.items()}
 
         return convert
 

@@ -97,7 +97,12 @@ class FakeJob(RunningJob):
     @property
     def follow_ups(self) -> list[FollowUp]:
         """The jobs that the handler has passed to `then`, in order. A worker enqueues them only if the handler returns."""
-        return [FollowUp(job["queue"], _payload_of(job), job.get("type"), job) for job in self._follow_ups]
+        return [FollowUp(job["queue"], _payload_of(job), job.get("type"), job) for job in self._follow_ups_for(dead=False)]
+
+    @property
+    def follow_ups_if_dead(self) -> list[FollowUp]:
+        """The jobs that the handler has passed to `then_if_dead`, in order."""
+        return [FollowUp(job["queue"], _payload_of(job), job.get("type"), job) for job in self._follow_ups_for(dead=True)]
 
     @property
     def logs(self) -> list[LogLine]:

@@ -36,7 +36,8 @@ in_app openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sub
   -keyout key.pem -out ca.pem || abort "a certificate is created" "$scratch/output"
 
 examples_compile() {
-  in_app node extract-examples.mjs "$PWD"/docs/{README,guides/{typescript,typescript/middleware,final-failures}}.md "$package/README.md" &&
+  in_app node extract-examples.mjs "$PWD"/docs/{README,guides/{typescript,typescript/middleware,final-failures}}.md \
+    "$package/README.md" &&
     in_app "$package/node_modules/.bin/tsc" --strict --module nodenext --types node "$app"/*.ts
 }
 

@@ -15,7 +15,7 @@ shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.js
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
-  tests/integration/{aspire,node-apps,opentofu,platform,python-apps} jepsen-style-tests/faults/memory
+  tests/integration/{aspire,dotnet-apps,node-apps,opentofu,platform,python-apps} jepsen-style-tests/faults/memory
 )
 
 core=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
@@ -77,6 +77,7 @@ suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm
 
 suite programs          program "$integration/conformance/run.sh --scenario generated_programs --programs 300" soak
 suite import-current    program $integration/import/current.sh          soak
+suite dotnet-apps       program $integration/dotnet-apps/run.sh         soak
 suite node-apps         program $integration/node-apps/run.sh           soak
 suite opentofu          program $integration/opentofu/run.sh            soak
 suite outbox-mysql      program $integration/outbox/mysql.sh           soak

@@ -6,7 +6,7 @@ namespace RaftQueue.Extensions.Hosting;
 
 /// <summary>
 /// Reports healthy if a node responds and knows a leader, the client's workers are able to lease jobs, and its schedules have
-/// not failed to be stored.
+/// not failed to be stored. A stuck handler makes it fail.
 /// </summary>
 internal sealed class ClusterHealthCheck(IServiceProvider services, string? clientName) : IHealthCheck
 {
@@ -22,6 +22,11 @@ internal sealed class ClusterHealthCheck(IServiceProvider services, string? clie
         CancellationToken cancellationToken = default
     )
     {
+        if (JobRun.StuckJobsOf(_client) is [var stuck, ..])
+            return new HealthCheckResult(
+                context.Registration.FailureStatus,
+                $"Job {stuck.Id} in queue {stuck.Queue} is stuck: its handler ignores its cancellation."
+            );
         try
         {
             if (await FindProblemAsync(cancellationToken).ConfigureAwait(false) is { } problem)

@@ -124,7 +124,8 @@ internal sealed class QueueWorker(
 
     private void LogError(RaftQueueException error)
     {
-        LogLevel level = error.Status is >= 400 and < 500 and not 429 ? LogLevel.Error : LogLevel.Warning;
+        LogLevel level =
+            error.Status is >= 400 and < 500 and not 429 || error.Code == JobRun.StuckCode ? LogLevel.Error : LogLevel.Warning;
         if (_errors.ShouldLog(error.Message))
             logger.Log(level, "The worker for queue {Queue} continues after an error: {Error}", handlers.Queue, error.Message);
     }

@@ -54,6 +54,7 @@ internal sealed class JobForwarder : IDisposable
             Concurrency = MaxConcurrentJobs,
             MaxPrefetch = 0,
             StopWhenEmpty = _drains,
+            SeparatesSuspects = false,
             OnError = error => Colored.WriteError($"{error.Code}: {error.Message}"),
         };
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(abort);

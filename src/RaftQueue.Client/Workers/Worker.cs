@@ -29,7 +29,7 @@ public sealed class Worker
         ArgumentOutOfRangeException.ThrowIfNegative(options.MaxPrefetch, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.PullAhead ?? TimeSpan.Zero, TimeSpan.Zero, nameof(options));
         _client = client;
-        _options = options;
+        _options = options with { }; // The copy identifies this worker's jobs.
         _handler = handler;
     }
 
@@ -37,6 +37,12 @@ public sealed class Worker
     /// <exception cref="ArgumentException">The concurrency is set, and is less than the size of a batch.</exception>
     public Worker(RaftQueueClient client, WorkerOptions options, BatchHandlerOptions batchOptions, BatchHandler handler)
         : this(client, WithRoomFor(options, batchOptions), ToJobHandler(batchOptions, handler)) { }
+
+    /// <summary>
+    /// The jobs whose handlers are still running 5 seconds after a timeout, a lost lease or a cancellation request. They keep
+    /// their slots, so a liveness check should fail while there are any.
+    /// </summary>
+    public IReadOnlyList<Job> StuckJobs => JobRun.StuckJobsOf(_options);
 
     /// <summary>
     /// Processes jobs until <paramref name="stoppingToken"/> is signaled, then waits for running jobs and releases those that

@@ -63,7 +63,8 @@ public sealed record WorkerOptions
     public Action<RunningJob, JobOutcome, LeaseResult>? OnFinished { get; init; }
 
     /// <summary>
-    /// Called when a request fails after all retries, and when a queue's finished jobs start to wait for a quota. The worker
+    /// Called when a request fails after all retries, when a queue's finished jobs start to wait for a quota, and when a job
+    /// enters (<c>handler_stuck</c>) or leaves (<c>handler_ended</c>) <see cref="Worker.StuckJobs"/>. The worker
     /// keeps running. Must not throw, and must not block, because it may run on the thread that extends leases.
     /// </summary>
     public Action<RaftQueueException>? OnError { get; init; }
@@ -81,6 +82,9 @@ public sealed record WorkerOptions
     /// How often a running job is checked for new progress and log lines. Jobs that finish sooner never send a progress update.
     /// </summary>
     internal TimeSpan ProgressInterval { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>False if no application code runs in this process, so that a job cannot be the cause of a crash.</summary>
+    internal bool SeparatesSuspects { get; init; } = true;
 
     internal bool HasConcurrency => _concurrency is not null;
 

@@ -183,7 +183,9 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
 
     private void LogError(Exception error)
     {
-        LogLevel level = error is RaftQueueException { Status: 0 or 429 or >= 500 } ? LogLevel.Warning : LogLevel.Error;
+        LogLevel level = error is RaftQueueException { Status: 0 or 429 or >= 500, Code: not JobRun.StuckCode }
+            ? LogLevel.Warning
+            : LogLevel.Error;
         if (_errors.ShouldLog(error.Message))
             _logger.Log(level, "The server for queues {Queues} continues after an error: {Error}", QueueNames, error.Message);
     }

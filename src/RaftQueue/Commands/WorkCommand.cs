@@ -120,6 +120,7 @@ internal static class WorkCommand
             StopWhenEmpty = parsed.GetValue(Drain),
             MaxJobs = parsed.GetValue(Once) ? 1 : null,
             OnFinished = jobs.Finished,
+            SeparatesSuspects = false,
             OnError = error => Colored.WriteError($"{error.Code}: {error.Message.ReplaceLineEndings(" ")}"),
         };
         if (parsed.GetValue(Name) is { } name)

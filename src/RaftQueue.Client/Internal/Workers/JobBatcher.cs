@@ -24,7 +24,7 @@ internal sealed class JobBatcher<TItem>(
         cancellationToken.ThrowIfCancellationRequested();
 
         // Jobs that failed together tend to be retried together, so one bad job could otherwise make the others dead.
-        if (running.Job.Failures > 0 && running.Job.Failures + 1 >= running.Job.MaxAttempts)
+        if ((running.Job.Failures > 0 && running.Job.Failures + 1 >= running.Job.MaxAttempts) || Suspects.Includes(running.Job))
         {
             await handle([item], cancellationToken).ConfigureAwait(false);
             return;

@@ -94,6 +94,7 @@ internal sealed partial class JobRun : IDisposable
         lock (_lock)
         {
             (Outcome, _isHandled) = (outcome, true);
+            _handlerEnded?.TrySetResult();
             return _cancelling;
         }
     }
@@ -191,6 +192,8 @@ internal sealed partial class JobRun : IDisposable
     {
         _keeper.Remove(this);
         _cancelHandler.Dispose();
+        _handlerEnded?.TrySetResult();
+        Suspects.End(this);
     }
 
     private async Task SendFinalStateAsync(CancellationToken cancellationToken)
@@ -261,7 +264,7 @@ internal sealed partial class JobRun : IDisposable
     private void CancelHandler()
     {
         if (!_cancelHandler.IsCancellationRequested)
-            _cancelling = _cancelHandler.CancelAsync();
+            _cancelling = Task.WhenAll(_cancelHandler.CancelAsync(), WatchHandlerAsync());
     }
 
     private void ScheduleExtension()

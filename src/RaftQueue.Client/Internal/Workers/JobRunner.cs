@@ -42,6 +42,8 @@ internal sealed partial class JobRunner(
     /// <summary>The first exception that a callback or a disposed client threw. It has stopped the worker.</summary>
     public ExceptionDispatchInfo? Failure => _failure;
 
+    public void PausePullAhead() => Volatile.Write(ref _pullAheadFrom, Environment.TickCount64 + PullAheadPauseMs);
+
     public void Dispose()
     {
         _abortTimeout.Dispose();
@@ -149,7 +151,7 @@ internal sealed partial class JobRunner(
     private void FreeSlot(JobRun run, PendingOutcome? outcome, long startedAt)
     {
         if (run.Outcome is JobOutcome.Return { Delay.Ticks: > 0 })
-            Volatile.Write(ref _pullAheadFrom, Environment.TickCount64 + PullAheadPauseMs);
+            PausePullAhead();
         TimeSpan? duration = run.Outcome is JobOutcome.Return { Started: false } ? null : Stopwatch.GetElapsedTime(startedAt);
         if (slots?.OnHandled(outcome, duration) is { } next)
             Start(next);
@@ -168,6 +170,7 @@ internal sealed partial class JobRunner(
         {
             try
             {
+                run.OnStarting();
                 outcome = Telemetry.RecordsHandlers
                     ? await HandleAndRecordAsync(running, run.HandlerToken).ConfigureAwait(false)
                     : await HandleAsync(running, run.HandlerToken).ConfigureAwait(false);

@@ -5,7 +5,7 @@ namespace RaftQueue.Client;
 /// makes only blocking calls, so handlers that exhaust the thread pool cannot delay it.
 /// </summary>
 /// <param name="ended">Signaled when the worker is stopped or aborted.</param>
-internal sealed class LeaseLoop(
+internal sealed partial class LeaseLoop(
     RaftQueueClient client,
     WorkerOptions options,
     WorkerSlots slots,
@@ -84,9 +84,7 @@ internal sealed class LeaseLoop(
             LeaseRequest request = _unanswered?.Request ?? CreateRequest(step);
             if (Lease(request, _unanswered is null ? step.Outcomes : []) is not { } runs)
                 continue;
-            foreach (JobRun run in slots.Add(runs, request.MaxJobs))
-                runner.Start(run);
-            _remaining -= runs.Length;
+            Start(runs, request.MaxJobs);
             if (runs.Length > 0 || step.Outcomes.Count > 0 || !options.StopWhenEmpty)
                 continue;
 
@@ -108,8 +106,13 @@ internal sealed class LeaseLoop(
         if (step.ToRelease.Length == 0)
             return;
         string reason = step.IsLast ? "The worker shut down." : "The worker prefetched the job, but its handlers were busy.";
-        Release[] releases = [.. step.ToRelease.Select(run => new Release(run.RunningJob.Token) { Reason = reason })];
-        foreach (JobRun run in step.ToRelease)
+        ReleaseUnstarted(step.ToRelease, run => new Release(run.RunningJob.Token) { Reason = reason });
+    }
+
+    private void ReleaseUnstarted(JobRun[] runs, Func<JobRun, Release> releaseOf)
+    {
+        Release[] releases = [.. runs.Select(releaseOf)];
+        foreach (JobRun run in runs)
             run.Dispose();
         using var timeout = new ShutdownTimeout(ended);
         try
@@ -132,7 +135,7 @@ internal sealed class LeaseLoop(
         options.OnError?.Invoke(
             new RaftQueueException(
                 code ?? "outcome_unknown",
-                $"Prefetched jobs may not have been released, in which case they run after their leases expire: {detail}"
+                $"Unstarted jobs may not have been released, in which case they run after their leases expire: {detail}"
             )
         );
 

@@ -56,7 +56,7 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
     /// Adds the jobs of a lease response, and returns those to start. The first <paramref name="reserved"/> jobs were requested
     /// for free slots, and must not wait.
     /// </summary>
-    public JobRun[] Add(JobRun[] runs, int reserved)
+    public JobRun[] Add(JobRun[] runs, int reserved, bool collectsOutcomes)
     {
         lock (_waiting)
         {
@@ -65,7 +65,10 @@ internal sealed class WorkerSlots(IReadOnlyList<string> queues, int concurrency,
                 _waiting.Enqueue(run);
             _running += count;
             (_grantedAt, _prefetched) = (Stopwatch.GetTimestamp(), _waiting.Count);
-            _pendingOutcomes ??= [];
+
+            // If no lease request follows soon, the jobs report their outcomes separately.
+            if (collectsOutcomes)
+                _pendingOutcomes ??= [];
             _awaitsThreadPool = count > 0;
             if (_awaitsThreadPool)
                 ThreadPool.UnsafeQueueUserWorkItem(static slots => slots.OnThreadPoolRan(), this, preferLocal: false);

@@ -6,5 +6,6 @@ namespace RaftQueue.Import;
 public sealed record ImportReport(IReadOnlyDictionary<string, QueueTally> Queues, IReadOnlyList<UnreadData> Unread)
 {
     /// <summary>Whether the import left no jobs or schedules behind.</summary>
-    public bool IsComplete => Unread.Count == 0 && Queues.Values.All(static tally => tally.Skipped.Count == 0);
+    public bool IsComplete =>
+        !Unread.Any(static data => data.MayBeWork) && Queues.Values.All(static tally => tally.Skipped.Count == 0);
 }

@@ -114,9 +114,9 @@ public sealed class Importer : IAsyncDisposable
             "sidekiq" => new Sidekiq(redis, _keys, prefix ?? ""),
             "resque" => new Resque(redis, _keys, prefix ?? "resque:"),
             "celery" => new Celery(redis, _keys, prefix ?? ""),
-            "rq" when prefix is null => new Rq(redis, _keys, "rq:"),
+            "rq" => new Rq(redis, _keys, prefix ?? Rq.DefaultPrefix),
             "bullmq" => new BullMq(redis, _keys, prefix ?? "bull:"),
-            _ => throw new ArgumentException($"Unsupported source or prefix: {_name}.", nameof(prefix)),
+            _ => throw new NotSupportedException($"Unsupported source: {_name}."),
         };
     }
 

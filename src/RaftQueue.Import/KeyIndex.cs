@@ -16,6 +16,9 @@ internal sealed class KeyIndex
     private readonly SortedSet<string> _names = new(StringComparer.Ordinal);
     private readonly Dictionary<string, RedisType> _types = new(StringComparer.Ordinal);
 
+    /// <summary>Every accessible key, including those that cannot describe a queue.</summary>
+    public Dictionary<string, RedisType> All { get; } = new(StringComparer.Ordinal);
+
     public static async Task<KeyIndex> ScanAsync(IDatabase redis)
     {
         var index = new KeyIndex();
@@ -35,6 +38,8 @@ internal sealed class KeyIndex
 
     public void Add(string key, RedisType type)
     {
+        if (type != RedisType.None)
+            All[key] = type;
         bool isKept =
             type is RedisType.List or RedisType.Set or RedisType.SortedSet
             || (type == RedisType.Hash && HashSuffixes.Any(suffix => key.EndsWith(suffix, StringComparison.Ordinal)));

@@ -25,6 +25,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
     public async Task<ImportReport> RunAsync()
     {
         List<UnreadData> unread = [.. await source.FindUnreadAsync().ConfigureAwait(false)];
+        unread.AddRange(await new KeyAudit(redis, source, IsWanted).RunAsync(unread).ConfigureAwait(false));
         // Settings come first, so that no worker can lease a job of a paused or limited queue too early.
         foreach (SourceQueue queue in (await source.FindQueuesAsync().ConfigureAwait(false)).Where(one => IsWanted(one.Name)))
             await ApplySettingsAsync(queue, unread).ConfigureAwait(false);

@@ -6,7 +6,7 @@ using static RaftQueue.Import.Sources.SourceValues;
 namespace RaftQueue.Import.Sources;
 
 /// <summary>Reads BullMQ, which stores job ids in lists and sorted sets per queue, and a hash per job.</summary>
-internal sealed class BullMq(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix)
+internal sealed class BullMq(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix), IJobHashes
 {
     /// <summary>The suffixes of the keys that reveal a queue.</summary>
     private static readonly string[] QueueKeys =
@@ -21,6 +21,25 @@ internal sealed class BullMq(IDatabase redis, KeyIndex keys, string prefix) : So
         "delayed",
         "failed",
     ];
+
+    public override string KnownKeys =>
+        @"[^:]+:(meta|id|pc|events|marker|completed|stalled|stalled-check|limiter|delay|priority|(de|metrics):.+"
+        + @"|.+:(logs|lock|dependencies|processed|failed|unsuccessful))";
+
+    public string KeyOf(RedisCollection collection, Entry entry) => BullMqJob.KeyOf(collection, entry);
+
+    public async Task<(string? Queue, bool? IsFinished)> InspectAsync(string key, RedisType type)
+    {
+        string queue = key[Prefix.Length..].Split(':')[0];
+        if (type != RedisType.Hash)
+            return (queue, null);
+        RedisValue[] times = await Redis.HashGetAsync(key, ["timestamp", "finishedOn"]).ConfigureAwait(false);
+        return (queue, times[0].IsNull ? null : times[1].HasValue);
+    }
+
+    /// <summary>Omits this application's queues, whose keys for metrics and flows resemble those of a nested prefix.</summary>
+    public override IEnumerable<string> FindNestedPrefixes() =>
+        base.FindNestedPrefixes().Where(other => !Keys.Contains(other + "meta"));
 
     public override IEnumerable<string> FindPrefixes() =>
         Keys.Under("")
@@ -132,11 +151,11 @@ internal sealed class BullMq(IDatabase redis, KeyIndex keys, string prefix) : So
         if (found.Job is null)
             return found;
         // A parent leaves waiting-children when its children have finished, but it still needs their results.
-        if (Keys.Contains(key + ":processed") || Keys.Contains(key + ":dependencies"))
+        if (Keys.Contains(key + ":processed") || Keys.Contains(key + ":dependencies") || Keys.All.ContainsKey(key + ":failed"))
             return found with { Job = null, SkipReason = PartOfFlow };
         if (Keys.Contains(key + ":logs"))
             found.Dropped.Add("log lines");
-        if (collection.Kind == JobKind.Dead || (string?)job.GetValueOrDefault("rjk") is not { } scheduler)
+        if (found.Kind == JobKind.Dead || (string?)job.GetValueOrDefault("rjk") is not { } scheduler)
             return found;
         double? next = await Redis
             .SortedSetScoreAsync(BullMqJob.QueuePrefixOf(collection) + "repeat", scheduler)

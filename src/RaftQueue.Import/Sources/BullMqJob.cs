@@ -27,6 +27,47 @@ internal static class BullMqJob
         "timestamp",
     ];
 
+    private static readonly string[] JobFields =
+    [
+        "atm",
+        "ats",
+        "attemptsMade",
+        "data",
+        "defa",
+        "deid",
+        "delay",
+        "failedReason",
+        "finishedOn",
+        "name",
+        "nrjid",
+        "opts",
+        "pb",
+        "priority",
+        "processedOn",
+        "progress",
+        "returnvalue",
+        "rjk",
+        "stacktrace",
+        "stalledCounter",
+        "stc",
+        "timestamp",
+    ];
+
+    private static readonly string[] SchedulerFields =
+    [
+        "data",
+        "endDate",
+        "every",
+        "ic",
+        "limit",
+        "name",
+        "offset",
+        "opts",
+        "pattern",
+        "startDate",
+        "tz",
+    ];
+
     /// <summary>Returns the key of a job's hash, or of a scheduler's.</summary>
     public static string KeyOf(RedisCollection collection, Entry entry) =>
         collection.HasSchedules ? $"{collection.Key}:{entry.Value}" : QueuePrefixOf(collection) + entry.Value;
@@ -45,19 +86,24 @@ internal static class BullMqJob
         {
             string id = entry.Value.ToString();
             string key = KeyOf(collection, entry);
-            bool isDead = collection.Kind == JobKind.Dead;
+            // A job with a deferred failure waits like any other, but the worker that takes it fails it without running it.
+            string? deferredFailure = job.GetValueOrDefault("defa");
+            JobKind kind = deferredFailure is null ? collection.Kind : JobKind.Dead;
+            bool isDead = kind == JobKind.Dead;
             // Versions before 5 call the field attemptsMade. A dead job gets all its attempts back, in case it is retried.
             int attemptsMade = isDead ? 0 : NumberOf(job, "atm") ?? NumberOf(job, "attemptsMade") ?? 0;
             var found = new SourceJob(entry, collection.Queue!, id)
             {
-                Kind = collection.Kind == JobKind.Scheduled && attemptsMade > 0 ? JobKind.Retrying : collection.Kind,
-                Keys = [key, key + ":logs", .. DeduplicationKeys(collection, job)],
+                Kind = kind == JobKind.Scheduled && attemptsMade > 0 ? JobKind.Retrying : kind,
+                Keys = [key, key + ":logs", key + ":unsuccessful", .. DeduplicationKeys(collection, job)],
             };
             // Versions before 5 wake their workers with list entries that begin with "0:".
             if (job.Count == 0)
                 return id.StartsWith("0:", StringComparison.Ordinal) ? found : found with { SkipReason = NoData };
             if (job.ContainsKey("parentKey") || collection.Key.EndsWith(":waiting-children", StringComparison.Ordinal))
                 return found with { SkipReason = PartOfFlow };
+            if (CheckFields(job, JobFields) is { } reason)
+                return found with { SkipReason = reason };
             if (TextOf(job, "stacktrace").Length > "[]".Length)
                 found.Dropped.Add("backtrace");
             string[] excluded = ["data", "name", "stacktrace", isDead ? "failedReason" : ""];
@@ -65,10 +111,10 @@ internal static class BullMqJob
             {
                 Job = Convert(collection, found, job, attemptsMade) with
                 {
-                    RunAt = collection.Kind == JobKind.Scheduled ? DueTimeOf(entry.Score) : null,
+                    RunAt = kind == JobKind.Scheduled ? DueTimeOf(entry.Score) : null,
                     Headers = SourceMetadata.Header("bullmq", found, job, excluded),
                     State = isDead ? JobState.Dead : null,
-                    Error = isDead ? TextOf(job, "failedReason") : null,
+                    Error = isDead ? deferredFailure ?? TextOf(job, "failedReason") : null,
                     // BullMQ's job ids are sequential and restart when a queue is recreated, so the deduplication key also
                     // includes the job's timestamp.
                     Unique = SourceJob.UniqueBy(key, TextOf(job, "timestamp")),
@@ -100,6 +146,8 @@ internal static class BullMqJob
             double? everyMs = (double?)definition.GetValueOrDefault("every");
             if (template.Count == 0 || (cron is null && everyMs is null))
                 return found with { SkipReason = "is a schedule that is not understood" };
+            if (CheckFields(definition, SchedulerFields) is { } reason)
+                return found with { SkipReason = reason };
             bool isBounded = new[] { definition, RepeatOptionsOf(nextRun) }.Any(static options =>
                 options.ContainsKey("limit")
                 || options.ContainsKey("endDate")
@@ -115,13 +163,27 @@ internal static class BullMqJob
             {
                 Schedule = new NewSchedule(found.Queue)
                 {
-                    Cron = cron,
+                    Cron = cron is null ? null : CronOf(cron),
                     TimeZone = cron is null ? null : timeZone,
                     Every = everyMs is { } every ? TimeSpan.FromMilliseconds(every) : null,
                     Job = Convert(collection, found, template, attemptsMade: 0),
                 },
             };
         });
+
+    /// <summary>
+    /// Spells out the ranges of the day fields if both are restricted. BullMQ then fires when either matches, whereas RaftQueue
+    /// requires both if one begins with an asterisk.
+    /// </summary>
+    private static string CronOf(string pattern)
+    {
+        string[] fields = pattern.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        if (fields is not [_, _, .., not ("*" or "?"), _, not ("*" or "?")])
+            return pattern;
+        fields[^3] = fields[^3].Replace('?', '*').Replace("*", "1-31", StringComparison.Ordinal);
+        fields[^1] = fields[^1].Replace('?', '*').Replace("*", "0-6", StringComparison.Ordinal);
+        return string.Join(' ', fields);
+    }
 
     /// <summary>Returns a run's numeric repeat options, some of which earlier versions omit from the definition.</summary>
     private static Dictionary<string, RedisValue> RepeatOptionsOf(Dictionary<string, RedisValue> run) =>

@@ -22,6 +22,11 @@ internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : So
 
     private IReadOnlyList<CeleryBinding>? _bindings;
 
+    public override string KnownKeys =>
+        @"_kombu\.binding\..*|unacked|unacked_mutex|celery-task(set)?-meta-.+|.*celery\.pidbox.*|celeryev\..+";
+
+    public override bool ResemblesJob(string text) => IsTask(text);
+
     /// <summary>
     /// Returns the name under which Celery polls this queue over SQS. SQS allows few characters in queue names, so Celery
     /// replaces the others.
@@ -96,9 +101,11 @@ internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : So
         RedisValue[] oldest = await Task.WhenAll(lists.Select(key => Redis.ListGetByIndexAsync(key, -1))).ConfigureAwait(false);
         return
         [
+            .. await FindUnindexedAsync().ConfigureAwait(false),
             .. lists
                 .Where((_, i) => IsTask(oldest[i].ToString()))
                 .Select(static key => new UnreadData(key, "tasks of a queue that has no binding")),
+            .. Unread("^redbeat::schedule$", "recurring tasks of RedBeat"),
             .. Unread("unacked", "reserved tasks under a custom key")
                 .Where(data => IsUnknown(data.Key) && Keys.TypeOf(data.Key) == RedisType.SortedSet),
         ];
@@ -186,6 +193,15 @@ internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : So
                 },
             };
         });
+
+    private async Task<UnreadData[]> FindUnindexedAsync()
+    {
+        RedisValue[] tags = await Redis.HashKeysAsync(Prefix + UnackedMessages).ConfigureAwait(false);
+        RedisValue[] indexed = await Redis.SortedSetRangeByRankAsync(Prefix + UnackedIndex).ConfigureAwait(false);
+        return tags.Except(indexed).Any()
+            ? [new UnreadData(Prefix + UnackedMessages, "reserved tasks that the index omits")]
+            : [];
+    }
 
     private async Task<IReadOnlyList<CeleryBinding>> BindingsAsync()
     {

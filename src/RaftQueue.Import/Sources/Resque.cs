@@ -14,6 +14,8 @@ namespace RaftQueue.Import.Sources;
 /// </summary>
 internal sealed class Resque(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix)
 {
+    public override string KnownKeys => @"queues|failed_queues|workers|workers:heartbeat|worker:.+:started|(stat|pause):.+";
+
     public override bool HasIds => false;
 
     public override async Task<string?> FindWorkerAsync() =>
@@ -79,8 +81,7 @@ internal sealed class Resque(IDatabase redis, KeyIndex keys, string prefix) : So
             [
                 .. job.EnumerateObject().Select(static field => field.Name).Except(["class", "args"], StringComparer.Ordinal),
             ];
-            if (isDead)
-                found.Dropped.AddRange(extraFields.Select(static name => "the field " + name));
+            found.Dropped.AddRange(extraFields.Select(static name => "the unknown field " + name));
             if (isDead && stored.TryGetProperty("backtrace", out _))
                 found.Dropped.Add("backtrace");
             // Resque jobs have no ids, so the deduplication key uses the job's list position. It also includes a hash of the

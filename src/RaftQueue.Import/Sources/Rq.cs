@@ -11,8 +11,10 @@ namespace RaftQueue.Import.Sources;
 /// Reads RQ, which stores job ids in a list and sorted sets per queue, and a hash per job. The function call is pickled, so it is
 /// imported as bytes and never inspected.
 /// </summary>
-internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix)
+internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix), IJobHashes
 {
+    public const string DefaultPrefix = "rq:";
+
     private const string Intermediate = ":intermediate";
     private const int ExecutionIdCharacters = 32;
     private const int MaxErrorBytes = 64 * 1024;
@@ -30,6 +32,40 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
         "ttl",
     ];
 
+    private static readonly string[] Fields =
+    [
+        .. InactiveFields,
+        "allow_dependency_failures",
+        "created_at",
+        "data",
+        "dependency_id",
+        "dependency_ids",
+        "description",
+        "ended_at",
+        "enqueue_at_front",
+        "enqueued_at",
+        "exc_info",
+        "failure_callback_timeout",
+        "last_heartbeat",
+        "number_of_retries",
+        "origin",
+        "repeat_intervals",
+        "repeats_left",
+        "result",
+        "retries_left",
+        "retry_intervals",
+        "started_at",
+        "status",
+        "stopped_callback_timeout",
+        "success_callback_timeout",
+        "timeout",
+        "worker_name",
+    ];
+
+    public override string KnownKeys =>
+        @"queues|workers|groups|suspended|job:.+:(dependents|dependencies)|queue:.+:first_seen:.+"
+        + @"|(workers?|finished|canceled|results|executions?|group|clean_registries|scheduler-lock):.+";
+
     public override async Task<string?> FindWorkerAsync()
     {
         foreach (string worker in await MembersAsync("workers").ConfigureAwait(false))
@@ -41,16 +77,30 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
         return null;
     }
 
-    /// <summary>RQ has no setting for its prefix.</summary>
-    public override IEnumerable<string> FindPrefixes() => [Prefix];
+    public override IEnumerable<string> FindPrefixes() =>
+        Keys
+            .All.Where(static key => key.Value == RedisType.Hash)
+            .Select(static key => key.Key.Split(":job:"))
+            .Where(static parts => parts.Length > 1)
+            .Select(static parts => parts[0] + ":");
+
+    public string KeyOf(RedisCollection collection, Entry entry) => $"{Prefix}job:{IdOf(collection, entry)}";
+
+    public async Task<(string? Queue, bool? IsFinished)> InspectAsync(string key, RedisType type)
+    {
+        if (type != RedisType.Hash || !key.StartsWith(Prefix + "job:", StringComparison.Ordinal))
+            return (null, null);
+        RedisValue[] job = await Redis.HashGetAsync(key, ["origin", "status"]).ConfigureAwait(false);
+        return (job[0], job[1].IsNull ? null : job[1].ToString() is "finished" or "failed" or "stopped" or "canceled");
+    }
 
     /// <summary>Returns every queue as paused if <c>rq suspend</c> has stopped the workers.</summary>
     public override async Task<IReadOnlyList<SourceQueue>> FindQueuesAsync() =>
-        await Redis.KeyExistsAsync("rq:suspended").ConfigureAwait(false)
+        await Redis.KeyExistsAsync(Prefix + "suspended").ConfigureAwait(false)
             ?
             [
                 .. (await FindCollectionsAsync().ConfigureAwait(false))
-                    .Select(static collection => new SourceQueue(collection.Queue!, "rq:suspended", IsPaused: true))
+                    .Select(collection => new SourceQueue(collection.Queue!, Prefix + "suspended", IsPaused: true))
                     .Distinct(),
             ]
             : [];
@@ -58,22 +108,22 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
     public override Task<IReadOnlyList<RedisCollection>> FindCollectionsAsync()
     {
         // A worker moves a job to its queue's intermediate list, and from there to the registry of started jobs.
-        IEnumerable<RedisCollection> lists = Keys.Under("rq:queue:")
+        IEnumerable<RedisCollection> lists = Keys.Under(Prefix + "queue:")
             .Select(static name => (Name: name, IsTaken: name.EndsWith(Intermediate, StringComparison.Ordinal)))
             .OrderByDescending(static list => list.IsTaken)
-            .Select(static list => new RedisCollection(
-                "rq:queue:" + list.Name,
+            .Select(list => new RedisCollection(
+                Prefix + "queue:" + list.Name,
                 JobKind.Waiting,
                 ReadEnd.Left,
                 list.IsTaken ? list.Name[..^Intermediate.Length] : list.Name
             ));
         return Task.FromResult(
             Existing([
-                .. Registries("rq:wip:", JobKind.Waiting),
+                .. Registries(Prefix + "wip:", JobKind.Waiting),
                 .. lists,
-                .. Registries("rq:deferred:", JobKind.Waiting),
-                .. Registries("rq:scheduled:", JobKind.Scheduled),
-                .. Registries("rq:failed:", JobKind.Dead),
+                .. Registries(Prefix + "deferred:", JobKind.Waiting),
+                .. Registries(Prefix + "scheduled:", JobKind.Scheduled),
+                .. Registries(Prefix + "failed:", JobKind.Dead),
             ])
         );
 
@@ -87,13 +137,13 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
     public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
     {
         string[] ids = [.. entries.Select(entry => IdOf(collection, entry))];
-        Dictionary<string, RedisValue>[] jobs = await HashesAsync(ids.Select(static id => "rq:job:" + id)).ConfigureAwait(false);
-        long[] dependents = await Task.WhenAll(ids.Select(id => Redis.SetLengthAsync($"rq:job:{id}:dependents")))
+        Dictionary<string, RedisValue>[] jobs = await HashesAsync(ids.Select(id => Prefix + "job:" + id)).ConfigureAwait(false);
+        long[] dependents = await Task.WhenAll(ids.Select(id => Redis.SetLengthAsync($"{Prefix}job:{id}:dependents")))
             .ConfigureAwait(false);
         string?[] errors = new string?[ids.Length];
         if (collection.Kind == JobKind.Dead)
             errors = await Task.WhenAll(ids.Select((id, i) => ErrorAsync(id, jobs[i]))).ConfigureAwait(false);
-        return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i], dependents[i] > 0, errors[i]))];
+        return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i], dependents[i] > 0, errors[i], Prefix))];
     }
 
     /// <summary>Converts an RQ job.</summary>
@@ -106,7 +156,8 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
         Entry entry,
         Dictionary<string, RedisValue> job,
         bool hasDependents,
-        string? error
+        string? error,
+        string prefix = DefaultPrefix
     ) => TryRead(collection, entry, entry.Value.ToString(), () =>
         {
             string id = IdOf(collection, entry);
@@ -114,7 +165,7 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
             var found = new SourceJob(entry, collection.Queue!, id)
             {
                 Kind = isRetry ? JobKind.Retrying : collection.Kind,
-                Keys = ["rq:job:" + id, "rq:executions:" + id, "rq:execution:" + entry.Value],
+                Keys = [prefix + "job:" + id, prefix + "executions:" + id, prefix + "execution:" + entry.Value],
             };
             if (job.Count == 0 && IsStarted(collection))
                 return found with { SkipReason = "was started, but has no data" };
@@ -129,6 +180,8 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
                 return found with { SkipReason = PartOfFlow };
             if (NumberOf(job, "repeats_left") > 0 && collection.Kind != JobKind.Dead)
                 return found with { SkipReason = "repeats a fixed number of times" };
+            if (CheckFields(job, Fields) is { } reason)
+                return found with { SkipReason = reason };
             found.Dropped.AddRange(
                 InactiveFields.Where(name => TextOf(job, name).Length > 0).Select(static name => "the field " + name)
             );
@@ -151,7 +204,7 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
                     // Applications may reuse an RQ job id for successive jobs, so the deduplication key also includes the job's
                     // timestamps.
                     Unique = SourceJob.UniqueBy(
-                        "rq",
+                        prefix.TrimEnd(':'),
                         collection.Queue!,
                         id,
                         TextOf(job, "created_at"),
@@ -161,7 +214,8 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
             };
         });
 
-    private static bool IsStarted(RedisCollection collection) => collection.Key.StartsWith("rq:wip:", StringComparison.Ordinal);
+    private static bool IsStarted(RedisCollection collection) =>
+        collection.Next == ReadEnd.Lowest && collection.Key.EndsWith("wip:" + collection.Queue, StringComparison.Ordinal);
 
     /// <summary>
     /// Returns an entry's job id. Since version 2, the registry of started jobs holds <c>JOB:EXECUTION</c>. Earlier versions
@@ -199,7 +253,7 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
         if (compressed is null)
         {
             StreamEntry[] results = await Redis
-                .StreamRangeAsync("rq:results:" + id, count: 1, messageOrder: Order.Descending)
+                .StreamRangeAsync(Prefix + "results:" + id, count: 1, messageOrder: Order.Descending)
                 .ConfigureAwait(false);
             if (results.Length == 0 || results[0]["exc_string"] is not { HasValue: true } text)
                 return null;

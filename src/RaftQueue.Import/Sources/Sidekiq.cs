@@ -26,6 +26,30 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
         "unique_for",
     ];
 
+    private static readonly string[] Fields =
+    [
+        .. InactiveOptions,
+        "args",
+        "at",
+        "backtrace",
+        "class",
+        "created_at",
+        "enqueued_at",
+        "error_backtrace",
+        "error_class",
+        "error_message",
+        "failed_at",
+        "jid",
+        "queue",
+        "retried_at",
+        "retry",
+        "retry_count",
+        "tags",
+        "wrapped",
+    ];
+
+    public override string KnownKeys => @"queues|processes|paused|stat:.+|[jh]\|.+|.+-\d+-\d+:\d+|[^:]+:\d+:[0-9a-f]+(-signals)?";
+
     // The prefix "working:" belongs to sidekiq-reliable-fetch and is not a namespace.
     public override IEnumerable<string> FindPrefixes() =>
         PrefixesMatching("^(?!working:)(.+?:)??(?=queue:|(queues|schedule|retry|dead)$)");
@@ -82,6 +106,11 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
             var found = new SourceJob(entry, queue, id) { Kind = collection.Kind };
             found.Dropped.AddRange(
                 InactiveOptions.Where(name => job.TryGetProperty(name, out _)).Select(static name => "the option " + name)
+            );
+            found.Dropped.AddRange(
+                job.EnumerateObject()
+                    .Where(static one => !Fields.Contains(one.Name))
+                    .Select(static one => "the unknown field " + one.Name)
             );
             if (!isDead && AttemptsOf(job, isDead) > 1)
                 found.Dropped.Add("retry delays, which the job's class defines; the queue's retry settings apply");

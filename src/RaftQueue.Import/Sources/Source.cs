@@ -10,7 +10,10 @@ internal abstract class Source(IDatabase redis, KeyIndex keys, string prefix)
 
     protected IDatabase Redis => redis;
 
-    protected KeyIndex Keys => keys;
+    public KeyIndex Keys => keys;
+
+    /// <summary>A regular expression for the keys, without the prefix, that hold no work or are checked separately.</summary>
+    public abstract string KnownKeys { get; }
 
     /// <summary>The text that all keys of the application begin with, including any separator.</summary>
     public string Prefix => prefix;
@@ -31,6 +34,12 @@ internal abstract class Source(IDatabase redis, KeyIndex keys, string prefix)
 
     /// <summary>Returns the prefixes under which the database may hold data of this system, possibly with repetitions.</summary>
     public abstract IEnumerable<string> FindPrefixes();
+
+    /// <summary>Returns the prefixes of other applications that begin with this one's.</summary>
+    public virtual IEnumerable<string> FindNestedPrefixes() => FindPrefixes().Where(other => other.Length > prefix.Length);
+
+    /// <summary>Returns whether a value of an unknown key may be a serialized job.</summary>
+    public virtual bool ResemblesJob(string text) => text.Contains("\"args\"", StringComparison.Ordinal);
 
     /// <summary>Returns the settings of the queues.</summary>
     public abstract Task<IReadOnlyList<SourceQueue>> FindQueuesAsync();

@@ -65,6 +65,18 @@ internal static class SourceValues
     public static int? NumberOf(Dictionary<string, RedisValue> hash, string name) =>
         hash.TryGetValue(name, out RedisValue value) && value.TryParse(out int number) ? number : null;
 
+    /// <summary>Returns a reason to skip a job with unknown fields, any of which may mean that it must not run.</summary>
+    public static string? CheckFields(Dictionary<string, RedisValue> hash, string[] known)
+    {
+        string[] unknown =
+        [
+            .. hash.Keys.Where(name => !hash[name].IsNullOrEmpty && !known.Contains(name)).Order(StringComparer.Ordinal),
+        ];
+        return unknown.Length == 0
+            ? null
+            : $"has the unknown field{(unknown.Length > 1 ? "s" : "")} {string.Join(", ", unknown)}";
+    }
+
     public static string TypeOf(SourceJob found, string name)
     {
         if (name.Length <= MaxTypeCharacters)

@@ -33,7 +33,7 @@ internal static class ImportCommand
     private static readonly Option<string?> Prefix = new("--prefix")
     {
         Description =
-            "The application's key prefix: BullMQ's prefix, Celery's global_keyprefix, or a Sidekiq or Resque namespace.",
+            "The application's key prefix: that of BullMQ or RQ, Celery's global_keyprefix, or a Sidekiq or Resque namespace.",
         HelpName = "TEXT",
     };
 
@@ -71,8 +71,6 @@ internal static class ImportCommand
                     + $"or set REDIS_URL."
             );
         string? prefix = parsed.GetValue(Prefix);
-        if (source == "rq" && prefix is not null)
-            throw new UsageException("rq has no configurable prefix; omit --prefix.");
         await using Importer importer = await Importer.ConnectAsync(source, redis, prefix);
         var progress = new ProgressLine(TimeSpan.FromSeconds(10));
         var options = new ImportOptions
@@ -171,7 +169,7 @@ internal static class ImportCommand
         if (json)
         {
             foreach (UnreadData data in report.Unread)
-                JsonLine.Write(new JsonObject { ["key"] = data.Key, ["notRead"] = data.Content });
+                JsonLine.Write(new JsonObject { ["key"] = data.Key, [data.MayBeWork ? "notRead" : "ignored"] = data.Content });
         }
         else
         {
@@ -198,6 +196,11 @@ internal static class ImportCommand
         }
 
         foreach (UnreadData data in report.Unread)
-            Colored.WriteError($"not read: {data.Key} holds {data.Content}");
+        {
+            if (data.MayBeWork)
+                Colored.WriteError($"not read: {data.Key} holds {data.Content}");
+            else
+                Console.Error.WriteLine($"ignored: {data.Key} holds {data.Content}");
+        }
     }
 }

@@ -65,7 +65,11 @@ public sealed class SidekiqTests
     public void AFieldThatDoesNotFitIntoTheHeaderIsNamed()
     {
         string job = $$"""{"retry":false,"args":[],"class":"Welcome","jid":"1","context":"{{new string('x', 4000)}}"}""";
-        Assert.Contains("context", Assert.Single(Sidekiq.Read(Queue, new Entry(job)).Dropped), StringComparison.Ordinal);
+        Assert.Contains(
+            "the field context, which is too large for a header",
+            Sidekiq.Read(Queue, new Entry(job)).Dropped,
+            StringComparer.Ordinal
+        );
     }
 
     [Fact]

@@ -2,7 +2,7 @@
 # Checks that `raftqueue import` moves the jobs of five other queues, written by their own libraries, into a three-node cluster:
 # every kind of job, in order and without duplicates. Then each library keeps writing while imports are killed with kill -9 and
 # restarted, after which every job must be in exactly one place. Debian does not package Resque, so the script writes its jobs.
-# properties.sh adds the checks for prefixes, schedules, queue settings and the report.
+# properties.sh adds the checks for prefixes, schedules, queue settings and the report, and leftovers.sh those for unknown data.
 #
 # Usage: run.sh [--jobs N].
 # Needs curl, node, npm and the Debian packages redis-server, ruby-sidekiq, python3-celery and python3-rq.
@@ -131,6 +131,8 @@ only_unsupported_remain() { # only_unsupported_remain SOURCE: Redis holds only t
     ! grep -qE '"(waiting|scheduled|retrying|dead|schedules)":[1-9]' "$scratch/$1-import.log"
 }
 
+knows_everything() { ! grep -E "unknown|not read" "$scratch/$1-import.log"; } # knows_everything SOURCE
+
 try_all_kinds() { # try_all_kinds SOURCE
   check "$1: --delete is rejected while a worker is running" is_rejected "$1"
   kill "$2" && wait "$2"
@@ -138,6 +140,7 @@ try_all_kinds() { # try_all_kinds SOURCE
   check "$1: jobs are copied and remain in Redis" copies "$1"
   check "$1: the same jobs are moved, and unsupported jobs are listed" moves "$1"
   check "$1: every kind of job is imported once and in order" arrived "$1"
+  check "$1: the library's own keys and fields are known" knows_everything "$1"
   check "$1: only the unsupported jobs remain in Redis" only_unsupported_remain "$1"
 }
 
@@ -185,7 +188,7 @@ npm ci --prefix "$scratch/bullmq" --no-audit --no-fund --ignore-scripts >"$scrat
 npm=$!
 publish "$scratch/bin"
 wait "$npm" || abort "npm installs BullMQ" "$scratch/npm.log"
-start redis redis-server --bind 127.0.0.1 --port "$redis_port" --save "" --dir "$scratch"
+start redis redis-server --bind 127.0.0.1 --port "$redis_port" --databases 32 --save "" --dir "$scratch"
 start dev "$rq" dev --port "$port" --data "$scratch/data"
 await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
 
@@ -213,6 +216,7 @@ done
 check "Sidekiq job classes run on RaftQueue" sidekiq_classes_run
 
 . "$suite/properties.sh"
+. "$suite/leftovers.sh"
 
 imports=()
 for source in "${sources[@]}"; do

@@ -1,5 +1,5 @@
 // Writes BullMQ jobs to $REDIS_URL. "some" writes jobs of each kind, "many N" writes N numbered jobs, and "work" runs a worker.
-// "schedulers" and "settings" write the cases of properties.sh.
+// "schedulers" and "settings" write the cases of properties.sh, and "doomed" those of leftovers.sh.
 const { FlowProducer, Queue, Worker } = require("bullmq");
 
 const [mode, count] = process.argv.slice(2);
@@ -60,7 +60,25 @@ async function settings() {
   await queue.close();
 }
 
+// The child's failure marks its parent as failed, but no worker moves the parent out of the waiting list.
+async function doomed() {
+  const flows = new FlowProducer({ connection });
+  const child = { name: "child", queueName: "children", opts: { failParentOnFailure: true, removeOnFail: true } };
+  await flows.add({ name: "parent", queueName: "parents", children: [child] });
+  const queue = new Queue("children", { connection });
+  await queue.add("healthy", {});
+  const run = async (job) => {
+    if (job.name === "child") throw new Error("no such host");
+  };
+  const worker = new Worker("children", run, { connection, metrics: { maxDataPoints: 10 } });
+  await new Promise((resolve) => worker.once("completed", resolve));
+  await worker.close();
+  await queue.upsertJobScheduler("weekdays", { pattern: "0 9 */10 * 1-5", tz: "UTC" });
+  await Promise.all([flows.close(), queue.close()]);
+}
+
 if (mode === "some") some();
+else if (mode === "doomed") doomed();
 else if (mode === "schedulers") schedulers();
 else if (mode === "settings") settings();
 else if (mode === "many") many();

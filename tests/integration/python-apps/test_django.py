@@ -6,8 +6,10 @@ import os
 import re
 import subprocess
 import sys
+import threading
 import time
 import uuid
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 from unittest.mock import patch
@@ -19,7 +21,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
 from django.db.transaction import TransactionManagementError
 from django.tasks import default_task_backend, task_backends
-from django.tasks.exceptions import InvalidTask, InvalidTaskBackend, TaskResultDoesNotExist
+from django.tasks.exceptions import InvalidTaskBackend, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued, task_finished, task_started
 
 import raftqueue
@@ -71,6 +73,18 @@ def finished(node, result):
     return result
 
 
+@contextmanager
+def running_worker():
+    worker = create_worker()
+    thread = threading.Thread(target=lambda: asyncio.run(worker.run_async()))
+    thread.start()
+    try:
+        yield
+    finally:
+        worker.stop()
+        thread.join()
+
+
 def until(condition):
     deadline = time.monotonic() + PATIENCE_SECONDS
     while not condition():
@@ -86,12 +100,6 @@ def test_a_result_describes_its_task(node):
     assert (read.status, read.return_value, read.args, read.kwargs) == ("SUCCESSFUL", 3, [1], {"second": 2})
     assert (read.task.queue_name, read.task.priority, read.worker_ids, read.errors) == ("other", 7, ["one"], [])
     assert read.enqueued_at <= read.started_at == read.last_attempted_at <= read.finished_at
-
-
-@pytest.mark.parametrize("priority", [-1, 10])
-def test_a_priority_that_cannot_be_honored_is_rejected(priority):
-    with pytest.raises(InvalidTask, match="from 0 to 9"):
-        tasks.add.using(priority=priority)
 
 
 @pytest.mark.parametrize(("use_tz", "time"), [(True, datetime(2099, 1, 1, tzinfo=UTC)), (False, datetime(2099, 1, 1, 9))])

@@ -10,6 +10,7 @@ DATABASES = {
         "CONN_HEALTH_CHECKS": True,
     }
 }
+DATABASES["second"] = dict(DATABASES["default"])
 TASKS = {
     "default": {"BACKEND": "raftqueue.django.TaskBackend", "QUEUES": ["default", "other"]},
     "immediate": {"BACKEND": "django.tasks.backends.immediate.ImmediateBackend"},

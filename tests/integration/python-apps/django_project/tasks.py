@@ -1,4 +1,5 @@
 import os
+import time
 from contextlib import contextmanager
 from datetime import datetime
 
@@ -37,6 +38,10 @@ class Gateway:
 
 
 def end(context, how):
+    while how == "late" and not context.job.cancelled:
+        time.sleep(0.02)
+    if how == "exit":
+        raise SystemExit(1)
     if how == "nested":
         raise Gateway.DeclinedError
     if how == "always" or (how == "once" and context.attempt == 1):

@@ -1,7 +1,15 @@
-"""Runs the tasks of Django 6 on RaftQueue. Add `raftqueue.django` to `INSTALLED_APPS` to get the worker command."""
+"""Integrates RaftQueue with Django. `DatabaseMiddleware` needs Django 5.2, and the backend for `django.tasks` needs Django 6."""
 
-from ._backend import TaskBackend, enqueue_in_transaction
+from typing import TYPE_CHECKING
+
+import django
+
 from ._database import DatabaseMiddleware
-from ._worker import JobContext, create_worker
 
-__all__ = ["DatabaseMiddleware", "JobContext", "TaskBackend", "create_worker", "enqueue_in_transaction"]
+__all__ = ["DatabaseMiddleware"]
+
+if TYPE_CHECKING or django.VERSION >= (6, 0):
+    from ._backend import TaskBackend, enqueue_in_transaction
+    from ._worker import JobContext, create_worker
+
+    __all__ += ["JobContext", "TaskBackend", "create_worker", "enqueue_in_transaction"]

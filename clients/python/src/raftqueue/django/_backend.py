@@ -1,26 +1,32 @@
 """The backend for `django.tasks`."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import timedelta
 from typing import Any
 
 from django.db import connections
 from django.db.transaction import TransactionManagementError
-from django.tasks import Task, TaskResult, TaskResultStatus
+from django.tasks import Task, TaskResult
 from django.tasks.backends.base import BaseTaskBackend
-from django.tasks.exceptions import InvalidTask, InvalidTaskBackend, TaskResultDoesNotExist
+from django.tasks.exceptions import InvalidTaskBackend, TaskResultDoesNotExist
 from django.tasks.signals import task_enqueued
 from django.utils import timezone
 from django.utils.json import normalize_json
 
-from .._errors import AccessDeniedError, NotFoundError
-from .._models import Json
+from .._errors import AccessDeniedError
+from .._models import Job, Json
+from .._options import NewJob, Unique
 from .._sync_client import Client
 from ..outbox import JobOutbox
 from ._discovery import find_task
-from ._results import task_result
+from ._result_ids import new_marker, split_id
+from ._results import job_priority, job_source, ready_result, task_result
 from ._settings import shared_settings
+from ._transactions import find_in_outbox, open_transactions, pending_result, send_after_commit
 
-_PRIORITIES = range(10)
+# The task's key replaces the one with which the relay would deduplicate the row.
+_OUTBOX_KEY_WINDOW = timedelta(days=7)
 
 
 class TaskBackend(BaseTaskBackend):
@@ -46,54 +52,77 @@ class TaskBackend(BaseTaskBackend):
         """The process's client for this backend, for what `django.tasks` lacks, such as schedules and cancelling."""
         return self._settings.client
 
-    def validate_task(self, task: Task) -> None:
-        """Raises `InvalidTask` if Django rejects the task, or if its priority is not between 0 and 9."""
-        super().validate_task(task)
-        # Scaling Django's 201 priorities to 10 would silently make different priorities equal.
-        if task.priority not in _PRIORITIES:
-            raise InvalidTask(f"RaftQueue supports priorities from 0 to 9, but {task.module_path} has {task.priority}.")
-
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
-        """Returns when the cluster has stored the task, whether or not a database transaction is open."""
+        """Returns when the cluster has stored the task. Inside `atomic`, the task is instead sent after the commit."""
         payload, options = self._job(task, args, kwargs)
-        result = TaskResult(
-            task=task,
-            id=self.client.enqueue(task.queue_name, payload, **options).id,
-            status=TaskResultStatus.READY,
-            enqueued_at=timezone.now(),
-            started_at=None,
-            last_attempted_at=None,
-            finished_at=None,
-            backend=self.alias,
-            errors=[],
-            worker_ids=[],
-            **payload,
-        )
-        task_enqueued.send(type(self), task_result=result)
+        queue, settings = task.queue_name, self._settings
+
+        def ready(result_id: str) -> TaskResult:
+            return ready_result(task, self.alias, result_id, payload, options["source"])
+
+        def announce() -> None:
+            task_enqueued.send(type(self), task_result=result)
+
+        def send() -> None:
+            settings.result_ids.remember(result.id, self.client.enqueue(queue, payload, **options).id)
+            task_enqueued.send_robust(type(self), task_result=result)
+
+        if not (transactions := open_transactions()):
+            result = ready(self.client.enqueue(queue, payload, **options).id)
+            announce()
+        elif settings.uses_outbox and (connection := connections[settings.outbox_database]) in transactions:
+            unique = Unique(new_marker(), window=_OUTBOX_KEY_WINDOW)
+            JobOutbox(middleware=settings.middleware).enqueue(connection, queue, payload, unique=unique, **options)
+            result = ready(f"{unique.key}.{queue}")
+            connection.on_commit(announce, robust=True)
+        else:
+            NewJob(payload, **options)  # A job that cannot be serialized must fail while the transaction can still roll back.
+            result = ready(settings.result_ids.assign(queue, options))
+            send_after_commit(result, send, transactions)
         return result
+
+    def get_job(self, result_id: str) -> Job:
+        """Returns a task's job, whose id can differ from the result's. Raises `TaskResultDoesNotExist` if there is none."""
+        parts = split_id(result_id)
+        job = None if parts and not self._has_queue(parts[1]) else self._settings.result_ids.find(result_id)
+        if job is None or not self._has_queue(job.queue):
+            raise TaskResultDoesNotExist(result_id)
+        return job
 
     def get_result(self, result_id: str) -> TaskResult:
         """Raises `TaskResultDoesNotExist` if the job is no longer retained, or is not a task in one of the backend's queues.
 
         Raises `AccessDeniedError` if the token may not read the job's payload and result.
         """
-        try:
-            job = self.client.get_job(result_id)
-        except (NotFoundError, ValueError) as error:
-            raise TaskResultDoesNotExist(result_id) from error
-        if (self.queues and job.queue not in self.queues) or job.type is None or (task := find_task(job.type)) is None:
+        result_id = str(result_id)
+        # A task leaves these places only after the cluster has stored it, so this order cannot miss it.
+        if unsent := pending_result(result_id) or self._outbox_result(result_id):
+            return replace(unsent)
+        job = self.get_job(result_id)
+        if job.type is None or (task := find_task(job.type)) is None:
             raise TaskResultDoesNotExist(f"Job {result_id} is not a task of the backend {self.alias!r}.")
         if job.raw.get("payloadHidden"):
             message = f"The token may not read the arguments and the result of job {job.id}."
             raise AccessDeniedError(message, code="forbidden", job_id=job.id)
         return task_result(task, self.alias, job)
 
+    def _has_queue(self, queue: str) -> bool:
+        return not self.queues or queue in self.queues
+
+    def _outbox_result(self, result_id: str) -> TaskResult | None:
+        if not self._settings.uses_outbox or not (parts := split_id(result_id)) or not self._has_queue(parts[1]):
+            return None
+        if not (row := find_in_outbox(self._settings.outbox_database, *parts)) or not (task := find_task(row["type"])):
+            return None
+        task = replace(task, backend=self.alias, queue_name=parts[1])
+        return ready_result(task, self.alias, result_id, row["payload"], row["source"])
+
     def _job(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[Json, dict[str, Any]]:
         self.validate_task(task)
         if (run_at := task.run_after) is not None and timezone.is_naive(run_at):  # Django allows this if USE_TZ is false.
             run_at = timezone.make_aware(run_at, timezone.get_default_timezone())
-        priority = int(task.priority) or None  # 0 is Django's default, which must not override the queue's.
-        options = {**self._settings.job_options, "type": task.module_path, "priority": priority, "run_at": run_at}
+        options = self._settings.job_options | self._settings.task_options.get(task.module_path, {})
+        options |= {"type": task.module_path, "priority": job_priority(task), "run_at": run_at, "source": job_source(task)}
         return normalize_json({"args": args, "kwargs": kwargs}), options
 
 

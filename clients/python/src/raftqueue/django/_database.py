@@ -1,10 +1,12 @@
-"""Gives each job the database connections that Django gives a request."""
+"""Gives each job the database and cache connections that Django gives a request."""
 
 import asyncio
+import contextvars
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 
 from asgiref.sync import SyncToAsync, ThreadSensitiveContext
+from django.core.cache import close_caches
 from django.db import close_old_connections, connections, reset_queries
 
 from .._logs import logger
@@ -36,6 +38,7 @@ def _renew_connections() -> Iterator[None]:
         yield
     finally:
         close_old_connections()
+        close_caches()
 
 
 @contextmanager
@@ -50,12 +53,13 @@ def _use_own_thread() -> Iterator[None]:
     finally:
         SyncToAsync.thread_sensitive_context.reset(token)
         del SyncToAsync.context_to_thread_executor[context]
-        thread.post(_close_connections)
+        thread.submit(contextvars.copy_context().run, _close_connections)  # The caches are in context variables.
         thread.shutdown()
 
 
 def _close_connections() -> None:
     try:
         connections.close_all()
+        close_caches()
     except Exception:
-        logger.exception("A job's database connection could not be closed.")
+        logger.exception("A job's database or cache connection could not be closed.")

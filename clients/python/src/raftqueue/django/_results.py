@@ -2,8 +2,9 @@
 
 import pkgutil
 import re
+from bisect import bisect_right
 from dataclasses import replace
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any
 
 from django.conf import settings
@@ -12,6 +13,13 @@ from django.tasks.base import TaskError
 from django.utils import timezone
 
 from .._models import Job, Json
+from .._options import timestamp
+from ._result_ids import result_id_of
+
+# The lowest Django priority of each job priority from 1 to 9. Small and round numbers, which are the usual ones, stay distinct.
+_PRIORITY_THRESHOLDS = (1, 2, 3, 5, 10, 25, 50, 75, 100)
+
+_SOURCE = re.compile(r"django\.tasks at (\d{4}-\d\d-\d\dT[\d:.]{12}\+00:00) with priority (-?(?:100|\d\d?))")
 
 _STATUSES = {
     "leased": TaskResultStatus.RUNNING,
@@ -37,6 +45,38 @@ class AttemptError(TaskError):
         return found
 
 
+def job_priority(task: Task) -> int | None:
+    """Returns None for Django's default, which must not override the queue's."""
+    return bisect_right(_PRIORITY_THRESHOLDS, task.priority) if task.priority else None
+
+
+def job_source(task: Task) -> str:
+    """Records the values that must be the same in every result of a task. A header would replace the queue's default headers."""
+    return f"django.tasks at {timestamp(datetime.now(UTC))} with priority {int(task.priority)}"
+
+
+def _parse_source(source: str, default_time: datetime, default_priority: int) -> tuple[datetime, int]:
+    match = _SOURCE.fullmatch(source)
+    return (datetime.fromisoformat(match[1]), int(match[2])) if match else (default_time, default_priority)
+
+
+def ready_result(task: Task, alias: str, result_id: str, payload: Json, source: str) -> TaskResult:
+    enqueued_at, priority = _parse_source(source, datetime.now(UTC), task.priority)
+    return TaskResult(
+        task=task if priority == task.priority else replace(task, priority=priority),
+        id=result_id,
+        status=TaskResultStatus.READY,
+        enqueued_at=_django_time(enqueued_at),
+        started_at=None,
+        last_attempted_at=None,
+        finished_at=None,
+        backend=alias,
+        errors=[],
+        worker_ids=[],
+        **payload,
+    )
+
+
 def task_arguments(job: Job) -> tuple[list[Any], Json] | None:
     """Returns the positional and keyword arguments, or None if the payload does not have that form."""
     payload = {} if job.payload is None else job.payload
@@ -52,11 +92,12 @@ def task_result(task: Task, alias: str, job: Job) -> TaskResult:
     entries = {entry["attempt"]: entry for entry in job.raw["attempts"] if entry["outcome"] != "released"}
     attempts = [entries.get(number, {}) for number in range(1, job.attempt + 1)]
     starts = [datetime.fromisoformat(attempt["startedAt"]) for attempt in attempts if attempt]
+    enqueued_at, priority = _parse_source(job.raw.get("source", ""), job.created_at, (0, *_PRIORITY_THRESHOLDS)[job.priority])
     result = TaskResult(
-        task=replace(task, backend=alias, queue_name=job.queue, priority=job.priority),
-        id=job.id,
+        task=replace(task, backend=alias, queue_name=job.queue, priority=priority),
+        id=result_id_of(job),
         status=_STATUSES.get(job.state, TaskResultStatus.READY),
-        enqueued_at=_django_time(job.created_at),
+        enqueued_at=_django_time(enqueued_at),
         started_at=_django_time(min(starts, default=None)),
         last_attempted_at=_django_time(max(starts, default=None)),
         finished_at=_django_time(job.finished_at),
@@ -95,4 +136,4 @@ def _attempt_error(attempt: Json) -> TaskError:
         path = match[1] if "." in match[1] else f"builtins.{match[1]}"
     else:
         path = "builtins.TimeoutError" if attempt["outcome"] == "expired" else "builtins.Exception"
-    return AttemptError(exception_class_path=path, traceback=text)
+    return AttemptError(exception_class_path=path, traceback=f"{text}\n" if match else text)

@@ -12,9 +12,10 @@ from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
 
+from .._error_text import describe
 from .._errors import PermanentError
-from .._job_run import Handler
-from .._outcomes import Reschedule, result_error
+from .._job_run import Handler, JobRun
+from .._outcomes import Reschedule, deciding_error, result_error
 from .._running_job import RunningJob
 from .._worker import Worker
 from ._backend import TaskBackend, checked_backend
@@ -52,6 +53,8 @@ def create_worker(
         raise ImproperlyConfigured(f"A worker needs queues from the QUEUES of the backend {backend!r}, but got {sorted(names)}.")
     if not (tasks := discover_tasks()):
         raise ImproperlyConfigured("No task was found. Declare tasks in the tasks module of an installed application.")
+    if unknown := source._settings.task_options.keys() - tasks.keys():
+        raise ImproperlyConfigured(f"The option 'tasks' names tasks that were not found: {', '.join(sorted(unknown))}.")
     middleware = [DatabaseMiddleware(), *source._settings.middleware]
     worker = Worker(queues, **source._settings.connection, middleware=middleware, **options)
     for path, task in tasks.items():
@@ -64,28 +67,28 @@ def _handler(task: Task, backend: TaskBackend) -> Handler:
     # only logged, so that it cannot repeat finished work.
     def run(job: RunningJob) -> Any:
         attempt = _Attempt(task, backend.alias, job)
-        task_started.send(type(backend), task_result=attempt.result)
         try:
+            task_started.send(type(backend), task_result=attempt.result)
             value = attempt.checked(attempt.call())
-        except Exception as error:
+        except BaseException as error:
             if failed := attempt.failed(error):
                 task_finished.send_robust(type(backend), task_result=failed)
             raise
-        if not isinstance(value, Reschedule):
-            task_finished.send_robust(type(backend), task_result=attempt.succeeded(value))
+        if finished := attempt.returned(value):
+            task_finished.send_robust(type(backend), task_result=finished)
         return value
 
     async def run_async(job: RunningJob) -> Any:
         attempt = _Attempt(task, backend.alias, job)
-        await task_started.asend(type(backend), task_result=attempt.result)
         try:
+            await task_started.asend(type(backend), task_result=attempt.result)
             value = attempt.checked(await attempt.call())
-        except Exception as error:
+        except BaseException as error:
             if failed := attempt.failed(error):
                 await task_finished.asend_robust(type(backend), task_result=failed)
             raise
-        if not isinstance(value, Reschedule):
-            await task_finished.asend_robust(type(backend), task_result=attempt.succeeded(value))
+        if finished := attempt.returned(value):
+            await task_finished.asend_robust(type(backend), task_result=finished)
         return value
 
     return run_async if inspect.iscoroutinefunction(task.func) else run
@@ -95,6 +98,7 @@ class _Attempt:
     def __init__(self, task: Task, alias: str, job: RunningJob) -> None:
         self.result = task_result(task, alias, job)
         self._job = job
+        self._run = job._run if isinstance(job._run, JobRun) else None
 
     def call(self) -> Any:
         if task_arguments(self._job) is None:
@@ -109,13 +113,36 @@ class _Attempt:
             raise failure
         return _serializable(value)
 
-    def succeeded(self, value: object) -> TaskResult:
+    @property
+    def _is_interrupted(self) -> bool:
+        """Whether the attempt has ended without the function, by a timeout, a lost lease or a shutdown."""
+        if self._run and (self._run.lost or self._run._aborted):
+            return True
+        return self._job.cancelled and not self._job.cancel_requested
+
+    def returned(self, value: object) -> TaskResult | None:
+        """Returns None if the task will run again."""
+        if self._is_interrupted:
+            return self.failed(TimeoutError())
+        if isinstance(value, Reschedule) or (self._job._resumable and self._job._resumable.is_suspended):
+            return None
         return with_return_value(replace(self.result, status=TaskResultStatus.SUCCESSFUL, finished_at=timezone.now()), value)
 
-    def failed(self, error: Exception) -> TaskResult | None:
-        """Returns None if the task will be retried."""
-        if not isinstance(error, PermanentError) and self._job.attempt < self._job._attempt_limit:
+    def failed(self, error: BaseException) -> TaskResult | None:
+        """Returns None if the task will run again."""
+        job, error = self._job, deciding_error(error)
+        if self._run and self._run._aborted and not self._run.lost:  # The job is released, which uses no attempt.
             return None
+        if self._is_interrupted:
+            error = TimeoutError("The task timed out or lost its lease.")
+        elif job._resumable and job._resumable.failure:
+            error = job._resumable.failure
+        elif job._resumable and job._resumable.is_suspended:
+            return None
+        if not (isinstance(error, PermanentError) or job.cancel_requested or job.attempt >= job._attempt_limit):
+            return None
+        if isinstance(error, _InvalidResultError):
+            error = error.original
         path = f"{type(error).__module__}.{type(error).__qualname__}"
         if "<locals>" in path:  # A class that a function defines cannot be imported.
             path = "builtins.Exception"
@@ -124,13 +151,21 @@ class _Attempt:
         return replace(self.result, status=TaskResultStatus.FAILED, finished_at=timezone.now(), errors=errors)
 
 
+class _InvalidResultError(PermanentError):
+    """Prevents a retry, but is reported as the original exception, as Django's own backends report it."""
+
+    def __init__(self, original: Exception) -> None:
+        super().__init__(describe(original))
+        self.original = original
+
+
 def _serializable(value: object) -> Any:
     if isinstance(value, Reschedule):
         return value
     try:
         value = normalize_json(value)
     except (TypeError, ValueError, RecursionError) as error:
-        raise PermanentError(f"The task's result is not valid JSON: {error}") from error
+        raise _InvalidResultError(error) from None
     if rejection := result_error(value):
         raise rejection
     return value

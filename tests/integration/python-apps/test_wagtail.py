@@ -12,7 +12,7 @@ import pytest
 SETTINGS = """
 INSTALLED_APPS = [*dict.fromkeys([*INSTALLED_APPS, "django.contrib.postgres", "raftqueue.django"])]
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "%s", "ATOMIC_REQUESTS": True}}
-CACHES = {"default": {"BACKEND": "django.core.cache.backends.memcached.PyMemcacheCache", "LOCATION": "unix:cache.sock"}}
+CACHES = {"default": {"BACKEND": "django.core.cache.backends.memcached.PyMemcacheCache", "LOCATION": "%s/cache.sock"}}
 TASKS = {"default": {"BACKEND": "raftqueue.django.TaskBackend"}}
 """
 
@@ -78,7 +78,7 @@ def site(tmp_path_factory):
         connection.execute(f"create database {database}")
     subprocess.run(["wagtail", "start", "mysite", site], check=True)
     with (site / "mysite/settings/base.py").open("a") as file:
-        file.write(SETTINGS % database)
+        file.write(SETTINGS % (database, site))
     (site / "home/tasks.py").write_text(TASKS)
     with running(site, "memcached", "-s", "cache.sock", *(["-u", "root"] if os.geteuid() == 0 else [])):
         subprocess.run([sys.executable, "manage.py", "migrate", "-v0"], cwd=site, check=True)

@@ -86,7 +86,7 @@ class BatchTests(Case):
             await self.client.cancel_job(cancelled)
             await self.client.cancel_job(lost, force=True)
             await self.job_where(cancelled, lambda job: job["state"] == "cancelled")
-            await until(lambda: any(f"job {lost} is lost" in line for line in logs.output))
+            await until(lambda: any(f"job {lost} is asked to stop" in line for line in logs.output))
         await self.enqueue_all([1, 2, 3])
         self.assertEqual(["kept", 1, 2, 3], await self.result(kept))
 

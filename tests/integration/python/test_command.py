@@ -1,6 +1,7 @@
 """The worker command, and programs that run a worker while they are imported."""
 
 import asyncio
+import contextlib
 import os
 import re
 import signal
@@ -23,21 +24,25 @@ def hold(job):
         job.raise_if_cancelled()
         time.sleep(0.02)
     return os.getpid()
-
-@worker.handler("crash")
-def crash(job):
-    os._exit(9)
 """
 
 STUCK_APPLICATION = """
-import os, time, raftqueue, raftqueue._process.child
-raftqueue._process.child.EXIT_TIMEOUT_SECONDS = 0.01
+import os, time, raftqueue, raftqueue._process.watchdog
+raftqueue._process.watchdog.EXIT_TIMEOUT_SECONDS = 0.01
 worker = raftqueue.Worker(os.environ["QUEUE"], grace_period=0)
 
 @worker.handler()
 async def block_the_loop(job):
     print("blocked", flush=True)
     time.sleep(3600)
+"""
+
+CRASHING_IMPORT = """
+import glob, os, time
+os.mkdir(f"start-{os.getpid()}")
+if len(glob.glob("start-*")) <= 2:
+    os._exit(9)
+time.sleep(3600)
 """
 
 POOL_PROGRAM = """
@@ -63,8 +68,10 @@ class CommandCase(Case):
 
     async def kill_group(self, process):
         if not process.stdout.at_eof():
-            os.killpg(process.pid, signal.SIGKILL)
-            await process.communicate()
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            (self.directory / "finish").touch()
+            await asyncio.wait_for(process.communicate(), PATIENCE_SECONDS)
 
     async def start_command(self, source, processes):
         await self.start_python(source, "-m", "raftqueue", "worker", "app:worker", "--processes", str(processes))
@@ -121,9 +128,8 @@ class SupervisorTests(CommandCase):
         self.process.kill()
         self.assertIn(b"in block_the_loop", await self.ends_with(-signal.SIGKILL))
 
-    async def test_a_crashed_process_is_restarted_after_a_growing_delay(self):
-        await self.enqueue_all(range(2), type="crash")
-        await self.start_command(APPLICATION, 1)
+    async def test_a_process_that_crashes_before_its_first_job_is_restarted_after_a_growing_delay(self):
+        await self.start_command(CRASHING_IMPORT, 1)
         output = await self.prints(b"in 0.5 seconds")
         self.assertEqual([b"0.25", b"0.5"], re.findall(rb"exited with code 9. Restarting it in (\S+)", output))
         self.process.terminate()

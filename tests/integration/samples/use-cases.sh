@@ -68,6 +68,9 @@ search_is_started() {
 }
 
 search_is_interrupted() {
+  # Each worker process has its own group, and would finish its job if only the supervisor were killed.
+  kill -STOP -- "-${group_of[first-searcher]}" &&
+    sed -n 's/.*Started worker process \([0-9]*\)\.$/\1/p' "$scratch/first-searcher.log" | xargs kill -KILL || return 1
   stop_block first-searcher KILL && answers "$status_url" '.state == "leased"' && start_block searcher "raftqueue worker"
 }
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from ._error_text import native_field
 from ._invocation import Ending, Invocation, Invoker
+from ._leasing.suspects import is_suspect
 from ._running_job import RunningJob
 
 BatchFunction = Callable[[Sequence[RunningJob]], Any]
@@ -29,6 +30,11 @@ class _Batch:
         self.entries: dict[str, tuple[object, TracebackType | None]] = {}
         self.ended = asyncio.Event()
         self.call: Invocation | None = None
+        self._is_cancelled = False
+
+    @property
+    def is_needed(self) -> bool:
+        return not all(job.cancelled for job in self.jobs.values())
 
     def end(self, ending: Ending) -> None:
         for token, entry in zip(self.jobs, batch_entries(ending, len(self.jobs)), strict=True):
@@ -36,9 +42,9 @@ class _Batch:
         self.ended.set()
 
     def cancel_if_unneeded(self) -> None:
-        if self.call and all(job.cancelled for job in self.jobs.values()):
+        if self.call and not self._is_cancelled and not self.is_needed:
             self.call.cancel()
-            self.call = None
+            self._is_cancelled = True
 
 
 class BatchHandler:
@@ -67,10 +73,11 @@ class BatchHandler:
     async def handle(self, job: RunningJob) -> Any:
         job._run = None  # Suspending one job would unwind the call for all of them.
         # Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
-        is_alone = job.failures > 0 and job.failures + 1 >= job.max_attempts
+        is_alone = job.failures > 0 and (job.failures + 1 >= job.max_attempts or is_suspect(job.raw))
         batch = _Batch() if is_alone else self._open or self._open_batch()
         token = job.raw["lease"]["token"]
         batch.jobs[token] = job
+        job._batch = batch
         if is_alone:
             self._run(batch)
         elif len(batch.jobs) >= self.max_size:
@@ -87,6 +94,8 @@ class BatchHandler:
             # The call continues for the other jobs, and decides this job's outcome too.
             batch.cancel_if_unneeded()
             await batch.ended.wait()
+        finally:
+            job._batch = None
         entry, traceback = batch.entries.get(token) or (asyncio.CancelledError(), None)
         if isinstance(entry, BaseException):
             raise entry.with_traceback(traceback)  # Jobs can share an exception, whose traceback would grow with each of them.

@@ -3,10 +3,11 @@
 import asyncio
 import time
 from collections import deque
+from functools import partial
 
 from ._invocation import Invoker
 from ._job_run import STOPPED_REASON, Handler, JobRun, release_delay_ms
-from ._leasing import active_jobs
+from ._leasing import active_jobs, suspects
 from ._leasing.lease_api import LeaseApi
 from ._leasing.lease_keeper import LeaseKeeper
 from ._leasing.pending_outcomes import PendingOutcomes
@@ -14,6 +15,7 @@ from ._leasing.prefetch import Prefetch
 from ._logs import LogCapture, logger
 from ._models import Json
 from ._resuming.waits import has_seen_suspension
+from ._running_job import RunningJob
 from ._state import WorkerState
 from ._transport import Transport
 
@@ -56,6 +58,8 @@ class Dispatcher:
         self._started_since_response = 0
         self._started_in_turn = 0
         self._pull_ahead_from = 0.0
+        self._suspects: set[JobRun] = set()  # It includes those whose releases are not confirmed yet.
+        self._pausing_suspect: JobRun | None = None
         invoker.context.run(has_seen_suspension.set, False)
 
     @property
@@ -75,7 +79,7 @@ class Dispatcher:
     @property
     def free_slots(self) -> int:
         """How many jobs a lease request may ask for if it is sent now, with the pending outcomes."""
-        if self._waiting or (self._postponed and self.blocked_queues.issuperset(self._handlers)):
+        if self._waiting or self._pausing_suspect or (self._postponed and self.blocked_queues.issuperset(self._handlers)):
             return 0
         # Unconfirmed outcomes occupy slots, so that a worker cannot take ever more jobs while their acks fail.
         unconfirmed = len(self._runs) - self._running - len(self.api.pending_outcomes) - sum(map(len, self._postponed.values()))
@@ -84,7 +88,7 @@ class Dispatcher:
 
     @property
     def is_drained(self) -> bool:
-        return all(run.lost for run in self._runs)
+        return all(run.lost or run.is_stuck for run in self._runs)
 
     def accept(self, jobs: list[Json], prefetched: list[Json]) -> None:
         """Takes the jobs of a response. Only the prefetched ones may wait."""
@@ -92,7 +96,11 @@ class Dispatcher:
         for data in jobs:
             self._start(data)
         if prefetched:
-            self._waiting.extend(prefetched)
+            for data in prefetched:
+                if suspects.is_suspect(data):  # It would lose an attempt while it waits if another suspect crashes.
+                    self._release_suspect(self._new_run(data))
+                else:
+                    self._waiting.append(data)
             self._started_since_response = 0
             remaining_seconds = self._received_at + _MAX_WAIT_SECONDS - time.monotonic()
             self._deadline = self._invoker.loop.call_later(remaining_seconds, self._release_waiting)
@@ -115,12 +123,21 @@ class Dispatcher:
                 logger.warning("The outcome of job %s was not confirmed, so the job may run again.", run.job.id)
                 run.abandon()
 
-    def on_handler_ended(self, seconds: float | None) -> None:
+    def on_handler_ended(self, run: JobRun, seconds: float | None) -> None:
         self._running -= 1
+        if watchdog := self._state.watchdog:
+            watchdog.on_ended(run)
         if seconds is not None:
             self.prefetch.record_handler(seconds)
         self._start_waiting()
         self._notify()
+
+    def on_stuck_changed(self, job: RunningJob, is_stuck: bool) -> None:
+        state = self._state
+        state.stuck_jobs = (*state.stuck_jobs, job) if is_stuck else tuple(each for each in state.stuck_jobs if each is not job)
+        if is_stuck and state.watchdog:
+            state.watchdog.request_replacement(f"the handler of job {job.id} is stuck")
+        state.notify()
 
     def on_lost(self, lease: LeaseKeeper) -> None:
         self._state.record_error(lease.denied)
@@ -139,6 +156,10 @@ class Dispatcher:
 
     def on_finished(self, run: JobRun, error: Exception | None) -> None:
         self._runs.remove(run)
+        if run in self._suspects:  # A suspect keeps its turn until now, because the next one's crash would lose its outcome.
+            self._suspects.remove(run)
+            active_jobs.remove_suspect(run)
+            self._end_pause(run)
         if postponed := self._postponed.get(run.job.queue):
             postponed.discard(run)
             if not postponed:
@@ -207,9 +228,32 @@ class Dispatcher:
         elif not active_jobs.try_add(job, run):
             self._pull_ahead_from = time.monotonic() + _PULL_AHEAD_PAUSE_SECONDS
             run.release({"reason": "An earlier attempt is still running in this process.", "delayMs": _STILL_RUNNING_DELAY_MS})
+        elif (is_suspect := suspects.is_suspect(data)) and not active_jobs.try_add_suspect(run):
+            active_jobs.remove(job, run)
+            self._release_suspect(run)
         else:
             context = self._invoker.context.copy()
             if self._capture:
                 context.run(self._capture.current.set, job._logs)
             self._running += 1
-            run.start(handler, context)
+            if watchdog := self._state.watchdog:
+                watchdog.on_starting(run)
+            if is_suspect:
+                self._suspects.add(run)
+                self._pausing_suspect = run
+            run.start(handler, context, partial(self._await_other_suspects, run) if is_suspect else None)
+
+    def _release_suspect(self, run: JobRun) -> None:
+        self._suspects.add(run)
+        self._pull_ahead_from = time.monotonic() + _PULL_AHEAD_PAUSE_SECONDS
+        run.release(suspects.release_fields())
+
+    async def _await_other_suspects(self, run: JobRun) -> None:
+        await asyncio.sleep(0)  # An eager task would begin before the rest of the response is accepted.
+        await self._state.until(lambda: len(self._suspects) == 1)
+        self._invoker.loop.call_later(suspects.LEASE_PAUSE_SECONDS, self._end_pause, run)
+
+    def _end_pause(self, run: JobRun) -> None:
+        if self._pausing_suspect is run:
+            self._pausing_suspect = None
+            self._notify()

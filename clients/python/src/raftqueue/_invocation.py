@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
+import threading
 import time
 from collections.abc import Callable
 from typing import Any
@@ -62,7 +63,7 @@ class Invocation:
         on_ended: Callable[[Ending], None],
     ) -> None:
         self.seconds = 0.0
-        self.is_in_thread = False
+        self._thread_id: int | None = None
         self._invoker = invoker
         self._context = context
         self._on_ended = on_ended
@@ -76,6 +77,14 @@ class Invocation:
         except RuntimeError as error:  # The process cannot start another thread.
             invoker.loop.call_soon(on_ended, (None, error), context=invoker.context)
 
+    @property
+    def is_in_thread(self) -> bool:
+        return self._thread_id is not None
+
+    @property
+    def runner(self) -> asyncio.Task[Ending] | int | None:
+        return self._task or self._thread_id
+
     def cancel(self) -> None:
         """Cancels a coroutine at its next `await`. A thread cannot be interrupted."""
         self._cancelled = True
@@ -84,13 +93,13 @@ class Invocation:
 
     def _run_in_thread(self, function: Callable[[Any], Any], argument: object) -> None:
         began_at = time.perf_counter()
-        self.is_in_thread = True
+        self._thread_id = threading.get_ident()
         ending: Ending
         try:
             ending = self._context.run(function, argument), None
         except BaseException as error:
             ending = None, error
-        self.is_in_thread = False
+        self._thread_id = None
         self.seconds = time.perf_counter() - began_at
         with contextlib.suppress(RuntimeError):  # The loop is closed if the handler has outlived its worker.
             self._invoker.loop.call_soon_threadsafe(self._on_returned, ending, context=self._invoker.context)

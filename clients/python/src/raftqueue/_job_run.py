@@ -4,7 +4,9 @@ import asyncio
 import contextlib
 import contextvars
 import logging
-from collections.abc import Callable, Coroutine
+import math
+import time
+from collections.abc import Awaitable, Callable, Coroutine
 from datetime import datetime
 from typing import Any, Protocol
 
@@ -16,6 +18,7 @@ from ._leasing import active_jobs
 from ._leasing.lease_api import LeaseApi
 from ._leasing.lease_keeper import LeaseKeeper
 from ._leasing.outcome_action import OutcomeAction, outcome_action, rejection_error
+from ._leasing.stuck_watch import Runner, StuckWatch
 from ._logs import logger
 from ._models import Json, parse_dependency
 from ._outcomes import Reschedule, deciding_error, result_error, retry_fields
@@ -31,6 +34,8 @@ STOPPED_REASON = "The worker stopped."
 
 _POSTPONED_REASON = "The worker stopped while the job's follow-up jobs waited for a quota."
 _MIN_POSTPONEMENT_SECONDS = 0.05
+_TIMEOUT_TOLERANCE_SECONDS = 0.25
+"""The worker's timer is late by the latency of the lease's response, so an extension can report a timeout first."""
 
 
 class RunObserver(Protocol):
@@ -40,8 +45,10 @@ class RunObserver(Protocol):
     @property
     def is_stopping(self) -> bool: ...
 
-    def on_handler_ended(self, seconds: float | None) -> None:
+    def on_handler_ended(self, run: "JobRun", seconds: float | None) -> None:
         """The run no longer needs its slot. `seconds` is the handler's duration, or None if it was not called."""
+
+    def on_stuck_changed(self, job: RunningJob, is_stuck: bool) -> None: ...
 
     def on_lost(self, lease: LeaseKeeper) -> None: ...
 
@@ -58,6 +65,9 @@ class JobRun:
     Most handlers of a busy worker end within milliseconds, so a run creates each of its tasks only when it needs it.
     """
 
+    _timeout: asyncio.TimerHandle | None = None
+    _watch: StuckWatch | None = None
+
     def __init__(self, api: LeaseApi, invoker: Invoker, observer: RunObserver, data: Json, received_at: float) -> None:
         self.job = RunningJob(data)
         self.lost = False
@@ -65,6 +75,7 @@ class JobRun:
         self._invoker = invoker
         self._observer = observer
         self._lease = LeaseKeeper(api, self.job, received_at)
+        self.lease_seconds = self._lease.duration_seconds
         self._call: Invocation | None = None
         self._keeper: asyncio.TimerHandle | asyncio.Task[None] | None = None
         self._reporter: asyncio.Task[None] | None = None
@@ -88,7 +99,18 @@ class JobRun:
     def may_be_running(self) -> bool:
         return not self.loop.is_closed() or (self._overdue_call is not None and self._overdue_call.is_in_thread)
 
-    def start(self, handler: Handler, context: contextvars.Context) -> None:
+    @property
+    def timeout_at(self) -> float:
+        """Infinite until an extension has revealed the timeout."""
+        return self._lease.timeout_at
+
+    @property
+    def is_stuck(self) -> bool:
+        return self._watch is not None and self._watch.is_stuck
+
+    def start(self, handler: Handler, context: contextvars.Context, gate: Callable[[], Awaitable[None]] | None = None) -> None:
+        """Calls the handler, but first awaits `gate`."""
+
         def call_handler(loaded: Ending = (None, None)) -> None:
             if loaded[1] is not None or self.job.cancelled:
                 self._end((None, loaded[1] or asyncio.CancelledError()))
@@ -98,8 +120,8 @@ class JobRun:
                 self._call = Invocation(self._invoker, handler, self.job, context, self._end)
 
         self._keeper = self._invoker.loop.call_later(self._lease.seconds_until_maintenance, self._start_keeper)
-        if any(dependency.result_omitted for dependency in self.job.dependencies):
-            self._call = Invocation(self._invoker, self._load_dependencies, self.job, context, call_handler)
+        if gate or any(dependency.result_omitted for dependency in self.job.dependencies):
+            self._call = Invocation(self._invoker, self._prepare, gate, context, call_handler)
         else:
             call_handler()
 
@@ -111,7 +133,7 @@ class JobRun:
         """Cancels the handler if it is still running, and releases the job even if the handler does not stop."""
         if self._call:
             self._aborted, self._overdue_call = True, self._call
-            self._cancel_handler()
+            self._cancel_handler("the grace period is over")
             self._invoker.loop.call_later(CLEANUP_SECONDS, self._close, (None, None))
 
     def abandon(self) -> None:
@@ -123,22 +145,30 @@ class JobRun:
         if not await self._lease.store_state():
             self._lose()
         elif self.job.cancel_requested and not self.job.cancelled:
-            self._cancel_handler()
+            self._cancel_handler("the job was cancelled")
         return not self.lost
 
     async def enqueue(self, queue: str, job: bytes) -> Json:
         return await self._lease.enqueue(queue, job)
 
-    def _cancel_handler(self) -> None:
+    def _cancel_handler(self, cause: str) -> None:
         self.job._cancelled = True
         if self._call:
             self._call.cancel()
+            self._watch = self._watch or StuckWatch(self.job, cause, self._runners, self._observer.on_stuck_changed)
         if self.job._resumable:
             self.job._resumable.cancel_remaining_steps()
 
-    async def _load_dependencies(self, job: RunningJob) -> None:
-        pages = await read_pages(self._api.transport, f"/v1/jobs/{job.id}/dependencies", "dependencies")
-        job.dependencies = [parse_dependency(item) for item in pages]
+    def _runners(self) -> list[Runner]:
+        call = self.job._batch.call if self.job._batch else self._call
+        return [call.runner if call else None, *(self.job._resumable.step_runners() if self.job._resumable else ())]
+
+    async def _prepare(self, gate: Callable[[], Awaitable[None]] | None) -> None:
+        if any(dependency.result_omitted for dependency in self.job.dependencies):
+            pages = await read_pages(self._api.transport, f"/v1/jobs/{self.job.id}/dependencies", "dependencies")
+            self.job.dependencies = [parse_dependency(item) for item in pages]
+        if gate:
+            await gate()
 
     def _end(self, ending: Ending) -> None:
         self.job._run = None
@@ -147,6 +177,8 @@ class JobRun:
             if not self._aborted and resumable.defer(lambda: self._end(ending)):
                 return
         active_jobs.remove(self.job, self)  # The job can be leased again before the response to its outcome arrives.
+        if self._watch:
+            self._watch.on_handler_ended()
         self._close(ending)
 
     def _close(self, ending: Ending) -> None:
@@ -157,8 +189,12 @@ class JobRun:
         if call is None or keeper is None:  # An aborted handler ends twice: by itself, and when its time to clean up is over.
             return
         keeper.cancel()
+        if self._timeout:
+            self._timeout.cancel()
+        if self._watch:
+            self._watch.cancel()
         self._report(self._conclude(*ending))
-        self._observer.on_handler_ended(call.seconds if self._started else None)
+        self._observer.on_handler_ended(self, call.seconds if self._started else None)
 
     def _report(self, work: Coroutine[Any, Any, None]) -> None:
         async def report() -> None:
@@ -218,17 +254,23 @@ class JobRun:
 
     async def _keep_lease(self) -> None:
         while await self._lease.maintain():
+            if self._timeout:
+                self._timeout.cancel()
+            if self.timeout_at < math.inf:
+                self._timeout = self.loop.call_later(self.timeout_at - time.monotonic(), self._lose)
             if self.job.cancel_requested and not self.job.cancelled:
-                self._cancel_handler()
+                self._cancel_handler("the job was cancelled")
             await asyncio.sleep(self._lease.seconds_until_maintenance)
         self._lose()
 
     def _lose(self) -> None:
         if self.lost:
             return
-        logger.warning("The lease of job %s is lost, so its handler is cancelled. The job may run again elsewhere.", self.job.id)
+        is_timeout = time.monotonic() >= self.timeout_at - _TIMEOUT_TOLERANCE_SECONDS
+        cause = "the job exceeded its timeout" if is_timeout else "its lease expired or timed out"
+        logger.warning("The handler of job %s is asked to stop, because %s. The job may run again elsewhere.", self.job.id, cause)
         self.lost = True
-        self._cancel_handler()
+        self._cancel_handler(cause)
         self._observer.on_lost(self._lease)
 
     async def _succeed(self, value: object) -> BaseException | None:

@@ -6,7 +6,7 @@ import inspect
 import json
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import Any, Literal, ParamSpec, TypeVar, Unpack, overload
+from typing import TYPE_CHECKING, Any, Literal, ParamSpec, TypeVar, Unpack, overload
 
 from ._errors import PermanentError
 from ._logs import LogBuffer
@@ -21,6 +21,9 @@ from ._resuming.state import StateError, parse_state
 from ._resuming.step_result import step_result
 from ._resuming.waits import Waits, digest_of, unreached_wait
 from ._tasks.task_call import TaskCall, resolve
+
+if TYPE_CHECKING:
+    from ._batch_handler import _Batch
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -42,6 +45,7 @@ class RunningJob(Job):
     _run: Run | None = None
     _resumable: ResumableRun | None = None
     _middleware: Sequence[Middleware] = ()
+    _batch: "_Batch | None" = None
     _batch_context: contextvars.Context | None = None
 
     def __init__(self, data: Json) -> None:

@@ -2,8 +2,13 @@
 
 import asyncio
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from ._logs import logger
+
+if TYPE_CHECKING:
+    from ._process.watchdog import Watchdog
+    from ._running_job import RunningJob
 
 
 class WorkerState:
@@ -14,6 +19,8 @@ class WorkerState:
         self.unhandled_types: set[tuple[str, str | None]] = set()  # Each is paired with its queue.
         self.grace_is_over = False
         self.error: BaseException | None = None
+        self.stuck_jobs: tuple[RunningJob, ...] = ()
+        self.watchdog: Watchdog | None = None
         self._changed = asyncio.Event()
 
     @property

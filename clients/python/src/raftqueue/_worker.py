@@ -22,6 +22,7 @@ from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
 from ._process.importing import refuse_during_import
 from ._process.signals import handle_signals, restore_signals
+from ._running_job import RunningJob
 from ._state import WorkerState
 from ._tasks.task import Task
 from ._threads import DaemonExecutor
@@ -207,6 +208,11 @@ class Worker:
                 loop.call_soon_threadsafe(loop.call_later, self._grace_seconds, self._state.end_grace_period)
 
     @property
+    def stuck_jobs(self) -> Sequence[RunningJob]:
+        """The jobs whose handlers still run 5 seconds after their cancellation. A health check can read it from any thread."""
+        return self._state.stuck_jobs
+
+    @property
     def _concurrency(self) -> int:
         return self._chosen_concurrency or max(_DEFAULT_CONCURRENCY, sum(batches.max_size for batches in self._batch_handlers))
 
@@ -243,6 +249,8 @@ class Worker:
         if self._capture:
             self._capture.install()
         logger.info("Processing %s with concurrency %d.", ", ".join(self._queues), concurrency)
+        if state.watchdog:
+            state.watchdog.beat()
         leasing = asyncio.create_task(leases.run())
         leasing.add_done_callback(lambda _: state.record_error(None if leasing.cancelled() else leasing.exception()))
         try:

@@ -13,20 +13,35 @@ class _Attempt(Protocol):
 
 
 _attempts: dict[object, _Attempt] = {}
+_SUSPECT = object()
 
 
 def try_add(job: Job, attempt: _Attempt) -> bool:
     """Returns False if the handler of another attempt of the job is still running."""
-    if (holder := _attempts.setdefault(_key(job), attempt)) is not attempt:
-        if holder.may_be_running:
-            return False
-        _attempts[_key(job)] = attempt
-    return True
+    return _try_hold(_key(job), attempt)
 
 
 def remove(job: Job, attempt: _Attempt) -> None:
     if _attempts.get(key := _key(job)) is attempt:
         del _attempts[key]
+
+
+def try_add_suspect(attempt: _Attempt) -> bool:
+    """Returns False if it is another suspect's turn."""
+    return _try_hold(_SUSPECT, attempt)
+
+
+def remove_suspect(attempt: _Attempt) -> None:
+    if _attempts.get(_SUSPECT) is attempt:
+        del _attempts[_SUSPECT]
+
+
+def _try_hold(key: object, attempt: _Attempt) -> bool:
+    if (holder := _attempts.setdefault(key, attempt)) is not attempt:
+        if holder.may_be_running:
+            return False
+        _attempts[key] = attempt
+    return True
 
 
 def _key(job: Job) -> object:

@@ -1,6 +1,7 @@
 """Extends and ends the lease of one job."""
 
 import asyncio
+import math
 import time
 from datetime import datetime
 
@@ -14,6 +15,7 @@ from .lease_api import URGENT_TIMEOUT_SECONDS, LeaseApi
 from .outcome_action import OutcomeAction, invalid_result, outcome_action, rejection_error
 
 _PROGRESS_INTERVAL_SECONDS = 1.0
+_MIN_CLOCK_STEP_SECONDS = 0.1
 
 
 class LeaseKeeper:
@@ -33,7 +35,10 @@ class LeaseKeeper:
         self._expires_at: float = received_at + lease["remainingMs"] / 1000
         # The remaining time is not the duration if the grant arrived late, in the response to a repeated request.
         granted = datetime.fromisoformat(lease["expiresAt"]) - datetime.fromisoformat(job.raw["attempts"][-1]["startedAt"])
-        self._duration_seconds = min(max(granted.total_seconds(), 0.1), 12 * 3600)
+        self.duration_seconds = min(max(granted.total_seconds(), 0.1), 12 * 3600)
+        self.timeout_at = math.inf
+        self._expiry: str = lease["expiresAt"]
+        self._expiry_seen_at = received_at
         self._schedule_extension(received_at)
 
     @property
@@ -59,13 +64,13 @@ class LeaseKeeper:
 
     @property
     def _seconds_until_abandoned(self) -> float:
-        return max(self._expires_at, self._api.transport.last_response_at) + self._duration_seconds - time.monotonic()
+        return max(self._expires_at, self._api.transport.last_response_at) + self.duration_seconds - time.monotonic()
 
     @property
     def _extension_timeout_seconds(self) -> float:
         """Outlasts one attempt, but its growth does not delay the cancellation of a handler whose lease is abandoned."""
         grown = min(1.5 * self._api.urgent_timeout.current_seconds, self._seconds_until_abandoned)
-        return max(1.5 * URGENT_TIMEOUT_SECONDS, self._duration_seconds / 3, grown)
+        return max(1.5 * URGENT_TIMEOUT_SECONDS, self.duration_seconds / 3, grown)
 
     async def maintain(self) -> bool:
         """Extends the lease if that is due or there is something to report. Returns False if the lease is lost."""
@@ -112,7 +117,7 @@ class LeaseKeeper:
     async def extend(self, *, final: bool = False, with_logs: bool = True) -> bool:
         """Extends the lease, and sends the job's progress, log lines and resume state. Returns False if the lease is lost."""
         job, progress, sent_at = self._job, self._job._progress, time.monotonic()
-        item = {"token": self._token, "leaseMs": round(self._duration_seconds * 1000)}
+        item = {"token": self._token, "leaseMs": round(self.duration_seconds * 1000)}
         report = dict(progress) if self.has_unsent_progress else {}
         if with_logs and (logs := job._logs.batch(final=final)):
             report["logs"] = logs
@@ -132,6 +137,12 @@ class LeaseKeeper:
                 job._logs.confirm()
             job.cancel_requested = result.get("cancelRequested", False)
             self._sent_progress = progress
+            # A job does not show its timeout, but that is the only limit beyond which a later extension cannot move the expiry.
+            if result.get("expiresAt") == self._expiry and sent_at - self._expiry_seen_at > _MIN_CLOCK_STEP_SECONDS:
+                self.timeout_at = min(self.timeout_at, time.monotonic() + result["remainingMs"] / 1000)
+            elif result.get("expiresAt", self._expiry) != self._expiry:
+                self._expiry, self._expiry_seen_at = result["expiresAt"], time.monotonic()
+                self.timeout_at = math.inf
             self._expires_at = sent_at + result["remainingMs"] / 1000
         # A job that died because its last lease expired runs nowhere else, and an ack still counts.
         self._may_only_finish = result.get("mayFinish") is True
@@ -206,4 +217,4 @@ class LeaseKeeper:
 
     def _schedule_extension(self, now: float) -> None:
         remaining = self._expires_at - now
-        self._extend_at = now + (max(0.02, min(remaining / 2, self._duration_seconds / 3)) if remaining > 0 else 0.5)
+        self._extend_at = now + (max(0.02, min(remaining / 2, self.duration_seconds / 3)) if remaining > 0 else 0.5)

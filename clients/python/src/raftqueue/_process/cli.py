@@ -4,12 +4,15 @@ import argparse
 import importlib
 import os
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from .._worker import Worker
-from .child import SUPERVISED_VARIABLE, run_child
+from .channel import SUPERVISED_VARIABLE
+from .child import run_child
 from .importing import command_is_importing
 from .supervisor import supervise
+from .watchdog import Recycling
 
 _DESCRIPTION = "Run a worker until SIGTERM or Ctrl-C."
 
@@ -26,13 +29,16 @@ def worker_main() -> None:
     _run(parser.parse_args())
 
 
-def add_processes_argument(parser: argparse.ArgumentParser) -> None:
-    text = "Run N worker processes, and restart those that exit. Default: run the worker in this process."
-    parser.add_argument("--processes", type=_count, metavar="N", help=text)
+def add_process_arguments(parser: argparse.ArgumentParser) -> None:
+    text = "Supervise N worker processes. 0 runs the worker in this process, for example for a debugger. Default: 1."
+    parser.add_argument("--processes", type=lambda value: _count(value, 0), metavar="N", help=text)
+    parser.add_argument("--max-jobs-per-process", type=_count, metavar="N", help="Replace a process after N jobs.")
+    text = "Replace a process whose resident memory exceeds N MiB after a job."
+    parser.add_argument("--max-memory-mib", type=_count, metavar="N", help=text)
 
 
-def run_worker(load: Callable[[], Worker], processes: int | None) -> None:
-    """Runs the worker that `load` returns. Each of the `processes` repeats this process's command line, and gets here again."""
+def run_worker(load: Callable[[], Worker], options: Mapping[str, Any]) -> None:
+    """Runs the worker that `load` returns. Each process repeats this process's command line, and gets here again."""
 
     def load_without_running() -> Worker:
         token = command_is_importing.set(True)
@@ -41,23 +47,28 @@ def run_worker(load: Callable[[], Worker], processes: int | None) -> None:
         finally:
             command_is_importing.reset(token)
 
-    if processes is None:
+    recycling = Recycling(options["max_jobs_per_process"], options["max_memory_mib"])
+    if recycling.max_memory_mib and sys.platform == "win32":
+        sys.exit("--max-memory-mib is not available on Windows.")
+    if options["processes"] == 0:
+        if recycling != Recycling():
+            sys.exit("Only a supervisor can replace a process, so --processes must be at least 1.")
         load_without_running().run()
-    elif os.environ.pop(SUPERVISED_VARIABLE, None):
-        sys.exit(run_child(load_without_running))
+    elif SUPERVISED_VARIABLE in os.environ:
+        sys.exit(run_child(load_without_running, recycling))
     else:
-        sys.exit(supervise([sys.executable, *sys.orig_argv[1:]], processes))
+        sys.exit(supervise([sys.executable, *sys.orig_argv[1:]], options["processes"] or 1))
 
 
 def _add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "worker", type=_reference, metavar="MODULE:ATTRIBUTE", help="The Worker to run, such as shop.jobs:worker."
     )
-    add_processes_argument(parser)
+    add_process_arguments(parser)
 
 
 def _run(arguments: argparse.Namespace) -> None:
-    run_worker(lambda: _import_worker(*arguments.worker), arguments.processes)
+    run_worker(lambda: _import_worker(*arguments.worker), vars(arguments))
 
 
 def _import_worker(module: str, attribute: str) -> Worker:
@@ -77,7 +88,7 @@ def _reference(text: str) -> tuple[str, str]:
     return module, attribute
 
 
-def _count(text: str) -> int:
-    if not text.isdecimal() or int(text) < 1:
-        raise argparse.ArgumentTypeError(f"expected an integer of at least 1, but got {text!r}")
+def _count(text: str, minimum: int = 1) -> int:
+    if not text.isdecimal() or int(text) < minimum:
+        raise argparse.ArgumentTypeError(f"expected an integer of at least {minimum}, but got {text!r}")
     return int(text)

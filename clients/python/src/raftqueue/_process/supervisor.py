@@ -2,86 +2,105 @@
 
 import asyncio
 import contextlib
-import os
-import signal
 import time
-from asyncio.subprocess import PIPE, Process
 from collections.abc import Sequence
 
 from .._logs import log_to_standard_error, logger
-from .child import FATAL_EXIT_CODE, SUPERVISED_VARIABLE
+from .._state import WorkerState
 from .signals import handle_signals, restore_signals
+from .worker_process import WorkerProcess
 
 _FIRST_DELAY_SECONDS = 0.25
 _MAX_DELAY_SECONDS = 30.0
 _STABLE_SECONDS = 60.0
 """A process that has run this long is restarted after the first delay again."""
 
-# A process that is still starting, or already exiting, has no handlers for a signal that is sent to the whole group.
-_CLEAN_EXIT_CODES = (0, -signal.SIGINT, -signal.SIGTERM)
+_MAX_DRAINING_PER_PROCESS = 2
+"""Bounds the memory in use. With only one, a single long job would hold up every later replacement."""
 
 
 def supervise(command: Sequence[str], count: int) -> int:
     """Runs the processes until a signal or a fatal error stops them, and returns the exit code."""
     log_to_standard_error()
     try:
-        return asyncio.run(_Supervisor(command).run(count))
+        return asyncio.run(_Supervisor(command, count).run())
     finally:
         restore_signals()
 
 
 class _Supervisor:
-    def __init__(self, command: Sequence[str]) -> None:
-        self._process = command
-        self._processes: set[Process] = set()
-        self._stopping = asyncio.Event()
-        self._stop_requests = 0
+    def __init__(self, command: Sequence[str], count: int) -> None:
+        self._command = command
+        self._count = count
+        self._processes: set[WorkerProcess] = set()
+        self._draining = 0
+        self._state = WorkerState()
+        self._tasks = asyncio.TaskGroup()
         self._failed = False
 
-    async def run(self, count: int) -> int:
+    async def run(self) -> int:
         handle_signals(asyncio.get_running_loop(), self._request_stop)
-        await asyncio.gather(*(self._keep_running() for _ in range(count)))
+        async with self._tasks:
+            for _ in range(self._count):
+                self._tasks.create_task(self._keep_running())
         return 1 if self._failed else 0
 
     async def _keep_running(self) -> None:
         delay = _FIRST_DELAY_SECONDS
-        while not self._stopping.is_set():
+        while not self._state.stopping:
             started_at = time.monotonic()
-            process_id, code = await self._run_process()
-            ending = f"exited with code {code}" if code >= 0 else f"was killed by signal {-code}"
-            if self._stopping.is_set():
-                if code not in _CLEAN_EXIT_CODES:
-                    logger.error("Worker process %d %s.", process_id, ending)
-                    self._failed = True
-            elif code == FATAL_EXIT_CODE:
-                logger.error("Worker process %d failed with an error that a restart would repeat.", process_id)
-                self._failed = True
-                self._request_stop()
+            process = await self._run_process()
+            # A job that crashes has its own backoff, and delaying the restart would only hold up the other jobs.
+            if process.status.has_started_job or time.monotonic() - started_at >= _STABLE_SECONDS:
+                delay = _FIRST_DELAY_SECONDS
+            if self._state.stopping or process.status.is_fatal:
+                self._conclude(process)
+            elif reason := process.status.replacement_reason:
+                logger.info("Replacing worker process %d, because %s.", process.id, reason)
+                process.drain()
+                self._draining += 1
+                self._tasks.create_task(self._await_drain(process))
             else:
-                if time.monotonic() - started_at >= _STABLE_SECONDS:
-                    delay = _FIRST_DELAY_SECONDS
-                logger.warning("Worker process %d %s. Restarting it in %g seconds.", process_id, ending, delay)
+                self._processes.remove(process)
+                logger.warning("Worker process %d %s. Restarting it in %g seconds.", process.id, process.ending, delay)
                 with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(self._stopping.wait(), delay)
+                    await asyncio.wait_for(self._state.until(lambda: self._state.stopping), delay)
                 delay = min(delay * 2, _MAX_DELAY_SECONDS)
 
-    async def _run_process(self) -> tuple[int, int]:
-        process = await asyncio.create_subprocess_exec(*self._process, stdin=PIPE, env=os.environ | {SUPERVISED_VARIABLE: "1"})
-        logger.info("Started worker process %d.", process.pid)
+    async def _run_process(self) -> WorkerProcess:
+        """Returns when the process has ended or can be replaced."""
+        process = WorkerProcess(self._command, self._state.notify)
+        logger.info("Started worker process %d.", process.id)
         self._processes.add(process)
-        _send_stop_requests(process, self._stop_requests)  # Signals may have arrived while the process was being created.
-        code = await process.wait()
+        await self._state.until(lambda: process.has_ended or self._can_replace(process))
+        return process
+
+    def _can_replace(self, process: WorkerProcess) -> bool:
+        if self._state.stopping or process.status.is_fatal or not process.status.replacement_reason:
+            return False
+        return self._draining < _MAX_DRAINING_PER_PROCESS * self._count
+
+    async def _await_drain(self, process: WorkerProcess) -> None:
+        await self._state.until(lambda: process.has_ended)
+        logger.info("Worker process %d, which was replaced, has ended.", process.id)
+        self._conclude(process)
+        self._draining -= 1
+        self._state.notify()
+
+    def _conclude(self, process: WorkerProcess) -> None:
         self._processes.remove(process)
-        return process.pid, code
+        if process.status.is_fatal:
+            logger.error("Worker process %d failed with an error that a restart would repeat.", process.id)
+            self._failed = True
+            if not self._state.stopping:
+                self._request_stop()
+        elif not process.has_ended_cleanly:
+            logger.error("Worker process %d %s.", process.id, process.ending)
+            self._failed |= self._state.stopping
 
     def _request_stop(self) -> None:
-        logger.info("Ending the grace period." if self._stopping.is_set() else "Stopping the worker processes.")
-        self._stopping.set()
-        self._stop_requests += 1
+        logger.info("Ending the grace period." if self._state.stopping else "Stopping the worker processes.")
+        self._state.stopping = True
+        self._state.notify()
         for process in self._processes:
-            _send_stop_requests(process, 1)
-
-
-def _send_stop_requests(process: Process, count: int) -> None:
-    if process.stdin and not process.stdin.is_closing():
-        process.stdin.write(b"." * count)
+            process.stop()

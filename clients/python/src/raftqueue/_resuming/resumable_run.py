@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import contextvars
+import threading
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
@@ -113,6 +114,12 @@ class ResumableRun(RunControl):
         with self.lock:
             self.on_idle = on_idle if self.running else None
             return self.on_idle is not None
+
+    def step_runners(self) -> list[asyncio.Task[Ending] | int]:
+        """Returns the tasks and the ids of the threads whose steps are in progress."""
+        with self.lock:
+            threads = [body.caller for body in self.running.values() if isinstance(body.caller, threading.Thread)]
+            return [*self._step_tasks, *(thread.ident for thread in threads if thread.ident)]
 
     def cancel_remaining_steps(self) -> None:
         """Cancels the steps that have outlived the handler, which its cancellation no longer reaches."""

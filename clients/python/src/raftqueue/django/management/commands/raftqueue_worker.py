@@ -6,7 +6,7 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError
 from django.tasks import DEFAULT_TASK_BACKEND_ALIAS
 
-from ...._process.cli import add_processes_argument, run_worker
+from ...._process.cli import add_process_arguments, run_worker
 from ..._worker import create_worker
 
 _WORKER_OPTIONS = ("queues", "concurrency", "max_prefetch", "lease", "grace_period")
@@ -24,10 +24,12 @@ class Command(BaseCommand):
         add("--max-prefetch", type=int, metavar="N", help="The number of leased tasks that may wait for a slot. Default: 200.")
         add("--lease", type=float, metavar="SECONDS", help="How long a task stays leased after a crash. Default: the queue's.")
         add("--grace-period", type=float, metavar="SECONDS", help="How long tasks may continue after a signal. Default: 25.")
-        add_processes_argument(parser)
+        add_process_arguments(parser)
 
     def handle(self, *args: Any, **options: Any) -> None:
-        if options["processes"] is not None and not self._called_from_command_line:
-            raise CommandError("--processes repeats the command line, so it cannot be used with call_command.")
+        if not self._called_from_command_line:
+            if options["processes"] or options["max_jobs_per_process"] or options["max_memory_mib"]:
+                raise CommandError("A supervisor repeats the command line, so its options cannot be used with call_command.")
+            options["processes"] = 0
         chosen = {name: options[name] for name in _WORKER_OPTIONS if options[name] is not None}
-        run_worker(lambda: create_worker(options["backend"], **chosen), options["processes"])
+        run_worker(lambda: create_worker(options["backend"], **chosen), options)

@@ -104,7 +104,7 @@ class Watchdog:
     def _update(self) -> None:
         now = time.monotonic()
         self._silence_seconds = max([MIN_SILENCE_SECONDS, *(run.lease_seconds for run in self._runs)])
-        self._deciding_run = next(filter(self._is_short, self._runs), None)
+        self._deciding_run = next((each for each in self._runs if self._is_short(each)), None)
         if self._deciding_run:
             self._silence_seconds = max(self._deciding_run.lease_seconds, _HEARTBEAT_SECONDS)
         deadline = now + _HEARTBEAT_SECONDS + self._silence_seconds, f"it did not respond for {self._silence_seconds:g} seconds"

@@ -46,6 +46,8 @@ internal sealed class FakeQueue
 
     public int Attempt { get; init; } = 1;
 
+    public string[] AttemptOutcomes { get; init; } = [];
+
     public int MaxAttempts { get; init; } = 25;
 
     /// <summary>
@@ -139,11 +141,12 @@ internal sealed class FakeQueue
         {
             _fence++;
             string type = TypeOf is null ? "" : $"\"type\":\"{TypeOf(_fence)}\",";
+            string attempts = string.Join(",", AttemptOutcomes.Select(outcome => $$"""{"outcome":"{{outcome}}"}"""));
             jobs.Add(
                 $$$"""
                 {"id":"{{{IdOf(_fence)}}}",{{{type}}}"queue":"q","state":"leased","priority":0,"attempt":{{{Attempt}}},
                 "maxAttempts":{{{MaxAttempts}}},"failures":{{{Attempt - 1}}},"runs":0,"version":2,
-                 "createdAt":"2026-01-01T00:00:00.000Z","payload":{{{payload}}},
+                 "createdAt":"2026-01-01T00:00:00.000Z","payload":{{{payload}}},"attempts":[{{{attempts}}}],
                  "lease":{"token":"t{{{_fence}}}","fence":{{{_fence}}},"expiresAt":"2026-01-01T00:00:30.000Z","remainingMs":{{{RemainingMs}}} }}
                 """
             );

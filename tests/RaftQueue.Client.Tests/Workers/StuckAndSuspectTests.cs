@@ -1,0 +1,64 @@
+using System.Threading.Channels;
+
+namespace RaftQueue.Client.Tests;
+
+/// <summary>Tests handlers that ignore their cancellation, and jobs that may have crashed earlier processes.</summary>
+public sealed class StuckAndSuspectTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public async Task AHandlerThatIgnoresALostLeaseIsStuckUntilItEnds()
+    {
+        var queue = new FakeQueue("1");
+        using RaftQueueClient client = queue.Servers.Client();
+        var codes = Channel.CreateUnbounded<string>();
+        var held = new TaskCompletionSource<JobOutcome>();
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            MaxJobs = 1,
+            ExtendInterval = TimeSpan.FromMilliseconds(20),
+            OnError = error => codes.Writer.TryWrite(error.Code),
+        };
+        var worker = new Worker(client, options, async (_, _) =>
+        {
+            queue.ExtendReply = """{"token":"TOKEN","status":"lease_lost"}""";
+            return await held.Task;
+        });
+        Task running = worker.RunAsync(CancellationToken.None);
+        Assert.Equal("handler_stuck", await codes.Reader.ReadAsync().AsTask().WaitAsync(Patience));
+        Assert.Equal("job1", Assert.Single(worker.StuckJobs).Id);
+
+        held.SetResult(JobOutcome.Done());
+        await running.WaitAsync(Patience);
+        Assert.Equal("handler_ended", await codes.Reader.ReadAsync().AsTask().WaitAsync(Patience));
+        Assert.Empty(worker.StuckJobs);
+    }
+
+    [Theory]
+    [InlineData("expired expired running", 2)]
+    [InlineData("expired released expired released running", 2)]
+    [InlineData("expired failed running", 0)]
+    [InlineData("failed expired running", 0)]
+    public async Task OtherSuspectsAreReleasedBeforeOneStarts(string outcomes, int expectedReleases)
+    {
+        var queue = new FakeQueue("1", "2", "3") { Attempt = 3, AttemptOutcomes = outcomes.Split(' ') };
+        using RaftQueueClient client = queue.Servers.Client();
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            Concurrency = 3,
+            StopWhenEmpty = true,
+        };
+        int releasesAtStart = -1;
+        var worker = new Worker(client, options, (_, _) =>
+        {
+            releasesAtStart = queue.Calls("release").Count;
+            return Task.FromResult(JobOutcome.Done());
+        });
+        await worker.RunAsync(CancellationToken.None).WaitAsync(Patience);
+        Assert.Equal((expectedReleases, 3 - expectedReleases), (releasesAtStart, queue.Calls("ack").Count));
+        Assert.All(queue.Calls("release"), release => Assert.InRange(release.GetProperty("delayMs").GetInt32(), 1000, 2000));
+    }
+}

@@ -99,4 +99,29 @@ def pull_ahead(t):
     expect("the state and history of a job that is due later", (job["state"], t.outcomes(job)), ("scheduled", []))
 
 
-SCENARIOS = [unknown_type, cancel, progress_and_logs, outcomes, two_shards, pull_ahead]
+def suspects(t):
+    """A crash takes the last attempt of only one of the jobs whose leases have expired twice."""
+    options = {"maxAttempts": 3, "retry": {"backoff": "fixed", "baseMs": 1}}
+    ids = t.enqueue_all([t.job(gated=True, options=options) for _ in range(6)])
+    for attempt in (1, 2):
+        t.cluster.call("POST", "/v1/leases", {"queues": [t.queue], "maxJobs": 6, "leaseMs": 1000})
+        for job_id in ids:
+            t.await_job(job_id, "the lease expires", lambda job, n=attempt: (job["state"], job["attempt"]) == ("ready", n))
+    worker = t.worker(concurrency=6, lease_ms=SHORT_LEASE_MS)
+    chosen = worker.await_event("started")["id"]
+    others = [job_id for job_id in ids if job_id != chosen]
+    require("the others have been released", all("released" in t.outcomes(t.cluster.job(job_id)) for job_id in others))
+    # On a busy machine, the kill could otherwise coincide with their next grant.
+    t.cluster.call("POST", f"/v1/queues/{t.queue}/pause")
+    for job_id in others:
+        t.await_outcome(job_id, "released")
+    worker.kill()
+    t.cluster.call("POST", f"/v1/queues/{t.queue}/resume")
+    t.open_gate()
+    t.worker(concurrency=6)
+    t.await_state(chosen, "dead")
+    for job_id in others:
+        t.await_state(job_id, "succeeded")
+
+
+SCENARIOS = [suspects, unknown_type, cancel, progress_and_logs, outcomes, two_shards, pull_ahead]

@@ -208,6 +208,7 @@ public sealed partial class JobModel
         }
         else if (item.DependsOn.Count > 0)
         {
+            job.Reason = JobReason.None;
             KeepOrYieldSlot(job);
             WaitUntil(job, Math.Max(runAt, Now), retry: false);
         }

@@ -213,9 +213,10 @@ internal sealed class LeaseVerbs(
         bool isDelayed = item.DelayMs > 0 || job.RunAt > _entry.Now;
         if (item.DelayMs > 0)
             job.RunAt = Math.Max(_postponedUntilMs, _entry.Now + item.DelayMs.Value);
-        // A wait gives up the job's position even if it is already over, which is not known if it involves another shard.
+        // A wait gives up the job's position and a dead letter's reason even if it is already over, which is not known if it
+        // involves another shard.
         if (isWait)
-            job.RunAt = Math.Max(job.RunAt, _entry.Now);
+            (job.RunAt, job.Reason) = (Math.Max(job.RunAt, _entry.Now), JobReason.None);
         bool hasBegun = item.Started || isWait;
         if (hasBegun && _jobs.Run.ExpiresAt != 0)
             job.Set(JobFlags.HasBegun);

@@ -97,6 +97,20 @@ public sealed class FailedDependencyTests
             Assert.Equal(LongError, (string?)node.Ok($"GET /v1/jobs/{id}/dependencies")["dependencies"]![1]!["error"]);
         });
 
+    [Theory]
+    [MemberData(nameof(Shards))]
+    public Task AWaitThatIsAlreadyOverAlsoClearsTheReasonOfADeadLetter(int shards) => LongJobNode.RunAsync(shards, node =>
+        {
+            string failed = node.Enqueue(First, "'state':'dead','error':'imported'");
+            node.Ok("PUT /v1/queues/source", $"{{'deadLetterQueue':'{Second}'}}");
+            node.Enqueue("source");
+            node.Accepted("nack", node.Lease("source"), "'dead':true");
+            JsonNode letter = node.Lease(Second)!;
+            Assert.Equal("nacked", (string?)node.Job((string)letter["id"]!)["reason"]);
+            node.Accepted("release", letter, $"'dependsOn':['{failed}'],'onDependencyFailure':'run'");
+            Assert.Null(node.Job((string)letter["id"]!)["reason"]);
+        });
+
     private static string Depend(LongJobNode node, params string[] ids) =>
         node.Enqueue(Second, $"'dependsOn':['{string.Join("','", ids)}'],'onDependencyFailure':'run'");
 

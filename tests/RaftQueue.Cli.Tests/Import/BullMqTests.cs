@@ -31,6 +31,16 @@ public sealed class BullMqTests
         return job;
     }
 
+    private static Dictionary<string, RedisValue> Scheduler(string field, RedisValue value) =>
+        new(StringComparer.Ordinal)
+        {
+            ["name"] = "send",
+            ["data"] = """{"to":"ada"}""",
+            ["ic"] = 1,
+            ["pattern"] = "0 5 * * *",
+            [field] = value,
+        };
+
     [Fact]
     public void ARetryingJobKeepsItsRemainingAttemptsAndBackoff()
     {
@@ -120,13 +130,7 @@ public sealed class BullMqTests
     [Fact]
     public void AScheduleComesFromItsDefinition()
     {
-        SourceJob found = BullMqJob.ReadScheduler(
-            Schedulers,
-            new Entry("daily"),
-            Job("{}", ("ic", 1), ("pattern", "0 5 * * *"), ("tz", "Europe/Berlin")),
-            [],
-            null
-        );
+        SourceJob found = BullMqJob.ReadScheduler(Schedulers, new Entry("daily"), Scheduler("tz", "Europe/Berlin"), [], null);
         Assert.Equal(
             ("0 5 * * *", "Europe/Berlin", "mail", "send"),
             (found.Schedule!.Cron, found.Schedule.TimeZone, found.Schedule.Queue, found.Schedule.Job!.Type)
@@ -150,13 +154,7 @@ public sealed class BullMqTests
     [InlineData("startDate")]
     public void ABoundedScheduleIsSkipped(string field)
     {
-        SourceJob found = BullMqJob.ReadScheduler(
-            Schedulers,
-            new Entry("daily"),
-            Job("{}", ("ic", 1), ("pattern", "0 5 * * *"), (field, "99999999999999")),
-            [],
-            null
-        );
+        SourceJob found = BullMqJob.ReadScheduler(Schedulers, new Entry("daily"), Scheduler(field, "99999999999999"), [], null);
         Assert.Equal(
             (null, "is a schedule with a limit, an end date or a future start date"),
             (found.Schedule, found.SkipReason)

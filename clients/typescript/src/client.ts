@@ -274,6 +274,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 
   /** Starts to delete the finished jobs of a queue that match the filter, and returns the id of that operation. */
   async deleteJobs(queue: string, filter: DeletionFilter = {}, options: WriteOptions = {}): Promise<{ operation: string }> {
+    if (Object.prototype.toString.call(filter) !== "[object Object]") throw new TypeError("The filter must be a plain object.");
     const conditions = { ...filter, queue };
     // A value that is missing by accident must not widen a deletion.
     requireFinite(conditions);

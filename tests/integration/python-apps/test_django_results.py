@@ -1,8 +1,10 @@
 """Tasks that are enqueued in transactions, and the results and signals of tasks."""
 
 import subprocess
+from contextlib import contextmanager, nullcontext
 from unittest.mock import patch
 
+import django.test
 import pytest
 import test_django
 from asgiref.sync import async_to_sync
@@ -57,11 +59,43 @@ def test_a_queue_still_deduplicates_by_payload(node):
     assert len(list(node.client.list_jobs("other"))) == 1
 
 
-def test_a_failure_after_the_commit_is_logged_and_spares_other_tasks(node, caplog):
-    with transaction.atomic():
+def test_a_failure_after_the_commit_is_raised_and_spares_other_tasks(node, caplog):
+    with pytest.raises(raftqueue.RaftQueueError, match="may be lost"), transaction.atomic():
         lost, kept = tasks.add.enqueue("x" * 2**21), tasks.add.enqueue(1)
-    assert f"({lost.id}) may be lost" in caplog.text
+        with transaction.atomic():
+            tasks.add.enqueue(2)
+            transaction.set_rollback(True)
+    assert [record.name for record in caplog.records if lost.id in record.message] == ["raftqueue"]
     assert finished(node, kept).return_value == 1
+
+
+@contextmanager
+def manual_rollback():
+    transaction.set_autocommit(False)
+    try:
+        yield
+    finally:
+        transaction.rollback()
+        transaction.set_autocommit(True)
+
+
+@pytest.mark.parametrize("block", [nullcontext, transaction.atomic])
+def test_a_manual_transaction_needs_the_outbox(block):
+    with manual_rollback(), block(), pytest.raises(transaction.TransactionManagementError, match="outbox"):
+        tasks.add.enqueue(1)
+
+
+def test_a_test_case_with_two_databases_can_run_its_commit_hooks(node):
+    class Case(django.test.TestCase):
+        databases = frozenset({"default", "second"})
+
+    atomics = Case._enter_atomics()
+    try:
+        with Case.captureOnCommitCallbacks(execute=True):
+            result = tasks.add.enqueue(3)
+        assert new_backend().get_job(result.id).state == "ready"
+    finally:
+        Case._rollback_atomics(atomics)
 
 
 def test_the_outbox_needs_no_cluster(node, configure):
@@ -73,6 +107,10 @@ def test_the_outbox_needs_no_cluster(node, configure):
         with patch.object(raftqueue.Client, "enqueue", side_effect=AssertionError), transaction.atomic():
             result = tasks.add.enqueue(5)
         assert new_backend().get_result(result.id) == result
+        with manual_rollback():
+            dropped = tasks.add.enqueue(6)
+        with pytest.raises(TaskResultDoesNotExist):
+            dropped.refresh()
         info = connection.connection.info
         database = f"postgres://{info.user}:{info.password}@{info.host}:{info.port}/{info.dbname}"
         subprocess.run(["raftqueue", "relay", database, "--drain", "--server", node.url], check=True)

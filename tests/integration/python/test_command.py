@@ -45,6 +45,22 @@ if len(glob.glob("start-*")) <= 2:
 time.sleep(3600)
 """
 
+FAILING_SECOND_IMPORT = """
+import glob, os, raftqueue
+os.mkdir(f"start-{os.getpid()}")
+if len(glob.glob("start-*")) == 2:
+    raise ConnectionError
+worker = raftqueue.Worker(os.environ["QUEUE"])
+
+@worker.handler()
+def handle(job):
+    if job.payload == "crash":
+        os._exit(9)
+    if job.payload == "debug":
+        breakpoint()
+    return 7
+"""
+
 POOL_PROGRAM = """
 import concurrent.futures, multiprocessing, os, sys, raftqueue
 worker = raftqueue.Worker(os.environ["QUEUE"])
@@ -140,6 +156,16 @@ class SupervisorTests(CommandCase):
         output = await self.ends_with(1)
         self.assertIn(b"No module named 'missing'", output)
         self.assertNotIn(b"Restarting", output)
+
+    async def test_an_import_error_is_retried_once_a_job_has_run(self):
+        await self.start_command(FAILING_SECOND_IMPORT, 1)
+        await self.enqueue("crash", max_attempts=1)
+        await self.prints(b"exited with code 1. Restarting")
+        self.assertEqual(7, await self.result(await self.enqueue()))
+
+    async def test_a_breakpoint_names_the_option_for_debugging(self):
+        await self.start_command(FAILING_SECOND_IMPORT, 1)
+        self.assertIn("--processes 0", (await self.death(await self.enqueue("debug", max_attempts=1))).error)
 
     async def test_the_console_script_imports_from_the_current_directory(self):
         project = tomllib.loads((Path(__file__).parents[3] / "clients/python/pyproject.toml").read_text())["project"]

@@ -99,7 +99,7 @@ class FailureTests(Case):
         await self.client.put_queue(self.queue, dead_letter_queue=new_name())
         failed, reported = await self.fail_in_every_way(), set()
         [code] = examples("docs/guides/final-failures.md")
-        listener = await self.python("-u", "-c", code.replace("mail", self.queue).replace("300", "60"), stdout=PIPE)
+        listener = await self.python("-u", "-c", code.replace("300", "60").replace("mail", self.queue), stdout=PIPE)
         await expect_all()
         failed |= await self.fail_in_every_way()
         await expect_all()

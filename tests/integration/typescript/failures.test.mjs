@@ -55,8 +55,8 @@ test("jobs are deleted, redriven and purged", async () => {
   const queue = uniqueName();
   const changed = async (call) => (await client.waitForOperation((await call).operation)).changed;
   for (const type of "abb") await client.enqueue(queue, { type, state: "dead", error: "Broken." });
-  for (const filter of [{ type: undefined }, { createdBefore: new Date(NaN) }, { state: "ready" }]) {
-    await assert.rejects(client.deleteJobs(queue, filter), /must not be|Only finished/);
+  for (const filter of [{ type: undefined }, { createdBefore: new Date(NaN) }, { state: "ready" }, 5, new Date(), []]) {
+    await assert.rejects(client.deleteJobs(queue, filter), /must not be|Only finished|plain object/);
   }
   assert.equal(await changed(client.deleteJobs(queue, { state: "dead", type: "a" })), 1);
   assert.equal(await changed(client.redriveQueue(queue)), 2);
@@ -103,9 +103,11 @@ test("the listener of the guide reports failures from before and after its start
   const isReported = (id) => listener.output.includes(`${id} failed`);
   await until(() => before.failed.every(isReported));
   // The listing is over, so a further report shows that the stream is open.
+  const probes = [];
   await until(async () => {
-    await client.enqueue(queue, { state: "dead", error: "Probe." });
-    return listener.output.includes("Probe.");
+    probes.push((await client.enqueue(queue, { expireAfterMs: 1_000 })).id);
+    await finished(probes.at(-1));
+    return probes.some(isReported);
   });
   const after = await failInEveryWay(queue);
   await until(() => after.failed.every(isReported));

@@ -28,7 +28,8 @@ class Status:
         deadline: When the process must end unless it reports again. All processes share the monotonic clock.
         grace_seconds, exit_seconds: Together, how long the process may live after a request to stop.
         replacement_reason: Why the process asks to be replaced, if it does.
-        is_fatal: The worker could not be imported or raised an error, so a restart would fail again.
+        is_fatal: The worker raised an error, so a restart would fail again.
+        has_failed_import: The application could not be imported.
     """
 
     deadline: float = math.inf
@@ -38,6 +39,7 @@ class Status:
     has_started_job: bool = False
     replacement_reason: str = ""
     is_fatal: bool = False
+    has_failed_import: bool = False
 
     def send(self, pipe: int) -> None:
         # The supervisor may be dead or suspended. A line is short enough to be written entirely or not at all.

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import sys
 import threading
 import time
 import traceback
@@ -17,6 +18,8 @@ from .watchdog import EXIT_REASON, EXIT_TIMEOUT_SECONDS, Recycling, Watchdog
 def run_child(load: Callable[[], Worker], recycling: Recycling) -> int:
     """Loads and runs the worker, and returns the exit code."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C during the import needs no traceback.
+    if "PYTHONBREAKPOINT" not in os.environ and sys.breakpointhook is sys.__breakpointhook__:
+        sys.breakpointhook = _reject_breakpoint
     pipe = open_status_pipe()
     listener = _Listener()
     listener.start()
@@ -25,7 +28,7 @@ def run_child(load: Callable[[], Worker], recycling: Recycling) -> int:
         worker = load()
     except (Exception, SystemExit):
         traceback.print_exc()
-        Status(time.monotonic() + EXIT_TIMEOUT_SECONDS, EXIT_REASON, is_fatal=True).send(pipe)
+        Status(time.monotonic() + EXIT_TIMEOUT_SECONDS, EXIT_REASON, has_failed_import=True).send(pipe)
         return 1
     watchdog = worker._state.watchdog = Watchdog(worker, recycling, pipe)
     listener.loaded = worker, watchdog
@@ -37,6 +40,10 @@ def run_child(load: Callable[[], Worker], recycling: Recycling) -> int:
         return 1
     watchdog.expect_exit()  # The interpreter waits for the threads that handlers have left behind.
     return 0
+
+
+def _reject_breakpoint(*args: object, **kwargs: object) -> None:
+    raise RuntimeError("A supervised process has no terminal for a debugger. Run the worker with --processes 0.")
 
 
 class _Listener(threading.Thread):

@@ -37,6 +37,7 @@ class _Supervisor:
         self._state = WorkerState()
         self._tasks = asyncio.TaskGroup()
         self._failed = False
+        self._has_run_job = False
 
     async def run(self) -> int:
         handle_signals(asyncio.get_running_loop(), self._request_stop)
@@ -50,6 +51,9 @@ class _Supervisor:
         while not self._state.stopping:
             started_at = time.monotonic()
             process = await self._run_process()
+            self._has_run_job |= any(each.status.has_started_job for each in self._processes)
+            # An import that has worked before may have failed only because a database is briefly unavailable.
+            process.status.is_fatal |= process.status.has_failed_import and not self._has_run_job
             # A job that crashes has its own backoff, and delaying the restart would only hold up the other jobs.
             if process.status.has_started_job or time.monotonic() - started_at >= _STABLE_SECONDS:
                 delay = _FIRST_DELAY_SECONDS

@@ -107,7 +107,8 @@ class Watchdog:
         self._deciding_run = next((each for each in self._runs if self._is_short(each)), None)
         if self._deciding_run:
             self._silence_seconds = max(self._deciding_run.lease_seconds, _HEARTBEAT_SECONDS)
-        deadline = now + _HEARTBEAT_SECONDS + self._silence_seconds, f"it did not respond for {self._silence_seconds:g} seconds"
+        reason = f"it did not respond for {self._silence_seconds:g} seconds (a longer lease allows more)"
+        deadline = now + _HEARTBEAT_SECONDS + self._silence_seconds, reason
         if run := min((run for run in self._runs if self._is_serial or not run.lost), key=_timeout_at, default=None):
             # If there may be other jobs, the process is killed only if it cannot even cancel the handler.
             kill_at = run.timeout_at + CLEANUP_SECONDS + (0 if self._is_serial else stuck_watch.STUCK_SECONDS)

@@ -23,7 +23,7 @@ from ._discovery import find_task
 from ._result_ids import new_marker, split_id
 from ._results import job_priority, job_source, ready_result, task_result
 from ._settings import shared_settings
-from ._transactions import find_in_outbox, open_transactions, pending_result, send_after_commit
+from ._transactions import find_in_outbox, is_manual, open_transactions, pending_result, send_after_commit
 
 # The task's key replaces the one with which the relay would deduplicate the row.
 _OUTBOX_KEY_WINDOW = timedelta(days=7)
@@ -67,14 +67,20 @@ class TaskBackend(BaseTaskBackend):
             settings.result_ids.remember(result.id, self.client.enqueue(queue, payload, **options).id)
             task_enqueued.send_robust(type(self), task_result=result)
 
-        if not (transactions := open_transactions()):
-            result = ready(self.client.enqueue(queue, payload, **options).id)
-            announce()
-        elif settings.uses_outbox and (connection := connections[settings.outbox_database]) in transactions:
+        connection = connections[settings.outbox_database]
+        if settings.uses_outbox and (connection.in_atomic_block or is_manual(connection)):
             unique = Unique(new_marker(), window=_OUTBOX_KEY_WINDOW)
             JobOutbox(middleware=settings.middleware).enqueue(connection, queue, payload, unique=unique, **options)
             result = ready(f"{unique.key}.{queue}")
-            connection.on_commit(announce, robust=True)
+            if is_manual(connection):
+                announce()
+            else:
+                connection.on_commit(announce, robust=True)
+        elif any(map(is_manual, [connection, *(transactions := open_transactions())])):
+            raise TransactionManagementError("With autocommit off, a task cannot wait for the commit. Set the option 'outbox'.")
+        elif not transactions:
+            result = ready(self.client.enqueue(queue, payload, **options).id)
+            announce()
         else:
             NewJob(payload, **options)  # A job that cannot be serialized must fail while the transaction can still roll back.
             result = ready(settings.result_ids.assign(queue, options))

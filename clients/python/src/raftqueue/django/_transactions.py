@@ -3,12 +3,14 @@
 import contextvars
 import json
 from collections.abc import Callable
+from functools import partial
 from weakref import WeakValueDictionary
 
-from django.db import connections
+from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.tasks import TaskResult
 
+from .._logs import logger
 from .._models import Json
 
 # Only the commit hooks refer to a pending task, so a rollback, which discards them, also removes the entry.
@@ -16,35 +18,61 @@ _pending: WeakValueDictionary[str, "_PendingTask"] = WeakValueDictionary()
 
 
 class _PendingTask:
-    def __init__(self, result: TaskResult, send: Callable[[], None], open_count: int) -> None:
+    def __init__(self, result: TaskResult, send: Callable[[], None], transactions: list[BaseDatabaseWrapper]) -> None:
         self.result = result
         self._send = send
-        self._open_count = open_count
+        self._open = set(transactions)
+        self._error: Exception | None = None
         self._context = contextvars.copy_context()  # Middleware must see the tenant or the trace of the call to `enqueue`.
 
-    def enqueue_task(self) -> None:
-        self._open_count -= 1
-        if self._open_count:
+    def on_commit(self, connection: BaseDatabaseWrapper) -> None:
+        self._open.remove(connection)
+        if not self._open:
+            self._try_send()
+        error, self._error = self._error, None
+        if error is None:
             return
+        # An error discards the later hooks, so the transaction's last task raises it.
+        for reference in _pending.valuerefs():
+            if (later := reference()) and connection in later._open:
+                later._error = error
+                return
+        raise error
+
+    def _try_send(self) -> None:
         try:
             self._context.run(self._send)
         except Exception as error:
-            error.add_note(f"The transaction has committed, but {self.result.task.module_path} ({self.result.id}) may be lost.")
-            raise
+            message = f"The transaction has committed, but {self.result.task.module_path} ({self.result.id}) may be lost."
+            logger.exception(message)
+            error.add_note(message)
+            self._error = self._error or error
         finally:
             del _pending[self.result.id]
 
 
 def open_transactions() -> list[BaseDatabaseWrapper]:
-    return [connection for connection in connections.all(initialized_only=True) if connection.in_atomic_block]
+    """Omits the transactions that `TestCase` opens in other databases, because tests run the hooks of the default one."""
+    return [
+        connection
+        for connection in connections.all(initialized_only=True)
+        if connection.in_atomic_block
+        and (connection.alias == DEFAULT_DB_ALIAS or not getattr(connection.atomic_blocks[-1], "_from_testcase", False))
+    ]
+
+
+def is_manual(connection: BaseDatabaseWrapper) -> bool:
+    """Returns whether the application has turned autocommit off, in which case a commit runs no hooks."""
+    if connection.in_atomic_block:
+        return not connection.commit_on_exit
+    return connection.connection is not None and not connection.autocommit
 
 
 def send_after_commit(result: TaskResult, send: Callable[[], None], transactions: list[BaseDatabaseWrapper]) -> None:
     """Calls `send` when all transactions have committed, because the task may read rows from any of their databases."""
-    pending = _pending[result.id] = _PendingTask(result, send, len(transactions))
+    pending = _pending[result.id] = _PendingTask(result, send, transactions)
     for connection in transactions:
-        # Django logs the error of a robust hook. Raising it would discard the later hooks, including those of other tasks.
-        connection.on_commit(pending.enqueue_task, robust=True)
+        connection.on_commit(partial(pending.on_commit, connection))
 
 
 def pending_result(result_id: str) -> TaskResult | None:

@@ -1,21 +1,23 @@
 #!/usr/bin/env bash
 # Compares the TypeScript client with BullMQ and the Python client with Celery, and prints one table.
-# README.md describes the rows. Fails if a job is not completed, or if a round misses a target.
+# README.md describes the rows. Fails if a job is not completed, or if a target is missed.
 #
-#   tests/benchmarks/clients/compare.sh [--earlier COMMIT] [--quick] [--only TEXT]
+#   tests/benchmarks/clients/compare.sh [--earlier COMMIT] [--quick | --seconds N] [--only REGEX]
 #
-#   --earlier COMMIT  also measures the clients of this commit, against the same nodes
-#   --quick           runs one short round and does not check the targets
-#   --only TEXT       runs only the rows whose title contains this text
+#   --earlier COMMIT  also measures the server and the clients of this commit
+#   --quick           runs 100 jobs per row and contender, and does not check the targets
+#   --seconds N       sets the length of a run (default: 1)
+#   --only REGEX      runs only the rows whose title contains a match
 #
-# Needs node, npm and micromamba, and installs BullMQ, Celery and Redis in out/benchmarks. Uses five ports, starting at
-# RAFTQUEUE_BENCHMARK_PORT.
+# RAFTQUEUE_PUBLISHED and RAFTQUEUE_EARLIER_PUBLISHED may name directories with prebuilt servers. Needs gcc, node, npm and
+# micromamba, and installs BullMQ, Celery and Redis in out/benchmarks. Uses eight ports, starting at RAFTQUEUE_BENCHMARK_PORT, and
+# those 1000 higher.
 earlier=""
 options=()
 while [ $# -gt 0 ]; do
   case "$1:${2:-}" in
     --earlier:?*) earlier="$2" && shift ;;
-    --only:?*) options+=("$1" "$2") && shift ;;
+    --only:?* | --seconds:?*) options+=("$1" "$2") && shift ;;
     --quick:*) options+=("$1") ;;
     *) sed -n '2,/^earlier=/s/^# \{0,1\}//p' "$0" >&2 && exit 2 ;;
   esac
@@ -40,20 +42,47 @@ install_peers() {
     touch "$cache/installed"
 }
 
+build_typescript() { "$1/tests/scripts/typescript-client.sh" "$2"; }
+
+build_dotnet() {
+  dotnet publish $here/dotnet -c Release -v q -nologo -o "$2/dotnet" --artifacts-path "$(mktemp -d -p "$scratch")" \
+    -p:ClientProject="$1/src/RaftQueue.Client/RaftQueue.Client.csproj"
+}
+
+checksum() { # checksum DIRECTORY PATH…: covers the names and contents of the source files
+  (cd "$1" && find "${@:2}" \( -name bin -o -name obj -o -name dist -o -name node_modules \) -prune -o -type f -exec cksum {} +) |
+    sort | cksum | cut -d' ' -f1
+}
+
+build_cached() { # build_cached LANGUAGE SOURCE-DIRECTORY TARGET-DIRECTORY KEY
+  local build="$cache/$1-$4"
+  [ -d "$build" ] || { "build_$1" "$2" "$build.$$" && mv -T "$build.$$" "$build"; } || return 1
+  cp -r "$build/." "$3"
+}
+
 build_clients() { # build_clients NAME SOURCE-DIRECTORY: builds the same programs against the clients of that source tree
-  local target="$scratch/$1"
-  "$2/tests/scripts/typescript-client.sh" "$target" && cp $here/node/*.mjs "$target" &&
-    cp -r "$2/clients/python/src" "$target/python" &&
-    dotnet publish $here/dotnet -c Release -v q -nologo -o "$target/dotnet" --artifacts-path "$target/artifacts" \
-      -p:ClientProject="$2/src/RaftQueue.Client/RaftQueue.Client.csproj"
+  local target="$scratch/$1" settings=(Directory.{Build.props,Build.targets,Packages.props} global.json)
+  build_cached typescript "$2" "$target" "$(checksum "$2" clients/typescript tests/scripts/typescript-client.sh)" &&
+    build_cached dotnet "$2" "$target" \
+      "$(checksum "$2" src/RaftQueue.Client "${settings[@]}")-$(checksum . $here/dotnet "${settings[@]}")" &&
+    cp $here/node/*.mjs "$target" && cp -r "$2/clients/python/src" "$target/python"
+}
+
+start_server() { # start_server NAME READY-TEXT COMMAND…: the driver delays the server's syncs through the file NAME.sync
+  truncate -s 8 "$scratch/$1.sync"
+  LD_PRELOAD="$scratch/slowsync.so" SLOWSYNC_CONTROL="$scratch/$1.sync" "${@:3}" >"$scratch/$1.log" 2>&1 &
+  pids+=($!)
+  await 60 grep -qs "$2" "$scratch/$1.log" || abort "the server '$1' starts" "$scratch/$1.log"
+}
+
+start_nodes() { # start_nodes NAME PORT
+  start_server "$1" "nodes ready" "$scratch/$1/bin/raftqueue" dev --port "$2" --data "$scratch/$1/data"
 }
 
 start_redis() { # start_redis APPENDFSYNC PORT
   mkdir "$scratch/redis-$1"
-  "$cache/conda/bin/redis-server" --bind 127.0.0.1 --port "$2" --dir "$scratch/redis-$1" --save "" \
-    --appendonly yes --appendfsync "$1" >"$scratch/redis-$1.log" 2>&1 &
-  pids+=($!)
-  await 30 grep -qs "Ready to accept" "$scratch/redis-$1.log" || abort "Redis starts" "$scratch/redis-$1.log"
+  start_server "$1" "Ready to accept" "$cache/conda/bin/redis-server" --bind 127.0.0.1 --port "$2" --dir "$scratch/redis-$1" \
+    --save "" --appendonly yes --appendfsync "$1"
 }
 
 measure() {
@@ -64,18 +93,21 @@ measure() {
 
 install_peers >"$log" 2>&1 || abort "BullMQ, Celery and Redis are installed" "$log"
 mkdir "$scratch/peers" && cp $here/node/*.mjs "$scratch/peers" && ln -s "$cache/node_modules" "$scratch/peers"
+gcc -shared -fPIC -O2 -Wall -o "$scratch/slowsync.so" $here/slowsync.c >"$log" 2>&1 || abort "slowsync.c compiles" "$log"
 build_clients current "$PWD" >"$log" 2>&1 || abort "the clients build" "$log"
 if [ -n "$earlier" ]; then
-  options+=(--earlier "$earlier")
+  commit="$(git rev-parse --verify --short=8 "$earlier^{commit}")" || abort "$earlier is a commit"
+  options+=(--earlier "$commit")
   mkdir "$scratch/source"
   { git archive "$earlier" | tar -x -C "$scratch/source" && build_clients earlier "$scratch/source"; } \
     >"$log" 2>&1 || abort "the clients of $earlier build" "$log"
+  RAFTQUEUE_PUBLISHED="${RAFTQUEUE_EARLIER_PUBLISHED:-}" "$scratch/source/tests/scripts/publish.sh" "$scratch/earlier/bin" \
+    >"$log" 2>&1 || abort "the server of $earlier is published" "$log"
 fi
-publish "$scratch/bin"
+publish "$scratch/current/bin"
 
-"$scratch/bin/raftqueue" dev --port "$port" --data "$scratch/data" >"$scratch/nodes.log" 2>&1 &
-pids+=($!)
-await 60 grep -qs "nodes ready" "$scratch/nodes.log" || abort "three nodes start" "$scratch/nodes.log"
+start_nodes current "$port"
+[ -z "$earlier" ] || start_nodes earlier $((port + 5))
 start_redis always $((port + 3))
 start_redis everysec $((port + 4))
 "$cache/conda/bin/redis-server" --version | cut -d' ' -f1-3

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import itertools
 import json
+import mmap
 import os
 import select
 import signal
@@ -16,13 +17,42 @@ from python.workloads import payload_of
 
 PYTHON_PROGRAMS = Path(__file__).resolve().parent / "python"
 TIMEOUT_SECONDS = 120
+CLOUD_SYNC_DELAY_MS = 2
 _queue_numbers = itertools.count()
+
+
+class Disk:
+    """Controls slowsync.c in one Redis server, or in all nodes of one cluster."""
+
+    DELAY_MS, DELAYED_CALLS = range(2)
+
+    def __init__(self, control_path):
+        with control_path.open("r+b") as file:
+            self._control = memoryview(mmap.mmap(file.fileno(), 0)).cast("i")
+
+    @contextlib.contextmanager
+    def delayed(self):
+        self._control[self.DELAYED_CALLS] = 0
+        self._control[self.DELAY_MS] = CLOUD_SYNC_DELAY_MS
+        yield
+        self._control[self.DELAY_MS] = 0
+        assert self._control[self.DELAYED_CALLS] > 0, "The server's syncs bypass slowsync.c."
+
+
+def job_of(load, number):
+    job = {"type": "bench", "payload": payload_of(number)}
+    if load.has_timeout:
+        job["timeoutMs"] = 60_000
+    if load.groups:
+        job["group"] = f"group{number % load.groups}"
+    return job
 
 
 class Nodes:
     """The cluster, seen through its first node, which is kept a follower."""
 
-    def __init__(self, port):
+    def __init__(self, port, disk):
+        self.disk = disk
         self._port = port
         self.url = f"http://127.0.0.1:{port}"
 
@@ -30,27 +60,31 @@ class Nodes:
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._port, timeout=TIMEOUT_SECONDS)) as connection:
             connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
             response = connection.getresponse()
-            content = json.load(response)
+            content = response.read()
         assert response.status < 400, f"{method} {path}: {content}"
-        return content
+        return json.loads(content) if content else None
 
     def _is_leader(self):
         return any(shard["leader"] == 1 for shard in self._call("GET", "/v1/cluster")["shards"])
 
-    def prepare(self, workload, count, job_options):
+    def prepare(self, load, count):
         if self._is_leader():
             self._call("POST", "/v1/cluster/leader", {"to": 2})
         queue = f"bench{next(_queue_numbers)}"
-        if workload == "drain":
+        if load.limit:
+            self._call("PUT", f"/v1/queues/{queue}", {"concurrency": load.limit})
+        if load.workload == "drain":
             for numbers in itertools.batched(range(count), 1000):
-                jobs = [{"type": "bench", "payload": payload_of(number)} | job_options for number in numbers]
+                jobs = [job_of(load, number) for number in numbers]
                 self._call("POST", f"/v1/queues/{queue}/jobs", {"jobs": jobs})
         return queue
 
-    def conclude(self, workload, count, queue):
+    def conclude(self, load, count, queue):
         found = self._call("GET", f"/v1/queues/{queue}")
         totals = found["enqueuedTotal"], found["succeededTotal"]
-        assert totals == (count, 0 if workload == "enqueue" else count), f"{count} jobs were expected: {found}"
+        assert totals == (count, 0 if load.workload == "enqueue" else count), f"{count} jobs were expected: {found}"
+        # Otherwise the faster cluster would carry more finished jobs into the later rows.
+        self._call("DELETE", f"/v1/queues/{queue}?force=true")
         if self._is_leader():
             print("The client's node was elected during a measurement, which distorts this round.", flush=True)
 
@@ -58,13 +92,14 @@ class Nodes:
 class Redis:
     """A peer's program fills and verifies its own queue, because only its library knows the format."""
 
-    def __init__(self, port):
+    def __init__(self, port, disk):
+        self.disk = disk
         self.port = port
 
-    def prepare(self, workload, count, job_options):
+    def prepare(self, load, count):
         return f"bench{next(_queue_numbers)}"
 
-    def conclude(self, workload, count, queue):
+    def conclude(self, load, count, queue):
         with redis.Redis("127.0.0.1", self.port) as connection:
             connection.flushall()
 
@@ -78,18 +113,18 @@ class Contender:
         self._environment = os.environ | {name: str(value) for name, value in environment.items()}
         self._process = None
 
-    def run(self, workload, count, arguments, job_options):
+    def run(self, load, count):
         self._process = self._process or subprocess.Popen(
             self._command, env=self._environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, process_group=0
         )
-        queue = self._server.prepare(workload, count, job_options)
-        print(
-            json.dumps({"workload": workload, "queue": queue, "count": count} | arguments), file=self._process.stdin, flush=True
-        )
-        has_answered = select.select([self._process.stdout], [], [], TIMEOUT_SECONDS)[0]
-        line = has_answered and self._process.stdout.readline()
-        assert line, f"{self._command} has not completed {workload}."
-        self._server.conclude(workload, count, queue)
+        queue = self._server.prepare(load, count)
+        command = {"workload": load.workload, "queue": queue, "count": count} | load.arguments
+        with self._server.disk.delayed() if load.is_cloud else contextlib.nullcontext():
+            print(json.dumps(command), file=self._process.stdin, flush=True)
+            has_answered = select.select([self._process.stdout], [], [], TIMEOUT_SECONDS)[0]
+            line = has_answered and self._process.stdout.readline()
+            assert line, f"{self._command} has not completed {command}."
+        self._server.conclude(load, count, queue)
         return json.loads(line)
 
     def stop(self):

@@ -1,132 +1,152 @@
 """Measures the contenders in turn and prints the table. Use compare.sh, which builds the programs and starts the servers."""
 
 import argparse
+import re
 import signal
 import statistics
 import sys
 import time
 from collections import defaultdict
-from dataclasses import dataclass
 from pathlib import Path
 
-from contenders import Nodes, Redis, clients, peers
+from contenders import Disk, Nodes, Redis, clients, peers
+from rows import ALWAYS, BOTH, EARLIER, EVERYSEC, OURS, ROWS
 
-OURS, ALWAYS, EVERYSEC = "RaftQueue", "Peer, `always`", "Peer, `everysec`"
 MIN_COUNT = 100
-LATENCY_SAMPLES = 40
+LATENCY_SAMPLES_PER_SECOND = 60
+PACED_BYTES = 72_000_000  # A node starts a log segment and a checkpoint every 64 MiB.
 
 
-@dataclass(frozen=True)
-class Row:
-    client: str
-    workload: str
-    concurrency: int | None = None
-    has_timeout: bool = False
-    target: float | None = None  # The lowest acceptable ratio to the peer on Redis with `appendfsync always`.
+def await_idle_machine():
+    """Waits up to half a second for background work of the previous contender, such as a checkpoint, to end."""
 
-    @property
-    def title(self):
-        what = {"drain": f"concurrency {self.concurrency}", "enqueue": "awaited enqueues", "latency": "enqueue to start"}
-        return f"{self.client}, {what[self.workload]}" + (", jobs with a timeout" if self.has_timeout else "")
+    def busy_ticks():
+        user, nice, system, _idle, iowait = map(int, Path("/proc/stat").read_text().split()[1:6])
+        return user + nice + system + iowait
 
-
-ROWS = [
-    Row("TypeScript", "drain", 10, target=1.5),
-    Row("TypeScript", "drain", 1, target=3),
-    Row("Python threads", "drain", 10, target=6),
-    Row("Python threads", "drain", 1, target=5),
-    Row("Python asyncio", "drain", 10),
-    Row(".NET", "drain", 10),
-    Row("TypeScript", "drain", 10, has_timeout=True),
-    Row("TypeScript", "drain", 1, has_timeout=True),
-    Row("Python threads", "drain", 10, has_timeout=True),
-    Row("Python threads", "drain", 1, has_timeout=True),
-    Row("TypeScript", "enqueue"),
-    Row("Python threads", "enqueue"),
-    Row("TypeScript", "latency", 10),
-    Row("Python threads", "latency", 10),
-]
+    for _ in range(10):
+        before = busy_ticks()
+        time.sleep(0.05)
+        if busy_ticks() - before <= 2:
+            return
 
 
 class Measurement:
-    """One workload of one contender. Each run is sized by the rate of the previous one, so that all take about equally long."""
+    """One load on one contender. Each run is sized by the rate of the previous one, so that all take about equally long."""
 
-    def __init__(self, row, contender, seconds):
-        self._row = row
+    def __init__(self, load, contender):
+        self._load = load
         self._contender = contender
-        self._seconds = seconds
         self._rate = None
-        self.figures = defaultdict(list)
+        self.figures = defaultdict(list)  # By unit. Targets apply to the first unit.
 
     def _run(self, count):
-        row = self._row
-        arguments = {"concurrency": row.concurrency} if row.concurrency else {}
-        result = self._contender.run(row.workload, count, arguments, {"timeoutMs": 60_000} if row.has_timeout else {})
+        result = self._contender.run(self._load, count)
         if "seconds" in result:
             self._rate = count / result["seconds"]
         return result
 
-    def _warm_up(self):
+    def _warm_up(self, seconds):
         self._run(MIN_COUNT)
-        while self._run(self._count_for(self._seconds / 2))["seconds"] < self._seconds / 4:
+        while self._run(self._count_for(seconds / 2))["seconds"] < seconds / 4:
             pass  # The rate has more than doubled, so the contender is not warm yet.
 
     def _count_for(self, seconds):
-        return max(MIN_COUNT, round(self._rate * seconds))
+        """A multiple of 20 keeps all slots busy until the end, and two jobs per group make the order matter."""
+        return max(MIN_COUNT, 2 * self._load.groups, 20 * round(self._rate * seconds / 20))
 
-    def add_round(self):
-        if self._row.workload == "latency":
-            self.figures["median ms"].append(1000 * statistics.median(self._run(LATENCY_SAMPLES)["latencies"]))
-            return
-        if self._rate is None:
-            self._warm_up()
-        count = self._count_for(self._seconds)
+    def add_quick_round(self):
+        self._record(MIN_COUNT)
+
+    def add_round(self, seconds):
+        if self._load.workload == "paced":
+            count = PACED_BYTES // self._load.payload_bytes
+        elif self._load.workload == "latency":
+            count = round(LATENCY_SAMPLES_PER_SECOND * seconds)
+        else:
+            if self._rate is None:
+                self._warm_up(seconds)
+            count = self._count_for(seconds)
+        await_idle_machine()
+        self._record(count)
+
+    def _record(self, count):
         result = self._run(count)
-        self.figures["jobs/s"].append(self._rate)
+        if self._load.workload == "paced":
+            self.figures["p99 ms"].append(1000 * statistics.quantiles(result["latencies"], n=100)[-1])
+        if self._load.is_latency:
+            self.figures["median ms"].append(1000 * statistics.median(result["latencies"]))
+        else:
+            self.figures["jobs/s"].append(self._rate)
         if "cpuSeconds" in result:
             self.figures["client CPU, µs/job"].append(1e6 * result["cpuSeconds"] / count)
 
 
-def plan(rows, columns, seconds):
-    """Returns the measurements of each row by column. A peer has no timeouts, so its plain measurement serves both rows."""
-    measurements, table = {}, {}
-    for row in rows:
-        table[row] = {}
-        for column, contenders in columns.items():
-            if row.client in contenders:
-                measured = Row(row.client, row.workload, row.concurrency, row.has_timeout and column not in (ALWAYS, EVERYSEC))
-                new = Measurement(measured, contenders[row.client], seconds)
-                table[row][column] = measurements.setdefault((measured, column), new)
-    return table, list(measurements.values())
+def measure(row, columns, measurements, options):
+    """Returns the row's figures by column. A peer's figures for the same load are reused, unless a target depends on them."""
+    cells, pending = {}, []
+    for column, contenders in columns.items():
+        if column not in (OURS, EARLIER, *row.peers):
+            continue
+        load = row.load.for_peer() if column in BOTH else row.load
+        measurement = measurements.setdefault((load, column), Measurement(load, contenders[load.client]))
+        if not measurement.figures or column in row.targets(options.earlier):
+            measurement.figures.clear()
+            pending.append(measurement)
+        cells[column] = measurement.figures
+    if options.quick:
+        for measurement in pending:
+            measurement.add_quick_round()
+    else:
+        for measurement in pending * 3:
+            measurement.add_round(options.seconds if row.is_checked else options.seconds / 2)
+    return cells
 
 
 def ratios(cells, column, unit):
-    return [ours / theirs for ours, theirs in zip(cells[OURS].figures[unit], cells[column].figures[unit], strict=True)]
+    return [ours / theirs for ours, theirs in zip(cells[OURS][unit], cells[column][unit], strict=True)]
 
 
 def format_cell(cells, column, unit):
     if column not in cells:
         return ""
-    median = statistics.median(cells[column].figures[unit])
+    median = statistics.median(cells[column][unit])
     figure = f"{median:,.0f}" if median >= 100 else f"{median:.1f}"
     return figure if column == OURS else f"{figure} ({', '.join(f'{ratio:.2f}' for ratio in ratios(cells, column, unit))})"
 
 
-def misses_target(row, cells):
-    return row.target is not None and min(ratios(cells, ALWAYS, "jobs/s")) < row.target
+def check(row, cells, column, target):
+    """Returns whether the target is met, and the text for the table."""
+    unit = next(iter(cells[OURS]))
+    if row.in_every_round and column == ALWAYS:
+        ratio = min(ratios(cells, column, unit))
+    else:
+        ratio = statistics.median(cells[OURS][unit]) / statistics.median(cells[column][unit])
+    is_met, sign = (ratio <= target, "≤") if row.load.is_latency else (ratio >= target, "≥")
+    name = "peer" if column == ALWAYS else "earlier"
+    return is_met, f"{sign} {target:.3g} times {name}: {'met' if is_met else 'MISSED'} ({ratio:.2f})"
 
 
-def print_table(table, columns):
-    lines = [["Workload", "Unit", *columns, "Target"], ["---"] * (len(columns) + 3)]
-    for row, cells in table.items():
-        target = f"{row.target}: {'missed' if misses_target(row, cells) else 'met'}" if row.target else ""
-        for unit in cells[OURS].figures:
-            lines.append([row.title, unit, *(format_cell(cells, column, unit) for column in columns), target])
-    print("", *(f"| {' | '.join(line)} |" for line in lines), sep="\n")
-    print(
-        "\nThe peer is BullMQ for TypeScript and Celery for Python, on Redis with the given `appendfsync`. Figures are medians."
-    )
-    print("In parentheses is RaftQueue's figure divided by that column's, for each round. Targets apply to `always`.\n")
+def print_line(*cells):
+    print(f"| {' | '.join(cells)} |", flush=True)
+
+
+def run_table(rows, columns, options):
+    """Prints each row as it completes, and returns the missed targets."""
+    print("\nThe peer is BullMQ for TypeScript and Celery for Python, on Redis with the given `appendfsync`.")
+    print("Figures are medians. In parentheses is RaftQueue's figure divided by that column's, for each round.\n")
+    print_line("Workload", "Unit", *(options.earlier if column == EARLIER else column for column in columns), "Targets")
+    print_line(*["---"] * (len(columns) + 3))
+    measurements, missed = {}, []
+    for row in rows:
+        cells = measure(row, columns, measurements, options)
+        targets = {} if options.quick else row.targets(options.earlier)
+        verdicts = [check(row, cells, column, target) for column, target in targets.items()]
+        missed += [f"{row.load.title}: {text}" for is_met, text in verdicts if not is_met]
+        for index, unit in enumerate(cells[OURS]):
+            summary = "; ".join(text for _, text in verdicts) if index == 0 else ""
+            print_line(row.load.title, unit, *(format_cell(cells, column, unit) for column in columns), summary)
+    return missed
 
 
 def main():
@@ -135,33 +155,35 @@ def main():
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--earlier")
     parser.add_argument("--only", default="")
-    parser.add_argument("--quick", action="store_true")
+    length = parser.add_mutually_exclusive_group()
+    length.add_argument("--seconds", type=float, default=1)
+    length.add_argument("--quick", action="store_true")
     options = parser.parse_args()
-    rows = [row for row in ROWS if options.only in row.title]
-    if not rows:
-        parser.error(f"no row has {options.only!r} in its title")
-    rounds, seconds = (1, 0.5) if options.quick else (3, 1.5)
-
-    nodes = Nodes(options.port)
-    columns = {
-        OURS: clients(nodes, options.scratch / "current"),
-        ALWAYS: peers(Redis(options.port + 3), options.scratch),
-        EVERYSEC: peers(Redis(options.port + 4), options.scratch),
-    } | ({f"Clients of {options.earlier}": clients(nodes, options.scratch / "earlier")} if options.earlier else {})
-    table, measurements = plan(rows, columns, seconds)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        for number in range(1, rounds + 1):
-            started_at = time.monotonic()
-            for measurement in measurements:
-                measurement.add_round()
-            print(f"Round {number} of {rounds} took {time.monotonic() - started_at:.0f} s.", flush=True)
+        rows = [row for row in ROWS if re.search(options.only, row.load.title)]
+    except re.error as error:
+        parser.error(f"--only is not a regular expression: {error}")
+    if not rows:
+        parser.error(f"no row has a title that matches {options.only!r}")
+    if options.seconds < 0.1:
+        parser.error("--seconds must be at least 0.1")
+
+    scratch, port = options.scratch, options.port
+    columns = {OURS: clients(Nodes(port, Disk(scratch / "current.sync")), scratch / "current")}
+    if options.earlier:
+        columns[EARLIER] = clients(Nodes(port + 5, Disk(scratch / "earlier.sync")), scratch / "earlier")
+    columns[ALWAYS] = peers(Redis(port + 3, Disk(scratch / "always.sync")), scratch)
+    columns[EVERYSEC] = peers(Redis(port + 4, Disk(scratch / "everysec.sync")), scratch)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    started_at = time.monotonic()
+    try:
+        missed = run_table(rows, columns, options)
     finally:
         for contenders in columns.values():
             for contender in contenders.values():
                 contender.stop()
-    print_table(table, columns)
-    return 1 if not options.quick and any(misses_target(row, cells) for row, cells in table.items()) else 0
+    print(f"\nThe measurements took {time.monotonic() - started_at:.0f} s.", *missed, sep="\n")
+    return 1 if missed else 0
 
 
 sys.exit(main())

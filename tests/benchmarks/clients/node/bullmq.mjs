@@ -10,7 +10,8 @@ const open = (name) => (opened ??= new Queue(name, { connection }));
 
 await serve({
   enqueue: (queue, payload) => open(queue).add("bench", payload),
-  async fill(queue, count) {
+  async fill(queue, count, limit) {
+    if (limit) await open(queue).setGlobalConcurrency(limit);
     const jobs = Array.from({ length: count }, (_, number) => ({ name: "bench", data: payloadOf(number) }));
     while (jobs.length > 0) await open(queue).addBulk(jobs.splice(0, 1000));
   },

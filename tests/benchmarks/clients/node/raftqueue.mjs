@@ -2,14 +2,16 @@
 import { RaftQueue } from "raftqueue";
 import { serve } from "./workloads.mjs";
 
-const client = new RaftQueue({ servers: [process.argv[2]] });
+// Each worker has its own client, so that workers share no requests.
+const clients = [];
+const clientOf = (index) => (clients[index] ??= new RaftQueue({ servers: [process.argv[2]] }));
 
 await serve({
-  enqueue: (queue, payload) => client.enqueue(queue, { type: "bench", payload }),
-  work(queue, concurrency, handle) {
+  enqueue: (queue, payload) => clientOf(0).enqueue(queue, { type: "bench", payload }),
+  work(queue, concurrency, handle, index = 0) {
     const stop = new AbortController();
     const handlers = { bench: async (job) => handle(job.payload) };
-    const working = client.work({ queues: [queue], concurrency, handlers, signal: stop.signal, handleSignals: false });
+    const working = clientOf(index).work({ queues: [queue], concurrency, handlers, signal: stop.signal, handleSignals: false });
     return async () => {
       stop.abort();
       await working;

@@ -3,26 +3,30 @@ import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
-export const payloadOf = (number) => ({ number, text: "x".repeat(100) });
+export const payloadOf = (number, bytes = 100) => ({ number, text: "x".repeat(bytes) });
 
-async function drain(system, { queue, count, concurrency }) {
-  await system.fill?.(queue, count);
+async function drain(system, { queue, count, concurrency, limit, workers = 1, handler_ms: handlerMs }) {
+  await system.fill?.(queue, count, limit);
   const seen = new Set();
-  let startedAt, stop;
+  let startedAt, stops;
   await new Promise((resolve) => {
-    stop = system.work(queue, concurrency, ({ number }) => {
-      startedAt ??= performance.now();
+    const end = (number) => {
       assert.ok(!seen.has(number), "A job ran twice.");
       if (seen.add(number).size === count) resolve();
-    });
+    };
+    const handle = ({ number }) => {
+      startedAt ??= performance.now();
+      return handlerMs ? sleep(handlerMs, number).then(end) : end(number);
+    };
+    stops = Array.from({ length: workers }, (_, index) => system.work(queue, concurrency, handle, index));
   });
-  const confirmedAt = await stop(count);
+  const confirmedAt = Math.max(...(await Promise.all(stops.map((stop) => stop(count)))));
   return { seconds: (confirmedAt - startedAt) / 1000 };
 }
 
-async function enqueue(system, { queue, count }) {
+async function enqueue(system, { queue, count, payload_bytes: payloadBytes }) {
   const [startedAt, before] = [performance.now(), process.cpuUsage()];
-  for (let number = 0; number < count; number++) await system.enqueue(queue, payloadOf(number));
+  for (let number = 0; number < count; number++) await system.enqueue(queue, payloadOf(number, payloadBytes));
   const { user, system: kernel } = process.cpuUsage(before);
   return { seconds: (performance.now() - startedAt) / 1000, cpuSeconds: (user + kernel) / 1e6 };
 }
@@ -42,6 +46,28 @@ async function latency(system, { queue, count, concurrency }) {
   return { latencies };
 }
 
+/** Enqueues on schedule without waiting for responses, so that a stall counts for every job that it delays. */
+async function paced(system, { queue, count, concurrency, payload_bytes: payloadBytes, jobs_per_second: jobsPerSecond }) {
+  const [sentAt, enqueues, latencies] = [[], [], new Map()];
+  let stop;
+  const allStarted = new Promise((resolve) => {
+    stop = system.work(queue, concurrency, ({ number }) => {
+      assert.ok(!latencies.has(number), "A job ran twice.");
+      if (latencies.set(number, (performance.now() - sentAt[number]) / 1000).size === count) resolve();
+    });
+  });
+  const firstAt = performance.now() + 100; // The worker connects first.
+  for (let number = 0; number < count; number++) {
+    const waitMs = firstAt + (1000 * number) / jobsPerSecond - performance.now();
+    if (waitMs > 0) await sleep(waitMs);
+    sentAt.push(performance.now());
+    enqueues.push(system.enqueue(queue, payloadOf(number, payloadBytes)));
+  }
+  await Promise.all([allStarted, ...enqueues]);
+  await stop(count);
+  return { latencies: [...latencies.values()] };
+}
+
 /**
  * `system.work` starts a worker, and returns a function that stops it and resolves to the time at which all outcomes were
  * confirmed. `fill` and `verify` are omitted if the driver does their work.
@@ -49,7 +75,7 @@ async function latency(system, { queue, count, concurrency }) {
 export async function serve(system) {
   for await (const line of createInterface({ input: process.stdin })) {
     const command = JSON.parse(line);
-    const result = await { drain, enqueue, latency }[command.workload](system, command);
+    const result = await { drain, enqueue, latency, paced }[command.workload](system, command);
     await system.verify?.(command);
     console.log(JSON.stringify(result));
   }

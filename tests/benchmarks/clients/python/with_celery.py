@@ -18,6 +18,7 @@ from workloads import IDLE_SECONDS, payload_of, serve, time_enqueues
 RECORD = struct.Struct("dq")
 STARTS = Path(os.environ["STARTS_FILE"])
 BROKER_URL = os.environ["BROKER_URL"]
+HANDLER_MS = int(os.environ.get("HANDLER_MS", "0"))
 
 app = Celery("bench", broker=BROKER_URL)
 broker = redis.Redis.from_url(BROKER_URL)
@@ -27,6 +28,8 @@ starts_file = STARTS.open("ab", buffering=0)
 @app.task(name="bench")
 def bench(payload):
     starts_file.write(RECORD.pack(time.monotonic(), payload["number"]))
+    if HANDLER_MS:
+        time.sleep(HANDLER_MS / 1000)
 
 
 def send(queue, payload):
@@ -34,7 +37,7 @@ def send(queue, payload):
 
 
 @contextmanager
-def running_worker(queue, count, concurrency):
+def running_worker(queue, count, concurrency, handler_ms=0):
     """Yields a function that waits until a number of tasks have started, and returns their records."""
 
     def await_starts(number, poll_seconds):
@@ -47,7 +50,8 @@ def running_worker(queue, count, concurrency):
     # Mingling only delays the start by a second, in which the worker looks for other workers.
     arguments = ["--quiet", "--app", "with_celery", "worker", "--without-mingle", "-Q", queue, "-c", str(concurrency)]
     command = [sys.executable, "-W", "ignore", "-m", "celery", *arguments]  # Celery warns if it runs as root.
-    with subprocess.Popen(command, cwd=Path(__file__).parent, stdout=subprocess.DEVNULL) as worker:
+    environment = os.environ | {"HANDLER_MS": str(handler_ms)}
+    with subprocess.Popen(command, env=environment, cwd=Path(__file__).parent, stdout=subprocess.DEVNULL) as worker:
         try:
             yield await_starts
         finally:
@@ -56,12 +60,12 @@ def running_worker(queue, count, concurrency):
     assert (broker.llen(queue), broker.hlen("unacked")) == (0, 0), "Not every task was acknowledged."
 
 
-def drain(queue, count, concurrency):
+def drain(queue, count, concurrency, handler_ms=0):
     for number in range(count):
         send(queue, payload_of(number))
-    with running_worker(queue, count, concurrency) as await_starts:
+    with running_worker(queue, count, concurrency, handler_ms) as await_starts:
         times = [at for at, _ in await_starts(count, 0.05)]
-    return {"seconds": max(times) - min(times)}
+    return {"seconds": max(times) - min(times) + handler_ms / 1000}
 
 
 def enqueue(queue, count):

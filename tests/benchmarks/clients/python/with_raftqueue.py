@@ -22,11 +22,14 @@ def worker_for(queue, concurrency, handle):
     return worker
 
 
-def drain(queue, count, concurrency):
+def drain(queue, count, concurrency, handler_ms=0):
+    assert STYLE == "threads" or not handler_ms, "The handler would block the event loop."
     starts = []
 
     def handle(job):
         starts.append((time.monotonic(), job.payload["number"]))
+        if handler_ms:
+            time.sleep(handler_ms / 1000)
         if len(starts) >= count:
             worker.stop()
 

@@ -208,7 +208,7 @@ public sealed partial class JobModel
         }
         else if (item.DependsOn.Count > 0)
         {
-            job.Reason = JobReason.None;
+            job.Reason = job.AwaitsDependencies ? JobReason.Dependency : JobReason.None;
             KeepOrYieldSlot(job);
             WaitUntil(job, Math.Max(runAt, Now), retry: false);
         }

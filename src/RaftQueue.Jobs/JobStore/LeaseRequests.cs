@@ -33,6 +33,7 @@ internal sealed class LeaseRequests(
     /// </summary>
     private const int MinClaimsPerRequest = 32;
 
+    private readonly PrefetchRules _prefetch = new(state);
     private long _leasedBytes; // The total size of the jobs leased by the current entry.
 
     /// <summary>The leases that the current command was granted.</summary>
@@ -63,6 +64,7 @@ internal sealed class LeaseRequests(
         {
             Jobs = command.MaxJobs + command.Prefetch,
             Prefetch = command.Prefetch,
+            MayPrefetch = command.Prefetch > 0,
             Bytes = command.MaxBytes,
             Promotions = JobLimits.TimersPerEntry,
             Claims = Math.Max(command.MaxJobs, MinClaimsPerRequest),
@@ -149,7 +151,8 @@ internal sealed class LeaseRequests(
         JobRecord job = _jobs.Load(slot);
         if (IsExpired(job) || current.IsClaimed(queue, slot, job))
             return TryEnd(queue, slot, ref job, ref budget);
-        if (Granted.Count >= command.MaxJobs && (budget.HasLastAttempt || !MayPrefetch(queue, job)))
+        budget.MayPrefetch = budget.MayPrefetch && !_prefetch.EndsPrefetch(queue, job);
+        if (Granted.Count >= command.MaxJobs && !(budget.MayPrefetch && _prefetch.MayWait(queue, job)))
         {
             // Later jobs must not overtake this one, so the request ends here.
             budget.Jobs = 0;
@@ -161,30 +164,7 @@ internal sealed class LeaseRequests(
         long leaseMs = command.LeaseMs ?? queue.Settings.Defaults.LeaseMs ?? _state.Settings.DefaultLeaseMs;
         lifecycle.Grant(queue, slot, ref job, leaseMs, command.Worker, Key);
         Granted.Add(new LeaseReference(slot, job.Sequence, job.Fence));
-        budget.HasLastAttempt |= !HasAttemptsLeft(job, 1);
         return true;
-    }
-
-    /// <summary>
-    /// Returns whether the job can wait in a worker without harm. A crash of the worker must not use up its attempts, its timeout
-    /// and expiry must count from its real start, and it must not take a permit or a group's turn before it runs. A released job
-    /// goes only to a free slot, so that it is not passed from one busy worker to the next.
-    /// </summary>
-    private bool MayPrefetch(QueueState queue, in JobRecord job) =>
-        queue is { HasLimits: false, Settings: { Rate: null, Concurrency: null } }
-        && HasAttemptsLeft(job, 2)
-        && !job.Has(JobFlags.Expires)
-        && !job.Has(JobFlags.Returned)
-        && _jobs.LimitsOf(job).IsEmpty
-        && _jobs.Rare(job) is { TimeoutMs: null, Group.IsEmpty: true };
-
-    /// <summary>Returns whether the job can have this many more attempts. It reads the run data only near the limit.</summary>
-    private bool HasAttemptsLeft(in JobRecord job, long count)
-    {
-        if (job.Attempt + count <= job.MaxAttempts)
-            return true;
-        _jobs.Run.Load(job.Run);
-        return _jobs.Run.CountedAttempts(job) + count <= job.MaxAttempts;
     }
 
     /// <summary>
@@ -310,10 +290,7 @@ internal sealed class LeaseRequests(
         public long Bytes;
         public int Promotions;
         public int Claims;
-
-        // Nothing is prefetched behind a last attempt, because a later job could crash the worker before that attempt's ack is
-        // sent, and the finished job would be dead.
-        public bool HasLastAttempt;
+        public bool MayPrefetch;
 
         /// <summary>How many permits the request could use. Prefetched jobs use none.</summary>
         public readonly int Permits => Math.Max(1, Jobs - Prefetch);

@@ -179,7 +179,7 @@ public sealed class LeasesTests(TestNode node) : IClassFixture<TestNode>
     [Fact]
     public async Task PrefetchLeasesFurtherJobsThatARepeatedRequestReceivesAgain()
     {
-        await EnqueueAsync("prefetch", """{"jobs":[{},{},{},{"timeoutMs":60000},{}]}""");
+        await EnqueueAsync("prefetch", """{"jobs":[{},{},{"timeoutMs":600000},{"timeoutMs":9999},{}]}""");
         const string Body = """{"queues":["prefetch"],"prefetch":10}""";
         for (int round = 0; round < 2; round++)
         {

@@ -98,6 +98,11 @@ class PrefetchTests(Case):
         self.assertEqual([BUSY] * 3, [item["reason"] for item in releases(proxy)[:3]])
         self.assertEqual([None, 8, 1], prefetches(proxy)[:3])
 
+    async def test_prefetched_jobs_are_released_if_the_event_loop_was_blocked_before_their_response(self):
+        proxy, ids = await self.work_on(range(3), lambda request: time.sleep(1) if len(proxy.requests) == 2 else None)
+        self.assertEqual([1] * 3, [await self.result(job_id) for job_id in ids])
+        self.assertEqual([BUSY], [item["reason"] for item in releases(proxy)])
+
     async def test_an_outcome_does_not_wait_for_the_prefetched_job_after_it(self):
         _, ids = await self.work_on(["fast", "fast", "endless"])
         await self.result(ids[1])

@@ -103,6 +103,14 @@ for (const [what, blockedMs, leaseMs] of [
   });
 }
 
+test("prefetched jobs are released if the event loop was blocked while their response was on its way", async (t) => {
+  const intercept = () => void (now += run.proxy.requests.length === 2 ? 1_000 : 0);
+  const run = await start(t, quick(3), { intercept });
+  await run.succeeded();
+  const { attempt, attempts } = await client.getJob(run.ids[2]);
+  assert.deepEqual([attempt, attempts[0].reason], [1, BUSY]);
+});
+
 test("the time that a job has waited counts toward its lease", async (t) => {
   // The extension is due after half of the remaining 320 ms. For a full lease, it would be due after 200 ms.
   const isExtension = ({ path }) => path.endsWith("/extend");

@@ -90,7 +90,7 @@ class Dispatcher:
     def is_drained(self) -> bool:
         return all(run.lost or run.is_stuck for run in self._runs)
 
-    def accept(self, jobs: list[Json], prefetched: list[Json]) -> None:
+    def accept(self, jobs: list[Json], prefetched: list[Json], *, is_stale: bool) -> None:
         """Takes the jobs of a response. Only the prefetched ones may wait."""
         self._received_at = time.monotonic()
         for data in jobs:
@@ -99,6 +99,8 @@ class Dispatcher:
             for data in prefetched:
                 if suspects.is_suspect(data):  # It would lose an attempt while it waits if another suspect crashes.
                     self._release_suspect(self._new_run(data))
+                elif is_stale:  # Its timeout has been running for an unknown time.
+                    self._new_run(data).release({"reason": _BUSY_REASON})
                 else:
                     self._waiting.append(data)
             self._started_since_response = 0

@@ -16,6 +16,7 @@ import { MAX_JOBS, LeaseLoop, type Demand } from "./lease-loop.js";
 import { PostponedJobs } from "./postponed.js";
 import { Prefetch } from "./prefetch.js";
 import { onTermination } from "./signals.js";
+import { StallWatch } from "./stall-watch.js";
 import { isSuspect, SUSPECT_PAUSE_MS, suspectRelease, suspects } from "./suspects.js";
 
 /** How long the last requests may take after the grace period. */
@@ -93,7 +94,7 @@ export class Worker {
     this.#prefetch = new Prefetch({
       concurrency: this.#concurrency,
       maxPrefetch: this.#maxPrefetch,
-      onOverdue: (jobs) => jobs.forEach((job) => this.#track(job, (run) => run.release({ reason: BUSY_REASON }))),
+      onOverdue: (jobs) => this.#releaseOverdue(jobs),
     });
   }
 
@@ -145,34 +146,42 @@ export class Worker {
       pullAheadMs,
       finish: this.#pendingOutcomes.take(),
     };
+    const watch = limit > 0 ? new StallWatch() : undefined;
     void this.#leaseLoop
       .lease(this.#demand)
-      .then((jobs) => this.#accept(jobs, maxJobs))
+      .then((jobs) => this.#accept(jobs, maxJobs, watch?.hasStalled ?? false))
       .catch(this.#context.fail)
       .finally(() => {
+        watch?.stop();
         this.#demand = undefined;
         this.#wake();
       });
   }
 
-  /** Only the jobs after the first `maxJobs` may wait. The others can have a timeout or hold a permit. */
-  #accept(jobs: LeasedJob[], maxJobs: number): void {
+  /** Only the jobs after the first `maxJobs` may wait. The others can have a short timeout or hold a permit. */
+  #accept(jobs: LeasedJob[], maxJobs: number, isStale: boolean): void {
     this.#grantedAt = performance.now();
     this.#sliceEndsAt = this.#grantedAt + TIME_SLICE_MS;
     this.#hasPrefetched = jobs.length > maxJobs;
-    if (!this.#stopping.signal.aborted) this.#hold(jobs.splice(maxJobs));
+    if (!this.#stopping.signal.aborted) this.#hold(jobs.splice(maxJobs), isStale);
     for (const job of jobs) this.#start(job);
     this.#startWaitingJobs();
   }
 
-  /** A suspect never waits for a slot, because the crash of another one would cost it an attempt. */
-  #hold(jobs: LeasedJob[]): void {
+  /**
+   * A suspect never waits for a slot, because the crash of another one would cost it an attempt. Neither do the jobs of a stale
+   * response, because their timeouts have been running for an unknown time.
+   */
+  #hold(jobs: LeasedJob[], isStale: boolean): void {
     for (const job of jobs.filter(isSuspect))
       this.#track(job, (run) => suspects.trackRelease(run.release({ reason: BUSY_REASON })));
-    this.#prefetch.hold(
-      jobs.filter((job) => !isSuspect(job)),
-      this.#grantedAt,
-    );
+    const others = jobs.filter((job) => !isSuspect(job));
+    if (isStale) this.#releaseOverdue(others);
+    else this.#prefetch.hold(others, this.#grantedAt);
+  }
+
+  #releaseOverdue(jobs: LeasedJob[]): void {
+    for (const job of jobs) this.#track(job, (run) => run.release({ reason: BUSY_REASON }));
   }
 
   #startWaitingJobs(): void {

@@ -14,8 +14,9 @@ public sealed record LeaseRequest([property: JsonConverter(typeof(QueuesConverte
 
     /// <summary>
     /// How many jobs beyond <see cref="MaxJobs"/> to lease, provided that they can safely wait in the worker. The response ends
-    /// before the first job that is on its last attempt, has just been released, or has a timeout, an expiry, a group, or a rate
-    /// or concurrency limit. The sum of both numbers is at most 1,000, and the queues must have no weights.
+    /// before the first job that is on its last attempt, has just been released, or has a timeout below 10 seconds, an expiry,
+    /// or a rate or concurrency limit. A job with a group is prefetched only if its group runs one job at a time and many other
+    /// jobs are ready. The sum of both numbers is at most 1,000, and the queues must have no weights.
     /// </summary>
     public int? Prefetch { get; init; }
 

@@ -77,15 +77,17 @@ def prefetch_exclusions(t):
         return [job_id for job_id in proxy.prefetched() if job_id in ids]
 
     require("an ordinary job is prefetched", prefetched({}, {}))
+    require("a job with a long timeout is prefetched", prefetched({}, {"timeoutMs": HOUR_MS}))
+    require("jobs of many groups are prefetched", prefetched({}, *({"group": f"g{i}"} for i in range(20))))
     for options in (
         {"maxAttempts": 1},
-        {"timeoutMs": HOUR_MS},
+        {"timeoutMs": 9_999},
         {"expireAfterMs": HOUR_MS},
         {"limits": [concurrency_limit]},
         {"limits": [rate_limit]},
     ):
         expect(f"the prefetched jobs with {options}", prefetched({}, options, options), [])
-    expect("the prefetched jobs with a group", prefetched({}, {"group": "a"}, {"group": "b"}), [])
+    expect("the prefetched jobs of few groups", prefetched({}, {"group": "a"}, {"group": "b"}), [])
     for settings in {"concurrency": 1000}, {"rate": rate}, {"defaults": {"limits": [concurrency_limit]}}:
         expect(f"the prefetched jobs of a queue with {settings}", prefetched(settings, {}, {}), [])
 

@@ -11,6 +11,7 @@ from .._options import encode
 from .._state import WorkerState
 from .._transport import backoff_seconds, new_key
 from .pending_outcomes import Outcome, encode_finish, settle
+from .prefetch import StallWatch
 
 _MAX_JOBS = 1000
 # A poll on a dead connection times out early enough for its repetition to recover a default lease of 30 seconds.
@@ -116,11 +117,13 @@ class LeaseLoop:
         if wait_ms or not self._has_prefetched:
             self._api.pending_outcomes.close()
         reply: Json = {}
+        watch = StallWatch() if "prefetch" in request.fields else None
         try:
             reply = await self._send(request, wait_ms, None, is_new_poll=is_new_poll)
         finally:
+            is_stale = watch is not None and watch.stop()
             settle(outcomes, reply.get("results", []))
-        self._accept(request, reply)
+        self._accept(request, reply, is_stale=is_stale)
         return float(reply.get("retryAfterMs", 0) / 1000)
 
     async def _send(self, request: _Request, wait_ms: int, timeout: GrowingTimeout | None, *, is_new_poll: bool = False) -> Json:
@@ -129,10 +132,10 @@ class LeaseLoop:
             "POST", "/v1/leases", body, key=request.key, wait_seconds=wait_seconds, timeout=timeout, is_new_poll=is_new_poll
         )
 
-    def _accept(self, request: _Request, reply: Json) -> None:
+    def _accept(self, request: _Request, reply: Json, *, is_stale: bool = False) -> None:
         jobs, max_jobs = reply["jobs"], request.fields["maxJobs"]
         self._unanswered, self._was_rejected, self._has_prefetched = None, False, len(jobs) > max_jobs
-        self._dispatcher.accept(jobs[:max_jobs], jobs[max_jobs:])
+        self._dispatcher.accept(jobs[:max_jobs], jobs[max_jobs:], is_stale=is_stale)
 
     def _adapt_to(self, request: _Request, error: RaftQueueError) -> None:
         """Removes from the next request what may have caused a rejection, or raises the error if nothing can be removed."""

@@ -1,5 +1,6 @@
 """Decides how many jobs a worker leases beyond its free slots."""
 
+import asyncio
 import math
 import time
 
@@ -8,6 +9,32 @@ _HORIZON_SECONDS = 0.05
 
 _TURN_SECONDS = 0.002
 _PAUSE_SECONDS = 60.0
+_TICK_SECONDS = 0.25
+_STALL_SECONDS = 1.0
+"""A tenth of the shortest timeout that a prefetched job can have."""
+
+
+class StallWatch:
+    """Detects a blocked event loop, during which a response may have been waiting unread."""
+
+    def __init__(self) -> None:
+        self._has_stalled = False
+        self._ticked_at = time.monotonic()
+        self._tick()
+
+    def stop(self) -> bool:
+        """Returns whether the event loop has stalled."""
+        self._timer.cancel()
+        self._check()
+        return self._has_stalled
+
+    def _check(self) -> None:
+        self._has_stalled |= time.monotonic() - self._ticked_at >= _STALL_SECONDS
+        self._ticked_at = time.monotonic()
+
+    def _tick(self) -> None:
+        self._check()
+        self._timer = asyncio.get_running_loop().call_later(_TICK_SECONDS, self._tick)
 
 
 class Prefetch:

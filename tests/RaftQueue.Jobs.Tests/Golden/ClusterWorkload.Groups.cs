@@ -1,3 +1,4 @@
+using RaftQueue.Jobs.Tests.Support;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 
 namespace RaftQueue.Jobs.Tests.Golden;
@@ -16,5 +17,19 @@ internal sealed partial class ClusterWorkload
         cluster.Lease(queue, maxJobs: 10);
         DeleteQueue(queue);
         cluster.Settle();
+    }
+
+    /// <summary>Prefetches until a short timeout, the number of leased jobs or the length of the backlog prevents it.</summary>
+    private void PrefetchInGroups()
+    {
+        foreach (int groups in (int[])[22, 40])
+        {
+            string queue = QueueOf(0, $"prefetch{groups}");
+            cluster.Enqueue(queue, Jobs(groups, i => new() { Group = $"{i}", TimeoutMs = i == 2 ? 9_999 : 10_000 }));
+            for (int i = 0; i < 2; i++)
+                cluster.Run(queue, CommandType.Lease, Bodies.Lease([queue], prefetch: 100));
+            DeleteQueue(queue);
+            cluster.Settle();
+        }
     }
 }

@@ -49,6 +49,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         workload.UseClaims();
         workload.ShareResults();
         workload.TakeTurns();
+        workload.PrefetchInGroups();
         workload.ExhaustCapacity();
         workload.ExhaustQuotas();
         workload.UseAccessTokens();

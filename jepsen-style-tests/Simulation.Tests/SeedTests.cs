@@ -45,6 +45,7 @@ public sealed class SeedTests(ITestOutputHelper output)
         Assert.All(longJobs, what => Assert.True(totals.Tally.Accepted.GetValueOrDefault(what) > 0, what));
         string[] events = ["mixed runs", "rollbacks", "version stops", "requests completed", "requests rejected as unsupported"];
         Assert.All(events, what => Assert.True(totals.Tally.Upgrades.GetValueOrDefault(what) > 0, what));
+        AssertWorkersFinishAndPrefetch(totals.Tally);
     }
 
     /// <summary>
@@ -70,6 +71,25 @@ public sealed class SeedTests(ITestOutputHelper output)
         }
 
         Assert.Empty(missing);
+    }
+
+    private static void AssertWorkersFinishAndPrefetch(RunTally tally)
+    {
+        int Finishing(string what) => tally.Accepted.GetValueOrDefault($"finishing leases {what}");
+        Assert.True(Finishing("granted") > 10 * tally.Runs, "lease requests must carry outcomes frequently");
+        string[] cases =
+        [
+            "granted under a key",
+            "granted prefetched jobs",
+            "empty after a wait",
+            "replayed",
+            "with replayed outcomes",
+            "with outcomes for another shard",
+            "with an unknown result",
+        ];
+        Assert.All(cases, what => Assert.True(Finishing(what) > 0, what));
+        string[] prefetched = ["prefetch", "prefetch with a group", "prefetch with a timeout"];
+        Assert.All(prefetched, what => Assert.True(tally.Steered[what] > tally.Runs, what));
     }
 
     private static async Task<string> HashOfAnotherProcessAsync(ulong seed)

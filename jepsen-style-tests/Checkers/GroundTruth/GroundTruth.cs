@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers;
@@ -88,8 +89,12 @@ public sealed class GroundTruth
     {
         if (_byRequest.TryGetValue((frame.Origin, frame.RequestNumber), out Operation? call))
             return call;
-        if ((CommandType)frame.Type == CommandType.Lease)
-            return _byWorker.GetValueOrDefault(Model.CommandText.Worker(frame.Body));
+        if ((CommandType)frame.Type == CommandType.Lease && LeaseCommand.TryRead(frame.Body, out LeaseCommand lease))
+        {
+            string worker = Model.CommandText.Worker(frame.Body);
+            return _byWorker.GetValueOrDefault(worker) ?? _byMark.GetValueOrDefault(Operation.LeaseMark(worker, lease.MaxBytes));
+        }
+
         return _byMark.Count > 0 && Model.CommandText.Mark(frame) is { } mark ? _byMark.GetValueOrDefault(mark) : null;
     }
 

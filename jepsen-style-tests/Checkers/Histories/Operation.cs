@@ -188,9 +188,12 @@ public sealed class Operation
     /// <summary>
     /// A unique marker that identifies the call's command in the log when the node's request number (<c>Request</c>) is unknown.
     /// The client sends the marker as the trace context of an enqueue, or as the result, error or progress text of an ack, nack
-    /// or extend.
+    /// or extend. For a lease request, see <see cref="LeaseMark"/>.
     /// </summary>
-    public string? Mark { get; init; }
+    public string? Mark { get; set; }
+
+    /// <summary>Returns the marker of a lease request whose repeats differ only in their size limits.</summary>
+    public static string LeaseMark(string worker, long maxBytes) => $"{worker} up to {maxBytes} bytes";
 
     /// <summary>
     /// Whether this is an enqueue that may wait for capacity. Its node may send the command several times; all but the last are

@@ -135,9 +135,19 @@ public sealed partial class JobModel
             if (!request.TryAdd(job))
                 continue;
             if (request.Granted.Count > request.MaxJobs)
-                CoverLongJob(job, "prefetch");
+                CoverPrefetch(job);
             Grant(job, request.LeaseMs, request.Worker);
         }
+    }
+
+    private void CoverPrefetch(ModelJob job)
+    {
+        Coverage.Add("prefetch");
+        if (job.AnyGroup is not null)
+            Coverage.Add("prefetch with a group");
+        if (job.Spec.TimeoutMs is not null)
+            Coverage.Add("prefetch with a timeout");
+        CoverLongJob(job, "prefetch");
     }
 
     private void GrantAhead(ModelQueue queue, ModelLease request, long pullAhead, ref int overdueBudget)

@@ -50,11 +50,14 @@ internal sealed partial class ClientRequests
         List<ModelItem> items = grants.ConvertAll(grant =>
             Item(kind, grant, position: grants.IndexOf(grant), mayBeUnknown: grants.Count > 1)
         );
+        Operation call = NewOnLeases(kind, grants, items, key);
+        return Submit(call, ClientCommands.Tokens(call, items));
+    }
+
+    private Operation NewOnLeases(OperationKind kind, List<Grant> grants, List<ModelItem> items, string? key)
+    {
         if (grants.Count == 1)
-        {
-            Operation one = New(kind, grants[0].Queue, grants[0].Job, items[0].Token.Fence, key, item: items[0]);
-            return Submit(one, ClientCommands.Tokens(one, items));
-        }
+            return New(kind, grants[0].Queue, grants[0].Job, items[0].Token.Fence, key, item: items[0]);
 
         var rows = new List<Operation>();
         Operation all = New(kind, grants[0].Queue, key: key, rows: rows);
@@ -85,7 +88,7 @@ internal sealed partial class ClientRequests
             );
         }
 
-        return Submit(all, ClientCommands.Tokens(all, items));
+        return all;
     }
 
     private ModelItem Item(OperationKind kind, Grant grant, int position, bool mayBeUnknown)

@@ -41,6 +41,7 @@ internal sealed partial class ClientRequests(
         return step.Kind switch
         {
             StepKind.Repeat when shared.AnyKeyed(random) is { } keyed => Repeat(keyed),
+            StepKind.EnqueueBatch when workload.Settings.StateHighWaterPages == 0 && OneIn(4) => EnqueueBacklog(),
             StepKind.EnqueueBatch => Enqueue(2 + (int)random.NextBelow(5)),
             StepKind.Lease => Lease(),
             StepKind.Ack
@@ -97,6 +98,11 @@ internal sealed partial class ClientRequests(
                 : Job(i)
             );
         Depend(plain);
+        return Enqueue(plain, queue, key);
+    }
+
+    private ClientCall Enqueue(List<PlainJob> plain, string queue, string? key)
+    {
         Operation operation = new()
         {
             Id = history.NextId,
@@ -109,7 +115,7 @@ internal sealed partial class ClientRequests(
             IdempotencyKey = key,
             KeyBody = $"{_step.Number}",
             Jobs = plain.ConvertAll(ToRequestedJob),
-            IsList = count > 1 || OneIn(8),
+            IsList = plain.Count > 1 || OneIn(8),
         };
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
     }
@@ -153,7 +159,7 @@ internal sealed partial class ClientRequests(
                     : ["red", "großes Ding"]
                 : null,
             Headers = OneIn(10) ? ["traceparent", "00-1"] : null,
-            TimeoutMs = workload.Limits && OneIn(6) ? 300 + _random.NextBelow(5_000) : null,
+            TimeoutMs = SomeTimeoutMs(),
             Group = OneIn(3) ? Groups[(int)_random.NextBelow(Groups.Length)] : null,
             UnorderedGroup = OneIn(3) ? Groups[(int)_random.NextBelow(Groups.Length)] : null,
             Limits = workload.HasNamedLimits && OneIn(3) ? SomeLimits() : [],
@@ -222,9 +228,18 @@ internal sealed partial class ClientRequests(
     /// </summary>
     private ClientCall Repeat(Prepared first)
     {
-        Operation call = first.Call;
-        if (OneIn(6) && OtherBody(call) is { } other)
+        if (first.Finishing is { } finishing)
+            return Repeat(finishing);
+        if (OneIn(6) && OtherBody(first.Call) is { } other)
             return other;
+        Operation repeat = NewRepeat(first.Call);
+        return repeat.Kind == OperationKind.Lease
+            ? Lease(repeat, [new LeaseSegment(repeat.Shard, first.Body)])
+            : Submit(repeat, first.Body);
+    }
+
+    private Operation NewRepeat(Operation call)
+    {
         ShardId shard = call.Kind is OperationKind.Lease or OperationKind.PutQueue or OperationKind.Enqueue
             ? ShardOf(call.Queue)
             : call.Shard;
@@ -232,9 +247,7 @@ internal sealed partial class ClientRequests(
         Operation repeat = call.Repeat(history.NextId, client, _node.Id.Value, shard, history.NextNs(), rows);
         foreach (Operation row in call.Rows)
             rows.Add(row.Repeat(repeat.Id + 1 + rows.Count, client, repeat.Node, shard, history.NextNs()));
-        return repeat.Kind == OperationKind.Lease
-            ? Lease(repeat, [new LeaseSegment(repeat.Shard, first.Body)])
-            : Submit(repeat, first.Body);
+        return repeat;
     }
 
     /// <summary>
@@ -272,7 +285,9 @@ internal sealed partial class ClientRequests(
 
     private ClientCall Lease()
     {
-        List<string> queues = [AnyQueue()];
+        List<Grant> finished = OneIn(2) ? TakeFinishedGrants() : [];
+        // An outcome may unblock a group or free a permit in its own queue, so most requests lease from that queue.
+        List<string> queues = [finished.Count > 0 && !OneIn(3) ? finished[0].Queue : AnyQueue()];
         for (int more = OneIn(3) ? 1 + (int)_random.NextBelow(2) : 0; more > 0; more--)
         {
             string other = AnyQueue();
@@ -289,7 +304,7 @@ internal sealed partial class ClientRequests(
             runs[^1].Add(queue);
         }
 
-        bool keyed = runs.Count == 1 && OneIn(6);
+        bool keyed = runs.Count == 1 && OneIn(finished.Count > 0 ? 2 : 6);
         // If a shard is queried twice with another shard in between, an empty response means that it had no job at two log
         // indexes, but the response reports only one index. Such a response is not checked.
         bool isAskedTwice = runs.DistinctBy(run => ShardOf(run[0])).Count() < runs.Count;
@@ -312,8 +327,10 @@ internal sealed partial class ClientRequests(
             SpansShards = runs.Count > 1,
         };
         int jobs = OneIn(6) ? MaxJobsPerLease : 1 + (int)_random.NextBelow(4);
-        if (jobs < MaxJobsPerLease && UsesLongJobs && OneIn(3))
-            operation.Prefetch = 1 + (int)_random.NextBelow(8);
+        if (jobs < MaxJobsPerLease && OneIn(2))
+            (jobs, operation.Prefetch) = (OneIn(2) ? 1 : jobs, 1 + (int)_random.NextBelow(8));
+        if (finished.Count > 0)
+            return FinishAndLease(operation, queues, jobs, finished);
         return Lease(
             operation,
             runs.ConvertAll(run => new LeaseSegment(ShardOf(run[0]), ClientCommands.Lease(operation, run, jobs)))
@@ -355,9 +372,7 @@ internal sealed partial class ClientRequests(
 
     private ClientCall Submit(Operation operation, byte[] body)
     {
-        history.Add(operation);
-        foreach (Operation row in operation.Rows)
-            history.Add(row);
+        AddToHistory(operation);
         body = shared.PickCaller(operation)?.AddTo(body) ?? body;
         CommandType type = ClientResponses.TypeOf(operation.Kind);
         if (operation.IdempotencyKey is not null)
@@ -374,6 +389,13 @@ internal sealed partial class ClientRequests(
             operation.FoundNoCapacity = FinishingCapacity.IsExhausted(node, body.Length);
         RecordRequestNumber(operation, node, before);
         return new ClientCall(operation, node, disconnect) { Command = asked };
+    }
+
+    private void AddToHistory(Operation operation)
+    {
+        history.Add(operation);
+        foreach (Operation row in operation.Rows)
+            history.Add(row);
     }
 
     private static void RecordRequestNumber(Operation operation, Node node, ulong before)

@@ -27,6 +27,9 @@ internal sealed class ClientShared(TokenClient? tokens = null)
 
     public KnownLongJobs LongJobs { get; } = new();
 
+    /// <summary>Every lease request that carried outcomes, for the coverage counts.</summary>
+    public List<FinishingLease> FinishingLeases { get; } = [];
+
     /// <inheritdoc cref="TokenClient.PickCaller"/>
     public PlainCaller? PickCaller(Operation call) => tokens?.PickCaller(call);
 
@@ -164,6 +167,14 @@ internal sealed class ClientShared(TokenClient? tokens = null)
     /// Returns null if there is none.
     /// </summary>
     public Operation? TakeListing() => _listings.TryDequeue(out Operation? page) ? page : null;
+
+    public Grant? TakeLatestGrant()
+    {
+        if (_grants is not [.., Grant latest])
+            return null;
+        _grants.RemoveAt(_grants.Count - 1);
+        return latest;
+    }
 
     public Grant? TakeGrant(SplitMix64 random)
     {

@@ -57,13 +57,17 @@ internal sealed class SimulatedClient(
             return;
         ClientCall call = _call;
         _call = null;
-        history.Returned(call.Operation);
-        foreach (Operation row in call.Operation.Rows)
-            history.Returned(row);
-        if (call.Operation.End == OperationEnd.Applied)
-            shared.Learn(call.Operation, _random);
-        else if (call.Operation.End == OperationEnd.Info)
-            shared.MarkLost(call.Operation);
+        foreach (Operation operation in call.Operations)
+        {
+            history.Returned(operation);
+            foreach (Operation row in operation.Rows)
+                history.Returned(row);
+            if (operation.End == OperationEnd.Applied)
+                shared.Learn(operation, _random);
+            else if (operation.End == OperationEnd.Info)
+                shared.MarkLost(operation);
+        }
+
         Think();
     }
 

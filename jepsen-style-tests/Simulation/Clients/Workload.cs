@@ -104,7 +104,7 @@ internal sealed record Workload(int Shards, int Clients, int Queues, long ThinkM
     public bool UsesQuotas { get; init; }
 
     /// <summary>
-    /// Whether clients store resume states, use external jobs, fan out, wait and prefetch, once the cluster version allows it.
+    /// Whether clients store resume states, use external jobs, fan out and wait, once the cluster version allows it.
     /// </summary>
     public bool HasLongJobs { get; init; }
 

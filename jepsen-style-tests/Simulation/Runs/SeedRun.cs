@@ -26,6 +26,7 @@ internal sealed partial class SeedRun : IDisposable
     private readonly ClusterWatch _watch;
     private readonly FaultInjector _faults;
     private readonly List<SimulatedClient> _clients = [];
+    private readonly ClientShared _shared;
     private readonly SeedEnd _end;
     private readonly BackupClient? _backups;
     private readonly TokenClient? _tokens;
@@ -91,11 +92,11 @@ internal sealed partial class SeedRun : IDisposable
         // A leader passes on the quotas in its own state, which could contain a flipped bit too.
         if (workload.UsesQuotas && !plan.CorruptsState)
             _quotas = new QuotaClient(_cluster, streams.Open("quota client"), Tally);
-        var shared = new ClientShared(_tokens);
+        _shared = new ClientShared(_tokens);
         IReadOnlyList<ClientStep> steps = workload.Steps(plan.DurationMs + (plan.HealsMajorityFirst ? MajorityMs : 0), streams);
         for (int i = 0; i < workload.AllClients; i++)
         {
-            _clients.Add(new SimulatedClient(_cluster, workload, steps, History, shared, i));
+            _clients.Add(new SimulatedClient(_cluster, workload, steps, History, _shared, i));
         }
 
         _end = new SeedEnd(_cluster, _watch, History, workload, Tally);
@@ -246,6 +247,8 @@ internal sealed partial class SeedRun : IDisposable
         // to make a job ready.
         _end.Drain();
         _end.RecordFinalState();
+        foreach (string reached in _shared.FinishingLeases.SelectMany(request => request.Cases()))
+            RunTally.Count(Tally.Accepted, reached);
         _cluster.RunFor(Math.Max(0, MinMs - ((Now - _startedAt) / 1000)));
     }
 

@@ -65,7 +65,7 @@ public sealed class Node : IAsyncDisposable
     /// <summary>Returns a shard's cluster version according to the entries that this node has applied.</summary>
     public byte ClusterVersionOf(ShardId shard) => _parts.Applies[shard.Value].Store.ClusterVersion;
 
-    /// <summary>The node's components, exposed for tests that inspect a cluster's internals.</summary>
+    /// <summary>The node's components.</summary>
     internal NodeParts Parts => _parts;
 
     /// <summary>
@@ -103,8 +103,12 @@ public sealed class Node : IAsyncDisposable
         SubmitOwnedAsync(shard, type, command.Detach());
 
     /// <summary>Submits a command without copying it. The caller must not modify <paramref name="body"/> afterward.</summary>
-    public ValueTask<CommandOutcome> SubmitOwnedAsync(ShardId shard, CommandType type, ReadOnlyMemory<byte> body) =>
-        new(RouterOf(shard).Submit(type, body, out _));
+    public ValueTask<CommandOutcome> SubmitOwnedAsync(
+        ShardId shard,
+        CommandType type,
+        ReadOnlyMemory<byte> body,
+        RequestGroup? group = null
+    ) => new(RouterOf(shard).Submit(type, body, out _, group: group));
 
     /// <summary>
     /// Returns whether enqueues wait for capacity while the queue is full, according to the state applied on this node.
@@ -157,16 +161,19 @@ public sealed class Node : IAsyncDisposable
     public async ValueTask<CommandOutcome> LeaseAsync(
         IReadOnlyList<LeaseSegment> segments,
         long waitMs,
-        CancellationToken callerGone
+        CancellationToken callerGone,
+        RequestGroup? group = null
     )
     {
+        Invariant.That(group is null || waitMs == 0, "a lease request that follows outcomes does not wait");
         long until = _shared.Clock.MonotonicMicroseconds + (waitMs * 1000);
         if (segments.Count == 1)
-            return await RouterOf(segments[0].Shard).LeaseAsync(segments[0].Body, until, callerGone).ConfigureAwait(false);
+            return await RouterOf(segments[0].Shard).LeaseAsync(segments[0].Body, until, group, callerGone).ConfigureAwait(false);
         CommandOutcome outcome = default;
         foreach (LeaseSegment segment in segments)
         {
-            outcome = await RouterOf(segment.Shard).LeaseAsync(segment.Body, 0, callerGone).ConfigureAwait(false);
+            outcome = await RouterOf(segment.Shard).LeaseAsync(segment.Body, 0, group, callerGone).ConfigureAwait(false);
+            group = null;
             if (outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
                 return outcome;
         }
@@ -343,7 +350,7 @@ public sealed class Node : IAsyncDisposable
         using var stopOthers = CancellationTokenSource.CreateLinkedTokenSource(callerGone);
         List<Task<CommandOutcome>> waiting =
         [
-            .. segments.Select(segment => RouterOf(segment.Shard).LeaseAsync(segment.Body, until, stopOthers.Token)),
+            .. segments.Select(segment => RouterOf(segment.Shard).LeaseAsync(segment.Body, until, group: null, stopOthers.Token)),
         ];
         CommandOutcome outcome = default;
         while (waiting.Count > 0)

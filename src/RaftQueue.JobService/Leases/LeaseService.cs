@@ -29,10 +29,17 @@ public sealed class LeaseService(Node node)
         List<(ShardId, ReadOnlyMemory<byte>)>[] commands = [.. request.Finish.Select(batch => batch.TakeCommands(caller))];
         bool maySubmit = await TryAuthorizeAsync(caller, request.Finish).ConfigureAwait(false);
 
-        // Submit the finished jobs' outcomes and a first lease attempt together, so that they share one round trip through the
+        // Submit the finished jobs' outcomes and a first lease attempt together, so that they can share one entry of the
         // log. Applying the outcomes may make more jobs available, so the request only starts waiting for a job afterwards.
-        Task<LeaseVerbResults>[] finishing = [.. request.Finish.Select((batch, i) => SubmitAsync(batch, commands[i], maySubmit))];
-        CommandOutcome leased = await node.LeaseAsync(segments, waitMs: 0, aborted).ConfigureAwait(false);
+        Task<LeaseVerbResults>[] finishing;
+        Task<CommandOutcome> leasing;
+        using (var group = new RequestGroup(node))
+        {
+            finishing = [.. request.Finish.Select((batch, i) => SubmitAsync(batch, commands[i], maySubmit, group))];
+            leasing = node.LeaseAsync(segments, waitMs: 0, aborted, group).AsTask();
+        }
+
+        CommandOutcome leased = await leasing.ConfigureAwait(false);
         LeaseVerbResults[] finished = await Task.WhenAll(finishing).ConfigureAwait(false);
         if (leased is { Kind: OutcomeKind.Applied, Code: ResultCode.Empty })
         {
@@ -151,7 +158,8 @@ public sealed class LeaseService(Node node)
     private async Task<LeaseVerbResults> SubmitAsync(
         LeaseVerbBatch batch,
         List<(ShardId Shard, ReadOnlyMemory<byte> Body)> commands,
-        bool maySubmit
+        bool maySubmit,
+        RequestGroup? group = null
     )
     {
         var sent = new List<Task<CommandOutcome>>(commands.Count);
@@ -164,7 +172,7 @@ public sealed class LeaseService(Node node)
                 command = node.WithRemoteUsage(shard, command, followUps.Queues);
             sent.Add(
                 maySubmit
-                    ? node.SubmitOwnedAsync(shard, batch.Verb.ToCommand(), command).AsTask()
+                    ? node.SubmitOwnedAsync(shard, batch.Verb.ToCommand(), command, group).AsTask()
                     : Task.FromResult(CommandOutcome.NotApplied(shard, NotAppliedReason.NoLeader))
             );
         }

@@ -71,4 +71,12 @@ public ref struct EnqueueCommand
         command.HasDependencies = dependencies > 0;
         return dependencies <= JobLimits.MaxDependencies && reader.TryEndRecord(rest);
     }
+
+    /// <summary>Reads only the queue's name, without validating the jobs.</summary>
+    public static bool TryReadQueue(ReadOnlySpan<byte> body, out ReadOnlySpan<byte> queue)
+    {
+        queue = default;
+        return CommandEnvelope.TryBegin(body, RequiredFields, out MessagePackReader reader, out _, out _)
+            && reader.TryReadQueueName(out queue);
+    }
 }

@@ -323,6 +323,15 @@ public sealed partial class JobStore : IDisposable
     public long LeasableCount(ReadOnlySpan<byte> queueName) =>
         _queues.Find(queueName) is { } queue ? Math.Min(_states.Limited.Deliverable(queue), _limits.LeasesLeft(queue)) : 0;
 
+    /// <summary>Returns whether the queue has jobs that the end of a lease might allow to start.</summary>
+    public bool HasBacklog(ReadOnlySpan<byte> queueName) =>
+        _queues.Find(queueName) is { Record.Paused: false } queue
+        && queue.Count(JobState.Ready) + queue.Count(JobState.Blocked) > 0;
+
+    /// <summary>Returns whether a new job would be the queue's next one, and the queue's settings would let it start.</summary>
+    public bool CouldLeaseNewJob(ReadOnlySpan<byte> queueName) =>
+        _queues.Find(queueName) is not { } queue || (queue.Count(JobState.Ready) == 0 && _limits.LeasesLeft(queue) > 0);
+
     /// <summary>
     /// Writes a queue as a <see cref="Views.QueueView"/>. Returns false, and writes nothing, if there is no such queue.
     /// </summary>

@@ -1,3 +1,6 @@
+using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs.State;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;
@@ -39,4 +42,31 @@ public sealed partial class JobStore
     /// </summary>
     public bool AwaitsPermitResponse(ReadOnlySpan<byte> queueName, long nowMs) =>
         Settings.Shards > 1 && _queues.Find(queueName) is { } queue && _states.Limited.AwaitsResponse(queue, nowMs);
+
+    /// <summary>Returns whether an ack or nack command names a job that holds a permit for which other jobs compete.</summary>
+    public bool FreesContendedPermit(ReadOnlySpan<byte> body)
+    {
+        _pages.BeginStep();
+        if (_state.LimitUses.IsEmpty || !LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command))
+            return false;
+        MessagePackReader items = command.Items;
+        for (int i = 0; i < command.Count; i++)
+        {
+            if (
+                !items.TryReadRecordHeader(LeaseReference.FieldCount, out int rest)
+                || !LeaseReference.TryRead(ref items, out LeaseReference lease)
+                || !items.TryEndRecord(rest)
+            )
+                return false;
+            if (!_state.Jobs.TryLoad(lease.Slot, lease.Sequence, out JobRecord job) || job.State != JobState.Leased)
+                continue;
+            for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
+            {
+                if (_state.LimitUses.IsContended(names.Current, job.Queue))
+                    return true;
+            }
+        }
+
+        return false;
+    }
 }

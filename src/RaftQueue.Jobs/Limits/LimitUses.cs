@@ -69,6 +69,17 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             || (rate.PerMs > durationMs && use is { Spare: 0, Requested: > 0 } && now >= use.RequestedAt + durationMs);
     }
 
+    public bool IsEmpty => !_index.TryNext(default, out _);
+
+    /// <summary>Returns whether another queue or shard may be waiting for the limit. Only its home shard knows.</summary>
+    public bool IsContended(ReadOnlySpan<byte> name, uint queuePage)
+    {
+        long limit = state.NumberOf(name);
+        return HasRemoteHome(name)
+            || (TryFindWaiting(limit, 0, out TreeEntry first) && first.Minor != queuePage)
+            || TryFindWaiting(limit, queuePage, out _);
+    }
+
     /// <summary>Returns the number of leased jobs of this shard that need the limit.</summary>
     public long Running(long limit) => TryFind(limit, out long slot) ? _slab.Read<LimitUse>(slot).Running : 0;
 

@@ -77,6 +77,9 @@ internal sealed class LeaseWaiter
     /// <summary>Whether the client canceled the request or disconnected while its lease command was in flight.</summary>
     public bool IsCancelled { get; set; }
 
+    /// <summary>Whether the request waits until others have been offered the permits that its outcomes free.</summary>
+    public bool IsYielding { get; set; }
+
     public bool IsCompleted { get; set; }
 }
 

@@ -14,7 +14,7 @@ namespace RaftQueue.Runtime;
 /// an empty response after a heartbeat round has confirmed the leadership, provided that its queues are still empty at that
 /// round's index. Used only on the apply loop.
 /// </summary>
-internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared node)
+internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared node)
 {
     private const long ConfirmationRetryMicroseconds = 10_000;
     private const long PermitCheckMicroseconds = 2_000;
@@ -69,9 +69,18 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         _woken.Clear();
         _wokenRetries.Clear();
         _reserving.Clear();
+        _yielding.Clear();
+        Array.Clear(_queuesByHash);
     }
 
-    public void Arrive(NodeId originNode, Incarnation origin, ulong number, ReadOnlyMemory<byte> body, long waitUntilMicroseconds)
+    public void Arrive(
+        NodeId originNode,
+        Incarnation origin,
+        ulong number,
+        ReadOnlyMemory<byte> body,
+        long waitUntilMicroseconds,
+        PendingOutcomes? outcomes = null
+    )
     {
         if (_term == Term.Zero)
         {
@@ -108,7 +117,17 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             IsImmediate = waitUntilMicroseconds <= node.Clock.MonotonicMicroseconds,
         };
         Register(waiter, command.Queues);
-        if (TryPropose(waiter))
+        if (outcomes is null)
+            BeginWait(waiter);
+        else
+            FollowOutcomes(waiter, outcomes);
+    }
+
+    private void BeginWait(LeaseWaiter waiter)
+    {
+        waiter.IsYielding = false;
+        _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
+        if (waiter.InFlight || TryPropose(waiter))
             return;
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
             _reserving.Renew(this, QueueOf(listNode));
@@ -214,10 +233,13 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
         if (_commandReturned)
             _pullingAhead.Wake(this);
         _commandReturned = false;
+        EndYields();
         long next = Math.Min(_pullingAhead.Scan(this, nowMicroseconds), _reserving.RenewAll(this, nowMicroseconds));
         while (_byDeadline.TryTake(nowMicroseconds, out LeaseWaiter? waiter))
         {
-            if (!TryAwaitPermits(waiter, nowMicroseconds))
+            if (waiter.IsYielding)
+                BeginWait(waiter);
+            else if (!TryAwaitPermits(waiter, nowMicroseconds))
                 Confirm(waiter, nowMicroseconds);
         }
 
@@ -296,7 +318,6 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
     private void Register(LeaseWaiter waiter, MessagePackReader queues)
     {
         _byRequest.Add((waiter.Origin, waiter.Number), waiter);
-        _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
         _pullingAhead.Add(waiter);
         if (waiter.Key is { } key)
         {
@@ -322,6 +343,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             return queue;
         queue = new WaitingQueue(name.ToArray());
         _byQueue.Add(queue.Name, queue);
+        QueuesLike(name)++;
         Charge(WaitingQueue.Bytes + name.Length);
         return queue;
     }
@@ -377,6 +399,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             if (queue.Count > 0)
                 continue;
             _byQueue.Remove(queue.Name);
+            QueuesLike(queue.Name)--;
             _reserving.Remove(queue);
             Charge(-WaitingQueue.Bytes - queue.Name.Length);
         }
@@ -431,7 +454,7 @@ internal sealed class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared 
             bool hasJob = isLast
                 ? CanLease(waiter, queue, taken: 0)
                 : Available(queue) > 0 || (waiter.PullAheadMs > 0 && CanLease(waiter, queue, queue.InFlightJobs));
-            if (!isRetry && !isRevoked && !hasJob)
+            if (!isRetry && !isRevoked && (!hasJob || waiter.IsYielding))
                 continue;
             Propose(waiter, queue);
             return true;

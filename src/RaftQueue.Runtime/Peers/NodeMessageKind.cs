@@ -6,7 +6,10 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal enum NodeMessageKind : byte
 {
-    /// <summary>To the leader: commands that the sender's clients submitted, to be appended to the log.</summary>
+    /// <summary>
+    /// To the leader: commands that the sender's clients submitted, to be appended to the log. A lease command among them is a
+    /// request without a wait that follows its worker's outcomes.
+    /// </summary>
     Commands = 1,
 
     /// <summary>

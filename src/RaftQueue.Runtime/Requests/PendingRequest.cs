@@ -57,6 +57,9 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// </summary>
     public int Copies { get; private set; }
 
+    /// <summary>Whether the request travels to the leader with the rest of its <see cref="RequestGroup"/>.</summary>
+    public bool SharesEntry { get; set; }
+
     /// <summary>The node to which the request was last sent.</summary>
     public NodeId SentTo { get; private set; }
 

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftQueue.Consensus;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
@@ -39,6 +40,11 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// are proposed immediately, as of the loop's last iteration. Thread-safe.
     /// </summary>
     public long BatchDeadlineMicroseconds => Volatile.Read(ref _batchDeadline);
+
+    public SharedEntry SharedEntry { get; } = new(replica, node);
+
+    /// <summary>Returns at most this many of the newest waiting commands.</summary>
+    public ReadOnlySpan<WaitingCommand> Last(int count) => CollectionsMarshal.AsSpan(_waiting)[Math.Max(0, Count - count)..];
 
     public bool IsEmpty => _waiting.Count == 0;
 
@@ -118,7 +124,12 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
             position += frame.Size;
             if (frame.Type < CommandFrame.FirstJobType)
                 continue;
-            if (reason is NotAppliedReason.None)
+            if (type == CommandType.Lease && leads)
+            {
+                if (replica.Loop.IncarnationOf(from) == frame.Origin)
+                    SharedEntry.AddLease(from, frame.Origin, frame.RequestNumber, body);
+            }
+            else if (reason is NotAppliedReason.None)
                 Add(new WaitingCommand(type, frame.Origin, from, frame.RequestNumber, body, null) { IsAlone = isAlone });
             else
                 Reject(from, reason, frame.RequestNumber);
@@ -130,7 +141,10 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// not been committed yet.
     /// </summary>
     public long NextDeadline(long nowMicroseconds) =>
-        _waiting.Count > 0 && IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds : long.MaxValue;
+        _waiting.Count == 0 ? long.MaxValue
+        : IsBatching(nowMicroseconds) ? _proposedAt + BatchMicroseconds
+        : nowMicroseconds < SharedEntry.OpenUntilMicroseconds ? SharedEntry.OpenUntilMicroseconds
+        : long.MaxValue;
 
     /// <summary>
     /// Makes the time until which the leader collects commands for the next entry visible to other threads. Called at the end of
@@ -153,7 +167,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     /// <summary>Builds and proposes entries for as long as Raft accepts them.</summary>
     public void Flush(long nowMicroseconds)
     {
-        if (_waiting.Count == 0 || IsBatching(nowMicroseconds))
+        if (_waiting.Count == 0 || IsBatching(nowMicroseconds) || nowMicroseconds < SharedEntry.OpenUntilMicroseconds)
             return;
         DropRefused();
         RaftNode raft = replica.Raft;
@@ -256,6 +270,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
 
     private void Add(in WaitingCommand command)
     {
+        if (_waiting.Count == 0)
+            SharedEntry.Begin(command);
         _waiting.Add(command);
         _waitingBytes += command.Size;
     }

@@ -37,7 +37,7 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
                     leader,
                     FrameKind.Forward,
                     replica.Shard,
-                    urgent: _requests[next].IsLease,
+                    urgent: _requests[next].IsLease || _requests[next].SharesEntry,
                     _buffer.WrittenSpan,
                     rest
                 );
@@ -82,7 +82,8 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
         int end = start;
         while (
             end < _requests.Count
-            && !_requests[end].IsLease
+            && _requests[end].SharesEntry == first.SharesEntry
+            && (first.SharesEntry ? end == start || !_requests[end - 1].IsLease : !_requests[end].IsLease)
             && (end == start || _buffer.Length + _requests[end].Body.Length <= EntryBuilder.TargetBytes)
         )
         {

@@ -32,7 +32,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         CommandType type,
         ReadOnlyMemory<byte> body,
         out PendingRequest request,
-        long waitUntilMicroseconds = 0
+        long waitUntilMicroseconds = 0,
+        RequestGroup? group = null
     )
     {
         long now = node.Clock.MonotonicMicroseconds;
@@ -58,6 +59,8 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             node.Refusals.Add(Bound.IdempotencyKeys);
         if (reason is not NotAppliedReason.None)
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
+        else if (group?.TryAdd(request) == true)
+            return completion;
         // Two kinds of request are not batched: lease requests, which go to the apply loop first, and large commands.
         else if (request.IsLease || body.Length > ShortBodyBytes)
             replica.Loop.Post(at => Route(sent, at));
@@ -73,10 +76,17 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     public async Task<CommandOutcome> LeaseAsync(
         ReadOnlyMemory<byte> body,
         long waitUntilMicroseconds,
+        RequestGroup? group,
         CancellationToken callerGone
     )
     {
-        Task<CommandOutcome> completion = Submit(CommandType.Lease, body, out PendingRequest request, waitUntilMicroseconds);
+        Task<CommandOutcome> completion = Submit(
+            CommandType.Lease,
+            body,
+            out PendingRequest request,
+            waitUntilMicroseconds,
+            group
+        );
         CommandOutcome outcome;
         using (callerGone.Register(() => replica.Loop.Post(_ => CancelLease(request))))
             outcome = await completion.ConfigureAwait(false);
@@ -358,6 +368,12 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     private void LeaseHere(PendingRequest request)
     {
         request.Sent(node.Self);
+        if (request.SharesEntry)
+        {
+            replica.Proposals.SharedEntry.AddLease(node.Self, node.Incarnation, request.Number, request.Body);
+            return;
+        }
+
         long waitUntil = request.WaitUntilMicroseconds;
         replica.Apply.Post(() =>
             replica.Apply.Leases.Arrive(node.Self, node.Incarnation, request.Number, request.Body, waitUntil)

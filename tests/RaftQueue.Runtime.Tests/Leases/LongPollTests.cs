@@ -38,6 +38,30 @@ public sealed class LongPollTests
     }
 
     [Fact]
+    public void AnEnqueueSharesItsEntryWithTheLeaseThatHasWaitedLongest()
+    {
+        using var cluster = new SimulatedCluster(3, 1, seed: 31);
+        cluster.StartAll();
+        cluster.AwaitLeader();
+        var waiting = new Queue<Task<CommandOutcome>>();
+        foreach (SimulatedNode node in cluster.Nodes)
+        {
+            waiting.Enqueue(cluster.LeaseAsync(node, "work", 1, waitMs: 20_000).AsTask());
+            cluster.RunFor(500);
+        }
+
+        foreach (SimulatedNode node in cluster.Nodes)
+        {
+            byte[] delayed = TestCommands.Enqueue("work"u8, "0"u8, delayMs: 600_000);
+            cluster.Await(node.Node!.SubmitAsync(new ShardId(0), CommandType.Enqueue, delayed), "a job that cannot start");
+            cluster.RunFor(100);
+            CommandOutcome enqueued = cluster.Await(cluster.EnqueueAsync(node, "work", "1"), "the enqueue");
+            CommandOutcome leased = cluster.Await(new ValueTask<CommandOutcome>(waiting.Dequeue()), "the grant");
+            Assert.Equal((ResultCode.Ok, enqueued.Index), (leased.Code, leased.Index));
+        }
+    }
+
+    [Fact]
     public void AnEmptyResponseIsSentWhenTheWaitEnds()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 32);

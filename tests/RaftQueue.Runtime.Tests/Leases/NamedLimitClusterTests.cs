@@ -12,7 +12,7 @@ namespace RaftQueue.Runtime.Tests;
 /// Tests named limits (concurrency and rate limits that jobs of any queue can share) with real nodes and workers, in virtual
 /// time. In these tests, shard 0 manages the limit's permits.
 /// </summary>
-public sealed class NamedLimitClusterTests : IDisposable
+public sealed partial class NamedLimitClusterTests : IDisposable
 {
     private const int Shards = 3;
     private static readonly string Api = NameIn(0, "api");

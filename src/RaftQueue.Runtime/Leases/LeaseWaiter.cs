@@ -16,6 +16,9 @@ internal sealed class LeaseWaiter
 
     public required ulong Number { get; init; }
 
+    /// <summary>The number of requests that reached this shard's wait lists before this one.</summary>
+    public required long Arrival { get; init; }
+
     public required ReadOnlyMemory<byte> Body { get; init; }
 
     /// <summary>The request's linked list node in the wait list of each of its queues, in order of preference.</summary>

@@ -37,6 +37,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     private Term _term;
     private LeaderClock? _clock;
     private bool _commandReturned;
+    private long _arrivals;
 
     public int Count => _byRequest.Count;
 
@@ -107,6 +108,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             OriginNode = originNode,
             Origin = origin,
             Number = number,
+            Arrival = _arrivals++,
             Body = body,
             ShareName = shareName,
             QueueNodes = new LinkedListNode<LeaseWaiter>[command.QueueCount],
@@ -224,9 +226,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     {
         if (_byRequest.Count == 0)
             return long.MaxValue;
-        foreach (WaitingQueue queue in _woken)
-            Wake(queue);
-        _woken.Clear();
+        WakeQueues();
         foreach (LinkedList<LeaseWaiter> retries in _wokenRetries)
             WakeRetries(retries);
         _wokenRetries.Clear();
@@ -405,6 +405,19 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         }
 
         _byDeadline.RemoveCompleted(_byRequest.Count);
+    }
+
+    /// <summary>
+    /// A free permit of a named limit wakes all of its queues in a fixed order, which would starve the last of them. The request
+    /// that has waited longest therefore goes first.
+    /// </summary>
+    private void WakeQueues()
+    {
+        if (_woken.Count == 0)
+            return;
+        foreach (WaitingQueue queue in _woken.OrderBy(static queue => queue.First?.Value.Arrival ?? 0))
+            Wake(queue);
+        _woken.Clear();
     }
 
     private void Wake(WaitingQueue queue)

@@ -42,6 +42,16 @@ public sealed partial class NamedLimitClusterTests
         Assert.All(Compete(queues, maxJobs), started => Assert.InRange(started, 20, 40));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(10)]
+    public void TheThirdQueueOfALimitIsNotStarved(int maxJobs)
+    {
+        SetLimit(Api, new Limit(1, null, IsClusterWide: true));
+        string[] queues = [.. "abc".Select(prefix => Fill(shard: 0, 100, [Api], $"{prefix}"))];
+        Assert.All(Compete(queues, maxJobs), started => Assert.InRange(started, 15, 25));
+    }
+
     [Fact]
     public void AWorkerThatFinishesDoesNotOvertakeThoseThatWait()
     {

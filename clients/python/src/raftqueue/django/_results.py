@@ -41,7 +41,7 @@ class AttemptError(TaskError):
     def exception_class(self) -> type[BaseException]:
         found = pkgutil.resolve_name(self.exception_class_path)
         if not isinstance(found, type) or not issubclass(found, BaseException):
-            raise ValueError(f"{self.exception_class_path!r} is not an exception class.")
+            raise ValueError(f"{self.exception_class_path!r} does not reference a valid exception.")
         return found
 
 

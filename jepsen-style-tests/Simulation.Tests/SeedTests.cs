@@ -77,6 +77,7 @@ public sealed class SeedTests(ITestOutputHelper output)
     {
         int Finishing(string what) => tally.Accepted.GetValueOrDefault($"finishing leases {what}");
         Assert.True(Finishing("granted") > 10 * tally.Runs, "lease requests must carry outcomes frequently");
+        Assert.True(2 * Finishing("granted in the entry of an outcome") > Finishing("granted"), "most must share an entry");
         string[] cases =
         [
             "granted under a key",

@@ -326,6 +326,7 @@ public sealed partial class JobStore : IDisposable
     /// <summary>Returns whether the queue has jobs that the end of a lease might allow to start.</summary>
     public bool HasBacklog(ReadOnlySpan<byte> queueName) =>
         _queues.Find(queueName) is { Record.Paused: false } queue
+        && _limits.PermitsLeft(queue) > 0
         && queue.Count(JobState.Ready) + queue.Count(JobState.Blocked) > 0;
 
     /// <summary>Returns whether a new job would be the queue's next one, and the queue's settings would let it start.</summary>

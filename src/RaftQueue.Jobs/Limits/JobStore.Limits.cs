@@ -43,7 +43,7 @@ public sealed partial class JobStore
     public bool AwaitsPermitResponse(ReadOnlySpan<byte> queueName, long nowMs) =>
         Settings.Shards > 1 && _queues.Find(queueName) is { } queue && _states.Limited.AwaitsResponse(queue, nowMs);
 
-    /// <summary>Returns whether an ack or nack command names a job that holds a permit for which other jobs compete.</summary>
+    /// <summary>Returns whether a command of outcomes names a job that holds a permit for which other jobs compete.</summary>
     public bool FreesContendedPermit(ReadOnlySpan<byte> body)
     {
         _pages.BeginStep();

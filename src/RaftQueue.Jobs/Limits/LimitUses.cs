@@ -71,9 +71,11 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
     public bool IsEmpty => !_index.TryNext(default, out _);
 
-    /// <summary>Returns whether another queue or shard may be waiting for the limit. Only its home shard knows.</summary>
+    /// <summary>Returns whether another queue or shard may be waiting for a job under this limit to end.</summary>
     public bool IsContended(ReadOnlySpan<byte> name, uint queuePage)
     {
+        if (FreeSlots(name, state.Now, sequence: 0) > 0)
+            return false;
         long limit = state.NumberOf(name);
         return HasRemoteHome(name)
             || (TryFindWaiting(limit, 0, out TreeEntry first) && first.Minor != queuePage)

@@ -83,6 +83,9 @@ internal sealed class LeaseWaiter
     /// <summary>Whether the request waits until others have been offered the permits that its outcomes free.</summary>
     public bool IsYielding { get; set; }
 
+    /// <summary>Whether the wait has ended. Proposing the request on a guess could then postpone its response forever.</summary>
+    public bool HasExpired { get; set; }
+
     public bool IsCompleted { get; set; }
 }
 

@@ -56,7 +56,8 @@ internal sealed partial class LeaseWaiters
     /// <summary>A large command is not worth a guess, and later requests must not overtake it.</summary>
     private void ProposeNext(WaitingQueue queue)
     {
-        if (queue.FirstOrDefault(static each => !each.InFlight) is { IsYielding: false, Body.Length: <= ManyQueuesBytes } next)
+        LeaseWaiter? next = queue.FirstOrDefault(static each => !each.InFlight && !each.HasExpired);
+        if (next is { IsYielding: false, Body.Length: <= ManyQueuesBytes })
             Propose(next, queue);
     }
 

@@ -237,6 +237,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         long next = Math.Min(_pullingAhead.Scan(this, nowMicroseconds), _reserving.RenewAll(this, nowMicroseconds));
         while (_byDeadline.TryTake(nowMicroseconds, out LeaseWaiter? waiter))
         {
+            waiter.HasExpired = true;
             if (waiter.IsYielding)
                 BeginWait(waiter);
             else if (!TryAwaitPermits(waiter, nowMicroseconds))

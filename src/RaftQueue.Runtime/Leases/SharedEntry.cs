@@ -13,9 +13,6 @@ internal sealed class SharedEntry(ShardReplica replica, NodeShared node)
     /// <summary>If the apply loop is busy for longer, the lease command goes into a later entry.</summary>
     private const long MaxOpenMicroseconds = 1_000;
 
-    /// <summary>A request has at most one command of acks and one of nacks for a shard.</summary>
-    private const int MaxOutcomeCommands = 2;
-
     private int _undecided;
     private long? _closesAt;
 
@@ -39,12 +36,12 @@ internal sealed class SharedEntry(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>Registers a lease request without a wait, whose outcomes are the last of the waiting commands.</summary>
-    public void AddLease(NodeId originNode, Incarnation origin, ulong number, ReadOnlyMemory<byte> body)
+    public void AddLease(NodeId originNode, Incarnation origin, ulong number, ReadOnlyMemory<byte> body, int outcomeCommands)
     {
         List<ReadOnlyMemory<byte>> bodies = [];
-        foreach (WaitingCommand command in replica.Proposals.Last(MaxOutcomeCommands))
+        foreach (WaitingCommand command in replica.Proposals.Last(outcomeCommands))
         {
-            if (command.OriginNode == originNode && command.Type is CommandType.Ack or CommandType.Nack)
+            if (command.OriginNode == originNode && command.Type is CommandType.Ack or CommandType.Nack or CommandType.Reschedule)
                 bodies.Add(command.Body);
         }
 
@@ -64,5 +61,5 @@ internal sealed class SharedEntry(ShardReplica replica, NodeShared node)
     }
 }
 
-/// <summary>The bodies of ack and nack commands that the leader expects to propose at <paramref name="Index"/>.</summary>
+/// <summary>The bodies of the outcome commands that the leader expects to propose at <paramref name="Index"/>.</summary>
 internal sealed record PendingOutcomes(List<ReadOnlyMemory<byte>> Bodies, LogIndex Index);

@@ -57,8 +57,10 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// </summary>
     public int Copies { get; private set; }
 
-    /// <summary>Whether the request travels to the leader with the rest of its <see cref="RequestGroup"/>.</summary>
-    public bool SharesEntry { get; set; }
+    /// <summary>The number of requests of its <see cref="RequestGroup"/> that travel to the leader together, or 0.</summary>
+    public int GroupSize { get; set; }
+
+    public bool SharesEntry => GroupSize > 1;
 
     /// <summary>The node to which the request was last sent.</summary>
     public NodeId SentTo { get; private set; }

@@ -115,6 +115,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         ReadOnlySpan<byte> rest = payload.Span;
         bool leads = replica.Raft.Role == Role.Leader && !replica.CannotServe;
         int position = 0;
+        int countBefore = Count;
         while (CommandFrame.TryTake(ref rest, out CommandFrame frame))
         {
             var type = (CommandType)frame.Type;
@@ -127,7 +128,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
             if (type == CommandType.Lease && leads)
             {
                 if (replica.Loop.IncarnationOf(from) == frame.Origin)
-                    SharedEntry.AddLease(from, frame.Origin, frame.RequestNumber, body);
+                    SharedEntry.AddLease(from, frame.Origin, frame.RequestNumber, body, Count - countBefore);
             }
             else if (reason is NotAppliedReason.None)
                 Add(new WaitingCommand(type, frame.Origin, from, frame.RequestNumber, body, null) { IsAlone = isAlone });

@@ -30,9 +30,10 @@ public sealed class RequestGroup(Node node) : IDisposable
         // A caller that had already left has cancelled its lease request.
         requests.RemoveAll(static request => request.Refused);
         bool isShared = requests is [_, .., { IsLease: true }] && requests.Sum(static each => each.Body.Length) <= MaxSharedBytes;
+        int size = isShared ? requests.Count(each => each.Shard == requests[^1].Shard) : 0;
         foreach (PendingRequest request in requests)
         {
-            request.SharesEntry = isShared && request.Shard == requests[^1].Shard;
+            request.GroupSize = request.Shard == requests[^1].Shard ? size : 0;
             node.Parts.Replica.Shard(request.Shard).Router.Route(request, nowMicroseconds);
         }
     }

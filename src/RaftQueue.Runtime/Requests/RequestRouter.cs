@@ -370,7 +370,13 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         request.Sent(node.Self);
         if (request.SharesEntry)
         {
-            replica.Proposals.SharedEntry.AddLease(node.Self, node.Incarnation, request.Number, request.Body);
+            replica.Proposals.SharedEntry.AddLease(
+                node.Self,
+                node.Incarnation,
+                request.Number,
+                request.Body,
+                request.GroupSize - 1
+            );
             return;
         }
 

@@ -62,6 +62,20 @@ public sealed class LongPollTests
     }
 
     [Fact]
+    public void AWaitEndsWhileDelayedJobsKeepArriving()
+    {
+        using var cluster = new SimulatedCluster(3, 1, seed: 31);
+        cluster.StartAll();
+        SimulatedNode leader = cluster.AwaitLeader();
+        cluster.RunFor(500);
+        Task<CommandOutcome> waiting = cluster.LeaseAsync(leader, "work", 1, waitMs: 10).AsTask();
+        byte[] delayed = TestCommands.Enqueue("work"u8, "0"u8, delayMs: 600_000);
+        for (int i = 0; i < 100; i++)
+            cluster.Await(leader.Node!.SubmitAsync(new ShardId(0), CommandType.Enqueue, delayed), "the enqueue");
+        Assert.True(waiting.IsCompleted);
+    }
+
+    [Fact]
     public void AnEmptyResponseIsSentWhenTheWaitEnds()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 32);

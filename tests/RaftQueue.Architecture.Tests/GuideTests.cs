@@ -61,7 +61,7 @@ public sealed class GuideTests
 
     private const string ImplicitUsings = """
         global using System; global using System.Collections.Generic; global using System.Linq;
-        global using System.Threading; global using System.Threading.Tasks;
+        global using System.IO; global using System.Threading; global using System.Threading.Tasks;
         """;
 
     private const string Parameters = """

@@ -101,7 +101,8 @@ public sealed class FailedDependencyTests
     [MemberData(nameof(Shards))]
     public Task AWaitThatIsAlreadyOverAlsoClearsTheReasonOfADeadLetter(int shards) => LongJobNode.RunAsync(shards, node =>
         {
-            string failed = node.Enqueue(First, "'state':'dead','error':'imported'");
+            string failed = node.Enqueue(First, "'external':true");
+            node.Ok($"POST /v1/jobs/{failed}/complete", "{'error':'denied'}");
             node.Ok("PUT /v1/queues/source", $"{{'deadLetterQueue':'{Second}'}}");
             node.Enqueue("source");
             node.Accepted("nack", node.Lease("source"), "'dead':true");

@@ -53,7 +53,7 @@ class Load:
         return {name: value for name in names if (value := getattr(self, name))}
 
     def for_peer(self):
-        """Plain jobs stand in for timeouts and groups, and a limit of 1 for a single group."""
+        """Plain jobs replace timeouts and groups, and a limit of 1 replaces a single group."""
         return replace(self, has_timeout=False, groups=0, limit=1 if self.groups == 1 else self.limit)
 
 

@@ -68,11 +68,16 @@ public sealed class LongPollTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         cluster.RunFor(500);
-        Task<CommandOutcome> waiting = cluster.LeaseAsync(leader, "work", 1, waitMs: 10).AsTask();
         byte[] delayed = TestCommands.Enqueue("work"u8, "0"u8, delayMs: 600_000);
-        for (int i = 0; i < 100; i++)
-            cluster.Await(leader.Node!.SubmitAsync(new ShardId(0), CommandType.Enqueue, delayed), "the enqueue");
-        Assert.True(waiting.IsCompleted);
+        for (int request = 0; request < 100; request++)
+        {
+            Task<CommandOutcome> waiting = cluster.LeaseAsync(leader, "work", 1, waitMs: 1).AsTask();
+            for (int enqueues = 0; !waiting.IsCompleted; enqueues++)
+            {
+                Assert.InRange(enqueues, 0, 5);
+                cluster.Await(leader.Node!.SubmitAsync(new ShardId(0), CommandType.Enqueue, delayed), "the enqueue");
+            }
+        }
     }
 
     [Fact]

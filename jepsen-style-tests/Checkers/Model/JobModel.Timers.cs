@@ -81,7 +81,7 @@ public sealed partial class JobModel
 
     /// <summary>
     /// Returns the timer that became due last, unless it is too old to overtake a backlog or has the same time and kind as the
-    /// earliest timer. Of a queue's scheduled jobs, and of its retries, only the first counts.
+    /// earliest timer. Of a queue's scheduled jobs, of its retries, and of the idempotency keys, only the first counts.
     /// </summary>
     private (long Time, int Kind, ulong Sequence, Int128 Key)? RecentTimer()
     {
@@ -90,6 +90,8 @@ public sealed partial class JobModel
         {
             if ((timer.Time, timer.Kind) == (_timers.Min.Time, _timers.Min.Kind))
                 break;
+            if (timer.Kind == KeyEnds && timer != _timers.First(static each => each.Kind == KeyEnds))
+                continue;
             if (timer.Kind != BecomesDueAt || IsFirstScheduled(_jobs[timer.Sequence]))
                 return timer;
         }

@@ -49,7 +49,7 @@ internal sealed class SlowLeaderWatch(ShardReplica replica, NodeShared node)
         bool hangs = Math.Max(replica.Raft.IsLogStalled ? logMs : 0, applyMs) > HangTimeouts * node.Options.ElectionTimeoutMs;
         if (!replica.Raft.ShouldStepDown(logMs, applyMs, nowMs, node.Wal.WriteTimes.MaxMs) || (IsCoolingDown(nowMs) && !hangs))
             return;
-        AnnounceMove(nowMs);
+        AnnounceMove(replica.Raft.Term, nowMs);
         replica.Raft.StepDown(logMs >= applyMs ? "its log disk is stalled" : "its apply loop is stuck", nowMs);
     }
 
@@ -61,7 +61,7 @@ internal sealed class SlowLeaderWatch(ShardReplica replica, NodeShared node)
             if (!isFaster || !IsReadyToLead(voter.Id, nowMs) || !replica.Raft.TransferLeadership(voter.Id, nowMs))
                 continue;
             node.Log.Warning($"shard {replica.Shard}: transferring leadership to node {voter.Id}, which applies entries faster");
-            AnnounceMove(nowMs);
+            AnnounceMove(replica.Raft.Term, nowMs);
             return;
         }
     }
@@ -70,10 +70,11 @@ internal sealed class SlowLeaderWatch(ShardReplica replica, NodeShared node)
     public bool IsReadyToLead(NodeId voter, long nowMs) =>
         replica.Loop.Health.ProblemOf(voter) == NodeProblem.None && replica.CouldLead(voter, nowMs);
 
-    private void AnnounceMove(long nowMs)
+    /// <summary>Starts the cooldown on all nodes.</summary>
+    public void AnnounceMove(Term term, long nowMs)
     {
-        RecordMove(replica.Raft.Term, nowMs);
+        RecordMove(term, nowMs);
         foreach (NodeId peer in replica.Loop.Peers.ConnectedPeers())
-            NodeMessageCodec.Send(node, peer, replica.Shard, NodeMessageKind.SlowLeader, (ulong)replica.Raft.Term.Value);
+            NodeMessageCodec.Send(node, peer, replica.Shard, NodeMessageKind.SlowLeader, (ulong)term.Value);
     }
 }

@@ -16,6 +16,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     private const long CorrectMicroseconds = 100_000;
     private const long BalanceMicroseconds = 5_000_000;
     private const long StayMicroseconds = 3_600_000_000;
+    private const long MaxHandOverMicroseconds = 30_000_000;
     private const long CheckpointSpacingMicroseconds = 1_000_000;
     private const long DoubtMicroseconds = 5_000_000;
     private const long MinAgreementWaitMicroseconds = 5_000_000;
@@ -47,6 +48,8 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     private long _yieldAt;
     private long _handOverAt;
     private long _handOverPause = BalanceMicroseconds;
+    private long _balanceNotBefore;
+    private (NodeId To, Term Term, long AtMicroseconds)? _handOver;
 
     /// <summary>Discards pending proposals when a new term starts, regardless of which node leads it.</summary>
     public void TermStarted(long nowMicroseconds)
@@ -57,7 +60,15 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         _outbox.TermStarted();
         _quotas.TermStarted();
         _yieldAt = nowMicroseconds + BalanceMicroseconds;
-        _handOverAt = nowMicroseconds + _handOverPause;
+        // A preferred leader that is too slow or too far away to win its election would cause an outage on every attempt.
+        if (_handOver is var (to, term, at) && to != replica.Raft.Leader && nowMicroseconds - at < MaxHandOverMicroseconds)
+        {
+            _balanceNotBefore = nowMicroseconds + StayMicroseconds;
+            replica.SlowLeader.AnnounceMove(term, nowMicroseconds / 1000);
+        }
+
+        _handOver = null;
+        _handOverAt = Math.Max(_balanceNotBefore, nowMicroseconds + _handOverPause);
     }
 
     /// <summary>Suspends leader balancing for an hour because an operator chose this node as the leader.</summary>
@@ -280,6 +291,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         // unhealthy node that keeps losing leadership is not made leader over and over.
         if (replica.SlowLeader.IsReadyToLead(preferred, nowMs) && replica.Raft.TransferLeadership(preferred, nowMs))
         {
+            _handOver = (preferred, replica.Raft.Term, nowMicroseconds);
             _handOverPause = Math.Min(_handOverPause * 2, 300_000_000);
         }
     }

@@ -36,6 +36,8 @@ public sealed class NodeServices(Node node) : IDisposable
 
     public ActivityService Activity { get; } = new(node);
 
+    public StatisticsService Statistics { get; } = new(node);
+
     public AccessService Access { get; } = new(node);
 
     public TokenService Tokens => new(node, Access);
@@ -45,6 +47,7 @@ public sealed class NodeServices(Node node) : IDisposable
     public void Dispose()
     {
         Lists.Dispose();
+        Statistics.Dispose();
         Audit.Dispose();
     }
 }

@@ -1,3 +1,4 @@
+using RaftQueue.Jobs.Statistics;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
@@ -42,6 +43,9 @@ public sealed class ApplyOutput : IDisposable
     /// only for those commands, because only they have a caller waiting on this node.
     /// </summary>
     public Incarnation Local { get; set; }
+
+    /// <summary>The statistics in which the entries are counted, if any. <see cref="Clear"/> does not affect them.</summary>
+    public JobStatistics? Statistics { get; set; }
 
     /// <summary>The results of the commands that were submitted on this node, in command order.</summary>
     public List<CommandResult> Results { get; } = [];

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Statistics;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
@@ -238,6 +239,14 @@ public sealed class Node : IAsyncDisposable
         );
         return new ValueTask<ReadOutcome>(completion.Task.WaitAsync(cancellationToken));
     }
+
+    /// <summary>Runs <paramref name="read"/> on the apply loop, with the statistics of all shards and one shard's store.</summary>
+    public ValueTask<ReadOutcome> ReadStatisticsAsync(ShardId shard, Action<JobStatistics, JobStore> read) =>
+        ReadAsync(shard, ReadConsistency.Stale, _parts.Apply.Statistics, (store, statistics, _) =>
+        {
+            read(statistics, store);
+            return true;
+        });
 
     /// <summary>Reads a job, waiting up to <paramref name="waitMs"/> for it to finish.</summary>
     /// <param name="withPayload">Whether to include the payload and the result.</param>

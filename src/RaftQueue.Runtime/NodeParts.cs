@@ -18,6 +18,7 @@ internal sealed record NodeParts(
 )
 {
     private readonly List<(NodeLoop Loop, ILoopHandle Handle)> _loops = [];
+    private volatile bool _hasFailed;
 
     public IEnumerable<LoopStatus> Loops => _loops.Select(each => each.Loop.Status);
 
@@ -40,7 +41,7 @@ internal sealed record NodeParts(
     {
         var shared = new NodeShared(options, environment, directory);
         var replica = new ReplicaLoop(shared);
-        var apply = new ApplyLoop(shared);
+        var apply = new ApplyLoop(shared, new StatisticsFile(options, environment.Disk, environment.Log));
         var checkpoints = new CheckpointLoop(shared, replica, directory.Files);
         var pages = new PageLoops(checkpoints, new EvictionLoop());
         var applies = new ShardApply[options.Shards];
@@ -102,6 +103,7 @@ internal sealed record NodeParts(
     {
         void Failed(Exception exception)
         {
+            _hasFailed = true;
             Shared.Log.Error("a loop failed; stopping the node", exception);
             onFailure(exception);
         }
@@ -144,6 +146,8 @@ internal sealed record NodeParts(
         foreach (ShardApply shard in Applies)
             shard.Abandon();
         Shared.Reads.Abandon();
+        if (!_hasFailed)
+            Apply.SaveStatistics();
         Shared.Wal.Dispose();
         Files.Dispose();
         foreach (ShardApply shard in Applies)

@@ -39,7 +39,8 @@ public sealed class ManyReadsTests
     {
         using var cluster = new SimulatedCluster(1, 1, seed: 413);
         cluster.StartAll();
-        var loop = new ApplyLoop(cluster.AwaitLeader().Node!.Parts.Shared);
+        NodeShared node = cluster.AwaitLeader().Node!.Parts.Shared;
+        var loop = new ApplyLoop(node, new StatisticsFile(node.Options, cluster[1].Disk, node.Log));
         var order = new List<string>();
         loop.Post(() => cluster.Clock.AdvanceMs(10));
         loop.Post(() => order.Add("remaining"));

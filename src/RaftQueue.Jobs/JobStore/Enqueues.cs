@@ -1,5 +1,6 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Statistics;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
@@ -393,6 +394,7 @@ internal sealed partial class Enqueues(
         states.ArmExpiry(slot, ref job, rare.ExpireAfterMs);
         queue.Record.EnqueuedTotal++;
         _state.Recent.Now.Enqueued++;
+        _entry.StatisticsFor(queue)?.TallyOf(queue.Name).Add(Measure.Enqueued);
         if (!spec.ResumeState.IsEmpty)
             _resumeStates.Replace(ref job, spec.ResumeState, district);
         if (rare.IsExternal || end is not null || (!spec.DependsOn.IsEmpty && HasUnmetDependencies(job)))

@@ -43,6 +43,7 @@ public sealed partial class JobStore
         _pages.BeginStep();
         _entry.Begin(header.Index, Math.Clamp(header.TimestampMs, LastTimestampMs, JobLimits.MaxTimeMs), output);
         _state.Recent.Advance(_entry.Now);
+        _entry.Statistics = output.Statistics?.BeginEntry(Shard, header.Index, _entry.Now);
         _leases.BeginEntry();
         _state.Bytes.BeginEntry();
         if (Root.HashSeed == 0)
@@ -103,6 +104,7 @@ public sealed partial class JobStore
         Root.LastTimestampMs = _entry.Now;
         Root.TimersLeft = (ushort)_entry.TimersLeft;
         Root.StateHash = SplitMix64.Mix(SplitMix64.Mix(Root.StateHash ^ StableHash.Hash64(entryBytes)) ^ _entry.Outcome);
+        _queues.ReportBacklogs(_entry);
         _queues.RemoveWhere(_canRemoveQueue);
         _queues.Flush();
         _operations.Flush();

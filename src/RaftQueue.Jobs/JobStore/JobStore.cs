@@ -136,6 +136,9 @@ public sealed partial class JobStore : IDisposable
     /// </summary>
     public long JobCount => _jobs.Count;
 
+    /// <inheritdoc cref="QueueState.Backlog"/>
+    public long BacklogOf(ReadOnlySpan<byte> queueName) => _queues.Find(queueName)?.Backlog ?? 0;
+
     public long IdempotencyKeyCount => _idempotency.Count;
 
     public Views.TableUsage Usage =>

@@ -1,5 +1,6 @@
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Statistics;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
@@ -83,12 +84,11 @@ internal sealed class LeaseVerbs(
     {
         if (!TryEnd(item.Lease, LeaseEnd.Ack, item.FollowUps, writer, out JobRecord job, out QueueState queue))
             return;
-        lifecycle.EndAttempt(queue, ref job, LeaseEnd.Ack, AttemptOutcome.Succeeded, default);
+        Tally? tally = lifecycle.EndAttempt(queue, ref job, LeaseEnd.Ack, AttemptOutcome.Succeeded, default);
         _logs.Append(job, item.Logs, endsLease: true);
         _resumeStates.EndRun();
         _jobs.Run.SetResult(item.Result);
-        queue.Record.SucceededTotal++;
-        _state.Recent.Now.Succeeded++;
+        lifecycle.CountSuccess(queue, tally);
         lifecycle.Finish(queue, item.Lease.Slot, ref job, JobState.Succeeded, JobReason.None, runLoaded: true);
         followUps.Enqueue(item.FollowUps, item.Lease, writer);
     }
@@ -100,11 +100,11 @@ internal sealed class LeaseVerbs(
         if (!TryEnd(item.Lease, LeaseEnd.Nack, next, writer, out JobRecord job, out QueueState queue))
             return;
         long slot = item.Lease.Slot;
-        lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Failed, item.Error);
+        Tally? tally = lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Failed, item.Error);
         _logs.Append(job, item.Logs, endsLease: true);
         _resumeStates.Apply(ref job, item.Resume);
         if (!_wasLate)
-            lifecycle.CountFailure(queue);
+            lifecycle.CountFailure(queue, tally);
         if (!lifecycle.TryFinishFailed(queue, slot, ref job, item.Dead))
         {
             states.Leave(queue, slot, ref job);
@@ -265,8 +265,7 @@ internal sealed class LeaseVerbs(
     private void RunAgain(QueueState queue, scoped in RescheduleItem item, ref JobRecord job, bool hasWaited)
     {
         long slot = item.Lease.Slot;
-        queue.Record.SucceededTotal++;
-        _state.Recent.Now.Succeeded++;
+        lifecycle.CountSuccess(queue, lifecycle.TallyOf(queue, _jobs.Rare(job)));
         job.Runs++;
         job.Attempt = 0;
         _jobs.Run.ClearFailureResets();

@@ -90,6 +90,7 @@ internal sealed class QueueCommands(
         queue.Record.Paused = false;
         PutSettings(queue, default, default);
         bulk.BeginPurge(CommandType.DeleteQueue, queue);
+        _entry.ReportBacklog(queue, 0);
         _queues.MarkDeleted(queue);
         int ended = 0;
         while (ended < JobLimits.LeasesEndedByDeletion && lifecycle.DeleteOldestLeased(queue) != 0)

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Statistics;
 using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs;
@@ -44,7 +45,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.Version++;
         job.Fence = ++_state.Root.LastFence;
         job.LastEnd = LeaseEnd.None;
-        job.Time = _entry.Now + Math.Min(leaseMs, _jobs.Rare(job).TimeoutMs ?? long.MaxValue);
+        RareFields rare = _jobs.Rare(job);
+        _entry.StatisticsFor(queue)?.QueueOf(queue.Name).Leased(worker, _entry.Now);
+        TallyOf(queue, rare)?.AddWait(_entry.Now - job.RunAt);
+        job.Time = _entry.Now + Math.Min(leaseMs, rare.TimeoutMs ?? long.MaxValue);
         _timers.Insert(TimerKind.LeaseEnd, job.Time, job.Sequence, slot);
         if (job.Has(JobFlags.HoldsKey) && job.Has(JobFlags.KeyUntilLeased))
             ReleaseKey(slot, ref job);
@@ -65,7 +69,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// cancelled. A successful run replaces the previous rescheduled one in the history. The job is still counted as leased
     /// afterwards.
     /// </summary>
-    public void EndAttempt(QueueState queue, ref JobRecord job, LeaseEnd end, AttemptOutcome outcome, ReadOnlySpan<byte> error)
+    /// <returns>The result of <see cref="TallyOf"/>.</returns>
+    public Tally? EndAttempt(QueueState queue, ref JobRecord job, LeaseEnd end, AttemptOutcome outcome, ReadOnlySpan<byte> error)
     {
         if (outcome != AttemptOutcome.Succeeded && job.Has(JobFlags.CancelRequested))
             outcome = AttemptOutcome.Cancelled;
@@ -76,11 +81,23 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             job.Set(JobFlags.HasBegun);
         if (outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
             _jobs.Run.RemoveRescheduled();
+        long ranMs = _entry.Now - _jobs.Run.StartedAt;
         _jobs.Run.End(outcome, error, _entry.Now);
         _jobs.Run.Compact();
+        Tally? tally = TallyOf(queue, _jobs.Rare(job));
+        tally?.Add(Measure.RunMs, ranMs);
         if (outcome != AttemptOutcome.Released)
-            _entry.Output.Ran.Add((queue.Name, _entry.Now - _jobs.Run.StartedAt));
+        {
+            _entry.Output.Ran.Add((queue.Name, ranMs));
+            tally?.AddRun(ranMs);
+        }
+
+        return tally;
     }
+
+    /// <summary>Returns the tally of a job's type, which is valid until another job changes, or null if there is none.</summary>
+    public Tally? TallyOf(QueueState queue, scoped in RareFields rare) =>
+        _entry.StatisticsFor(queue)?.TallyOf(queue.Name, JobContent.FindText(rare.Content, ContentField.Type));
 
     /// <summary>
     /// Loads the job's attempt history into <c>JobTable.Run</c>. If the lease was requested with an idempotency key, also records
@@ -123,6 +140,8 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         if (job.Has(JobFlags.HoldsKey) && !job.Has(JobFlags.KeyUntilWindow))
             ReleaseKey(slot, ref job);
         RareFields rare = _jobs.Rare(job);
+        if (state == JobState.Dead)
+            TallyOf(queue, rare)?.Add(Measure.Dead);
         job.Time =
             _entry.Now
             + (
@@ -255,11 +274,12 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// </summary>
     public void ExpireLease(QueueState queue, long slot, ref JobRecord job)
     {
-        if (AttemptDeadline(job) <= job.Time)
-            EndAttempt(queue, ref job, LeaseEnd.Timeout, AttemptOutcome.Failed, TimeoutText);
-        else
-            EndAttempt(queue, ref job, LeaseEnd.Expiry, AttemptOutcome.Expired, LeaseExpiredText);
-        CountFailure(queue);
+        bool isTimeout = AttemptDeadline(job) <= job.Time;
+        Tally? tally = isTimeout
+            ? EndAttempt(queue, ref job, LeaseEnd.Timeout, AttemptOutcome.Failed, TimeoutText)
+            : EndAttempt(queue, ref job, LeaseEnd.Expiry, AttemptOutcome.Expired, LeaseExpiredText);
+        CountFailure(queue, tally);
+        _entry.StatisticsFor(queue)?.QueueOf(queue.Name).Lost(_jobs.Run.LastWorker, _jobs.Run.StartedAt, isTimeout, _entry.Now);
         if (TryFinishFailed(queue, slot, ref job, dead: false))
             return;
         _states.Leave(queue, slot, ref job);
@@ -267,8 +287,16 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         WaitForRetry(queue, slot, ref job, delayMs: null);
     }
 
-    public void CountFailure(QueueState queue)
+    public void CountSuccess(QueueState queue, Tally? tally)
     {
+        tally?.Add(Measure.Succeeded);
+        queue.Record.SucceededTotal++;
+        _state.Recent.Now.Succeeded++;
+    }
+
+    public void CountFailure(QueueState queue, Tally? tally)
+    {
+        tally?.Add(Measure.Failed);
         queue.Record.FailedTotal++;
         _state.Recent.Now.Failed++;
     }

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs.State;
+using RaftQueue.Jobs.Statistics;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
@@ -17,6 +18,9 @@ internal sealed class EntryContext : IDisposable
     public long Now { get; private set; }
 
     public ApplyOutput Output { get; private set; } = null!;
+
+    /// <summary>The statistics in which this entry is counted, or null if it is not counted.</summary>
+    public JobStatistics? Statistics { get; set; }
 
     /// <summary>The number of timers that may still fire in this entry.</summary>
     public int TimersLeft { get; set; }
@@ -84,6 +88,16 @@ internal sealed class EntryContext : IDisposable
             return;
         queue.WokenIn = (Output, Output.Generation);
         Output.QueueWakes.Add(queue.Name);
+    }
+
+    /// <summary>Returns the statistics in which a queue's jobs are counted, or null if they are not counted.</summary>
+    public JobStatistics? StatisticsFor(QueueState queue) => queue.IsDeleted ? null : Statistics;
+
+    public void ReportBacklog(QueueState queue, long backlog)
+    {
+        if (backlog != queue.ReportedBacklog)
+            StatisticsFor(queue)?.TallyOf(queue.Name).ChangeBacklog(queue.ReportedBacklog, backlog);
+        queue.ReportedBacklog = backlog;
     }
 
     public void Dispose() => Reply.Dispose();

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Statistics;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Runtime;
@@ -7,7 +8,7 @@ namespace RaftQueue.Runtime;
 /// The loop that owns the job state of all shards. It applies committed entries, completes requests, runs reads between entries,
 /// and holds the leader's waiting lease requests. It works in time slices so that none of these tasks starves another.
 /// </summary>
-internal sealed class ApplyLoop(NodeShared node) : ILoopBody
+internal sealed class ApplyLoop(NodeShared node, StatisticsFile statisticsFile) : ILoopBody
 {
     private const long SpaceRetryMicroseconds = 200_000;
     private const long InputMicroseconds = 5_000;
@@ -19,6 +20,9 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
     private bool _isWarmedUp = !node.WarmsUpJit;
 
     public ILoopHandle? Handle { get; set; }
+
+    /// <summary>The statistics of all shards. Accessed only on this loop.</summary>
+    public JobStatistics Statistics { get; } = statisticsFile.Load();
 
     /// <summary>
     /// The memory used by the lease requests waiting on this node, across all shards. Written only on this loop.
@@ -40,6 +44,9 @@ internal sealed class ApplyLoop(NodeShared node) : ILoopBody
         _inbox.Add(action);
         Handle?.Wake();
     }
+
+    /// <summary>Saves the statistics for the next start. The loop must have stopped between two entries.</summary>
+    public void SaveStatistics() => statisticsFile.Save(Statistics);
 
     public long RunOnce()
     {

@@ -52,10 +52,16 @@ internal sealed class ShardApply
         _loops = loops;
         _checkpoints = loops.Checkpoints;
         loops.Evictions.Serve(state.Pages);
-        _output = new ApplyOutput { Local = node.Incarnation, IsAwaited = job => Watches!.Has(job) };
+        _output = new ApplyOutput
+        {
+            Local = node.Incarnation,
+            IsAwaited = job => Watches!.Has(job),
+            Statistics = loop.Statistics,
+        };
         Shard = shard;
         State = state;
         Store.ReadOtherShards(loop.StoreOf);
+        loop.Statistics.ContinueFrom(Store);
         _replayFrom = (state.Store.AppliedIndex, node.Clock.MonotonicMicroseconds);
         _reads = new WaitingReads(this, node);
         Leases = new LeaseWaiters(this, loop, node);
@@ -439,6 +445,7 @@ internal sealed class ShardApply
         _loops.Evictions.Serve(state.Pages);
         State = state;
         Store.ReadOtherShards(_loop.StoreOf);
+        _loop.Statistics.ContinueFrom(Store);
         if (_replayFrom is { } from)
             _replayFrom = (Store.AppliedIndex, from.At);
         HeldUpTo = LogIndex.Zero;

@@ -3,55 +3,82 @@ import { html, useEffect, useRef } from './lib/preact.js';
 
 const height = 180;
 const minSpanSeconds = 60;
-const wholeSeconds = [10, 30, 60, 120, 300, 600, 1200, 1800];
+const wholeSeconds = [10, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 10_800, 21_600, 43_200];
 const clock = (seconds, apart) =>
   new Date(seconds * 1000).toLocaleTimeString(undefined, { timeStyle: apart < 60 ? 'medium' : 'short' });
+const colourOf = (name) => getComputedStyle(document.documentElement).getPropertyValue(name);
+const dataOf = ({ time, lines }) => [time, ...lines.map((line) => line.values)];
 
-/** `time` is in Unix seconds. Each of `lines` is { name, values, colour }, where `colour` names a variable in style.css. */
-export function Chart({ label, time, lines }) {
+function seriesOf({ name, colour, isBars }, hasPoints) {
+  const paint = colourOf(colour);
+  return isBars
+    ? { label: name, fill: paint, width: 0, points: { show: false }, paths: window.uPlot.paths.bars({ size: [0.8] }) }
+    : { label: name, stroke: paint, width: 2, points: { show: hasPoints, size: 3, fill: paint } };
+}
+
+function shade(plot, gaps = []) {
+  plot.ctx.save();
+  plot.ctx.fillStyle = colourOf('--line');
+  for (const gap of gaps) {
+    const [left, right] = gap.map((time) => plot.valToPos(time, 'x', true));
+    plot.ctx.fillRect(left, plot.bbox.top, Math.max(2, right - left), plot.bbox.height);
+  }
+  plot.ctx.restore();
+}
+
+/** `latest` is a ref to the chart's properties, because the options outlive a render. */
+function optionsOf(latest, width) {
+  const { lines, stepSeconds = 0, scale, onHover } = latest.current;
+  const axis = {
+    stroke: colourOf('--quiet'),
+    grid: { stroke: colourOf('--line'), width: 1 },
+    ticks: { show: false },
+    font: '12px system-ui',
+  };
+  const timeRange = (_, first, last) => {
+    const end = last ?? Date.now() / 1000;
+    return [Math.min(first ?? Infinity, end - minSpanSeconds) - stepSeconds / 2, end + stepSeconds / 2];
+  };
+  return {
+    width,
+    height,
+    legend: { show: false },
+    cursor: { show: Boolean(onHover), y: false, drag: { x: false }, points: { show: false } },
+    hooks: {
+      drawClear: [(plot) => shade(plot, latest.current.gaps)],
+      setCursor: [(plot) => onHover?.(plot.cursor.idx ?? null)],
+    },
+    scales: { x: { range: timeRange }, y: { range: (_, low, high) => [0, Math.max(1, high * 1.1)] } },
+    axes: [
+      {
+        ...axis,
+        size: 28,
+        space: 100,
+        incrs: wholeSeconds,
+        values: (_, times, axisNumber, space, apart) => times.map((time) => clock(time, apart)),
+      },
+      scale ? { ...axis, size: 68, incrs: scale.ticks, values: (_, values) => values.map(scale.format) } : { ...axis, size: 44 },
+    ],
+    series: [{}, ...lines.map((line) => seriesOf(line, stepSeconds > 0))],
+  };
+}
+
+/**
+ * `time` is in Unix seconds. Each of `lines` is { name, values, colour, isBars }, where `colour` names a variable in style.css
+ * and a null value is left out. Optional: `stepSeconds` is the interval that each value covers, `gaps` lists [from, to] times to
+ * shade, `scale` is { ticks, format } for the values, and `onHover` receives the index under the pointer, or null.
+ */
+export function Chart(properties) {
   const container = useRef(null);
   const plot = useRef(null);
+  const latest = useRef(properties);
+  latest.current = properties;
   useEffect(() => {
-    const colour = (name) => getComputedStyle(document.documentElement).getPropertyValue(name);
     const draw = () => {
       plot.current?.destroy();
-      const axis = {
-        stroke: colour('--quiet'),
-        grid: { stroke: colour('--line'), width: 1 },
-        ticks: { show: false },
-        font: '12px system-ui',
-      };
       plot.current = new window.uPlot(
-        {
-          width: container.current.clientWidth,
-          height,
-          legend: { show: false },
-          cursor: { show: false },
-          scales: {
-            x: {
-              range: (_, first, last) => [
-                Math.min(first ?? Infinity, (last ?? Date.now() / 1000) - minSpanSeconds),
-                last ?? Date.now() / 1000,
-              ],
-            },
-            y: { range: (_, low, high) => [0, Math.max(1, high * 1.1)] },
-          },
-          axes: [
-            {
-              ...axis,
-              size: 28,
-              space: 100,
-              incrs: wholeSeconds,
-              values: (_, times, axisNumber, space, apart) => times.map((time) => clock(time, apart)),
-            },
-            { ...axis, size: 44 },
-          ],
-          series: [
-            {},
-            ...lines.map((line) => ({ label: line.name, stroke: colour(line.colour), width: 2, points: { show: false } })),
-          ],
-        },
-        [time, ...lines.map((line) => line.values)],
+        optionsOf(latest, container.current.clientWidth),
+        dataOf(latest.current),
         container.current,
       );
     };
@@ -66,6 +93,6 @@ export function Chart({ label, time, lines }) {
       plot.current.destroy();
     };
   }, []);
-  useEffect(() => plot.current.setData([time, ...lines.map((line) => line.values)]));
-  return html`<div ref=${container} class="chart" role="img" aria-label=${label}></div>`;
+  useEffect(() => plot.current.setData(dataOf(properties)), [properties.lines[0].values]);
+  return html`<div ref=${container} class="chart" role="img" aria-label=${properties.label}></div>`;
 }

@@ -64,6 +64,16 @@ export function relative(time, now = Date.now()) {
 export const dateTime = (time, timeZone) =>
   new Date(time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium', timeZone });
 
+/** Formats two times as, for example, "Tue 02:15–02:30". */
+export const timeRange = (from, to) =>
+  new Intl.DateTimeFormat(undefined, { weekday: 'short', hour: 'numeric', minute: '2-digit' }).formatRange(
+    new Date(from),
+    new Date(to),
+  );
+
+/** Formats a share between 0 and 1. A small share is not rounded to zero. */
+export const percent = (share) => `${rate(100 * share)}%`;
+
 /** Returns the most informative line of an error: the last line of a Python traceback, otherwise the first line. */
 export function headline(error) {
   const lines = error.trim().split('\n');

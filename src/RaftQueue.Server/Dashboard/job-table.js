@@ -1,7 +1,7 @@
 // The table that lists jobs.
 import { html, useReducer, useRef, useState } from './lib/preact.js';
 import { to } from './address.js';
-import { attemptOfLimit, headline, withShortId } from './format.js';
+import { attemptOfLimit, duration, headline, withShortId } from './format.js';
 import { isRejected, retry } from './job-lists.js';
 import { Action, Empty, JobName, State, Time } from './parts.js';
 import { SelectJob, SelectionBar, useSelection } from './search/selection.js';
@@ -33,7 +33,8 @@ export function JobTable({ jobs, refresh, children }) {
   return html`
     ${bar}
     <div class="scroll"><table class="cards jobs">
-      <thead><tr><th>Job</th><th>Queue</th><th>State</th><th>When</th><th class="number">Attempts</th><td></td></tr></thead>
+      <thead><tr><th>Job</th><th>Queue</th><th>State</th><th>When</th><th>Duration</th>
+        <th class="number">Attempts</th><td></td></tr></thead>
       <tbody ref=${body} onMouseLeave=${redraw}>${shown.current.map(
         (job) => html`<${Row} key=${job.id} job=${newest.get(job.id) ?? job} refresh=${refresh} selection=${selection} />`,
       )}</tbody>
@@ -57,6 +58,13 @@ const timestamps = {
   cancelled: ['finished', 'finishedAt'],
 };
 
+/** The duration of the running attempt, or of the attempt that finished the job. */
+function durationOf({ state, reason, startedAt, finishedAt }) {
+  if (state === 'leased') return duration(Date.now() - Date.parse(startedAt));
+  const hasRun = startedAt && finishedAt && (state === 'succeeded' || ['attempts', 'nacked'].includes(reason));
+  return hasRun && duration(Date.parse(finishedAt) - Date.parse(startedAt));
+}
+
 function Row({ job, refresh, selection }) {
   const [label, field] = timestamps[job.state];
   // The job version that was retried, and the outcome.
@@ -79,6 +87,7 @@ function Row({ job, refresh, selection }) {
         job.state === 'ready' && html`<${WhyWaiting} queue=${job.queue} limit=${job.limit} isShort />`
       }${job.state === 'blocked' && job.reason === 'external' && html`<small>awaits an event</small>`}</td>
       <td data-label="When"><span>${label} <${Time} at=${job[field]} /></span></td>
+      <td data-label="Duration">${durationOf(job)}</td>
       <td data-label="Attempts" class="number">${attemptOfLimit(job)}</td>
       <td class="actions">${
         retried.version === job.version

@@ -1,12 +1,9 @@
 // Samples the job counts and completion rates of all queues. Sampling runs in every view while the dashboard is open.
 import { useEffect, useReducer } from './lib/preact.js';
-import { getAll } from './api.js';
+import { get, getAll } from './api.js';
 
 const everyMs = 2000;
-const maxHistoryMs = 15 * 60_000;
-const maxUnopenedHistories = 200;
 const listeners = new Set();
-const histories = new Map();
 
 /** The totals across all queues in the latest sample, or null before the first sample. */
 export let now = null;
@@ -39,30 +36,19 @@ function addRates(queues, before, seconds) {
   }
 }
 
-/**
- * Returns a queue's recent samples, oldest first. To bound the memory in a cluster with many queues, only the first queues are
- * recorded from the start, and the others from the first call.
- */
-export function historyOf(name) {
-  if (!histories.has(name)) histories.set(name, []);
-  return histories.get(name);
-}
-
-function record({ at, queues }) {
-  for (const { name, enqueued, succeeded, failed, oldestReadyAgeMs } of queues) {
-    if (!histories.has(name) && histories.size >= maxUnopenedHistories) continue;
-    const history = historyOf(name);
-    history.push({ at, enqueued, succeeded, failed, oldestReadyAgeMs });
-    while (history[0].at < at - maxHistoryMs) history.shift();
-  }
+/** Sets `workers` on the queues whose ready jobs are not being processed, so that waiting.js can explain why. */
+async function addWorkers(queues) {
+  const unattended = queues.filter(({ counts, paused }) => counts.ready > 0 && counts.leased === 0 && !paused);
+  if (unattended.length === 0) return;
+  const workers = Map.groupBy((await get('stats/workers')).workers, (row) => row.queue);
+  for (const queue of unattended) queue.workers = workers.get(queue.name);
 }
 
 async function sample() {
-  const before = now;
-  now = sum(await getAll('queues'));
-  if (!before) return;
-  addRates(now.queues, before.queues, (now.at - before.at) / 1000);
-  record(now);
+  const next = sum(await getAll('queues'));
+  if (now) addRates(next.queues, now.queues, (next.at - now.at) / 1000);
+  await addWorkers(next.queues);
+  now = next;
 }
 
 /** Samples in an endless loop, skipping the request while the tab is hidden. */

@@ -1,6 +1,7 @@
 // Explains why a queue's ready jobs are not starting, as far as this can be inferred from the queue's statistics.
 import { html } from './lib/preact.js';
 import { duration, plural } from './format.js';
+import { describeWorker, isSilent } from './history/lost-jobs.js';
 import { useSample } from './samples.js';
 
 const longWaitMs = 10_000;
@@ -18,6 +19,7 @@ export function whyWaiting({
   heldBy,
   succeeded,
   failed,
+  workers = [],
 }) {
   if (counts.ready === 0) return null;
   if (paused) return { short: 'queue paused', text: 'The queue is paused.' };
@@ -31,9 +33,13 @@ export function whyWaiting({
     };
   if (oldestReadyAgeMs < longWaitMs) return null;
   if (counts.leased === 0 && succeeded + failed === 0 && !(rate?.perMs > longWaitMs)) {
+    const [last] = workers.toSorted((one, other) => Date.parse(other.lastLeasedAt) - Date.parse(one.lastLeasedAt));
+    if (last && isSilent(last)) return { short: last.timeouts ? 'worker stuck' : 'worker lost', text: describeWorker(last) };
     return {
       short: 'no worker',
-      text: 'No worker appears to be processing this queue. Start one with:',
+      text: last
+        ? `${describeWorker(last)} It may have stopped, or be busy or stuck in another queue. To add a worker:`
+        : 'No worker appears to be processing this queue. Start one with:',
       command: `raftqueue work ${name} -- …`,
     };
   }

@@ -92,6 +92,7 @@ internal static class WebHosting
         ClusterChangeEndpoints.Map(app, server);
         HealthEndpoints.Map(app, server);
         ThroughputEndpoint.Map(app, server);
+        StatisticsEndpoints.Map(app, server);
         EventEndpoint.Map(app, server);
         TokenEndpoints.Map(app, server);
         AuditEndpoint.Map(app, server);

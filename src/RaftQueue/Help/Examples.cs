@@ -76,6 +76,7 @@ internal static class Examples
         ["raftqueue jobs delete"] = ["raftqueue jobs delete mail --state dead", "raftqueue jobs delete --all"],
         ["raftqueue queues"] = ["raftqueue queues", "raftqueue queues --json"],
         ["raftqueue queues purge"] = ["raftqueue queues purge mail", "raftqueue queues purge mail --json"],
+        ["raftqueue queues stats"] = ["raftqueue queues stats", "raftqueue queues stats mail --period hour --sort failure-rate"],
         ["raftqueue queues redrive"] = ["raftqueue queues redrive mail", "raftqueue queues redrive mail --json"],
         ["raftqueue queues pause"] = ["raftqueue queues pause mail", "raftqueue queues pause mail --json"],
         ["raftqueue queues resume"] = ["raftqueue queues resume mail", "raftqueue queues resume mail --json"],

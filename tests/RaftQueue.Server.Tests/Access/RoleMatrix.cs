@@ -85,6 +85,8 @@ internal static class RoleMatrix
         new("DELETE /v1/quotas/{pattern}", Admin, null, "$quota"),
         new("GET /v1/events", Read),
         new("GET /v1/throughput", Read),
+        new("GET /v1/stats", Read),
+        new("GET /v1/stats/workers", Read),
         new("GET /metrics", "read metrics"),
         new("GET /v1/audit", Read) { NeedsAllQueues = true },
         new("GET /v1/tokens", Admin),

@@ -38,7 +38,7 @@ public sealed class Chromium : IAsyncLifetime
     /// Opens the dashboard and runs an action on it. Fails if the page reports an exception or a content security policy
     /// violation.
     /// </summary>
-    internal async Task VisitAsync(Uri node, string view, Func<IPage, Task> visit)
+    internal async Task VisitAsync(Uri node, string view, Func<IPage, Task> visit, Func<IPage, Task>? prepare = null)
     {
         await using IBrowserContext context = await _browser!.NewContextAsync(
             new() { TimezoneId = "Europe/Berlin", Locale = "en-GB" }
@@ -52,6 +52,8 @@ public sealed class Chromium : IAsyncLifetime
             if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
                 errors.Enqueue(message.Text);
         };
+        if (prepare is not null)
+            await prepare(page);
         await page.GotoAsync(new Uri(node, $"#/{view}").AbsoluteUri);
         await visit(page);
         Assert.Empty(errors);
@@ -82,6 +84,19 @@ public sealed class Chromium : IAsyncLifetime
                 await page.EvaluateAsync<bool>("document.documentElement.scrollWidth <= innerWidth"),
                 "The page is wider than a phone."
             );
+        }
+    }
+
+    /// <summary>Saves the page in both color schemes, if RAFTQUEUE_SCREENSHOTS names a directory.</summary>
+    internal static async Task SaveScreenshotsAsync(IPage page, string name)
+    {
+        if (Environment.GetEnvironmentVariable("RAFTQUEUE_SCREENSHOTS") is not { Length: > 0 } directory)
+            return;
+        foreach (ColorScheme colours in new[] { ColorScheme.Dark, ColorScheme.Light })
+        {
+            await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
+            await page.EvaluateAsync("new Promise(drawn => requestAnimationFrame(() => setTimeout(drawn)))");
+            await page.ScreenshotAsync(new() { Path = Path.Combine(directory, $"{name}-{colours}.png"), FullPage = true });
         }
     }
 

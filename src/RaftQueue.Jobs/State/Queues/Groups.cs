@@ -34,6 +34,8 @@ internal sealed class Groups(PageStore pages, PageNumber queue, int headerOffset
     /// <summary>The record slot of the job that has waited longest for any group, or 0 if none is waiting.</summary>
     public long LongestWaiting => _byArrival.TryFirst(out TreeEntry first) ? first.Value : 0;
 
+    public long WaitingCount => _waiting.Count;
+
     /// <summary>Returns whether fewer than <paramref name="concurrency"/> jobs hold a slot of the group.</summary>
     public bool HasCapacity(long group, int concurrency) =>
         concurrency > MaxCountedHolders

@@ -97,6 +97,12 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
     /// <summary>Another such hint: no job may be removed early before this time.</summary>
     public long NextRemovableMs { get; set; }
 
+    /// <summary>The number of jobs that are ready, or wait only for earlier jobs of their group.</summary>
+    public long Backlog => Count(JobState.Ready) + (Count(JobState.Blocked) > 0 ? Groups.WaitingCount : 0);
+
+    /// <summary>The <see cref="Backlog"/> after the previous entry. Only the statistics use it.</summary>
+    public long ReportedBacklog { get; set; }
+
     public ref long Count(JobState state) => ref Record.Counts[(int)state];
 
     public ref JobList Ready(int priority) => ref Record.Ready[priority];
@@ -203,6 +209,7 @@ internal sealed class QueueState(QueueTable table, PageStore pages, PageNumber p
         Scheduled.Load();
         Retries.Load();
         Returned.Load();
+        ReportedBacklog = Backlog;
         IsLoaded = true;
     }
 

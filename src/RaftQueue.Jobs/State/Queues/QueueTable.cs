@@ -242,6 +242,12 @@ internal sealed class QueueTable(PageStore pages, RecordSlab directory, BlobStor
         return settings;
     }
 
+    public void ReportBacklogs(EntryContext entry)
+    {
+        foreach (QueueState queue in _dirty)
+            entry.ReportBacklog(queue, queue.Backlog);
+    }
+
     private void SetWaitsWhenFull(byte[] name, bool waitsWhenFull)
     {
         HashSet<byte[]> names = new(_waitingWhenFull ?? [], new NameComparer());

@@ -1,6 +1,6 @@
 // The type of the global that uplot.js defines.
 interface Window {
-  uPlot: new (
+  uPlot: { paths: { bars(options: object): unknown } } & (new (
     options: object,
     data: number[][],
     parent: Element,
@@ -8,5 +8,5 @@ interface Window {
     setData(data: number[][]): void;
     setSize(size: { width: number; height: number }): void;
     destroy(): void;
-  };
+  });
 }

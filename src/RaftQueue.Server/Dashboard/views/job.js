@@ -4,6 +4,8 @@ import { change, get, useLive } from '../api.js';
 import { to } from '../address.js';
 import { FlowSummary, JobLinks, relativesOf, useFlowOfJob } from '../flow/parts.js';
 import { attemptOfLimit, count, dateTime, duration, headline, plural, shortId, withShortId } from '../format.js';
+import { Explanation } from '../history/lost-jobs.js';
+import { Timeline } from '../history/timeline.js';
 import { JobLog, ReleaseNotice } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
@@ -44,6 +46,7 @@ export function Job({ id }) {
     <${CurrentWait} job=${job} flow=${flow.data} />
     <${FlowSummary} job=${job} flow=${flow} refresh=${refresh} />
     <${ReleaseNotice} job=${job} />
+    <${Timeline} job=${job} />
     <${JobLog} key=${job.id} job=${job} path=${path} />
     <div class="columns">
       <${Facts} job=${job} flow=${flow.data} />
@@ -78,6 +81,7 @@ function LastFailure({ job }) {
     <section class="card">
       <h2>${title} ${!isDead && html`<small>attempt ${attemptOfLimit(job)}${next}</small>`}</h2>
       <strong class="error">${withShortId(headline(job.error))}</strong>
+      <${Explanation} error=${job.error} />
       ${job.error.trim().includes('\n') && html`<${ErrorText} error=${job.error} label=${title} />`}
     </section>`;
 }
@@ -269,6 +273,6 @@ const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, erro
     ${
       error &&
       html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><${ErrorText}
-      error=${error} label="Error" /></details>`
+      error=${error} label="Error" /><${Explanation} error=${error} /></details>`
     }
   </li>`;

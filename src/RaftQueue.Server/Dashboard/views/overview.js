@@ -3,13 +3,14 @@ import { html, useEffect, useReducer, useRef } from '../lib/preact.js';
 import { to } from '../address.js';
 import { get, useLive } from '../api.js';
 import { count, duration, rate } from '../format.js';
+import { History } from '../history/history.js';
 import { Empty, Failure, Heading } from '../parts.js';
 import { Chart } from '../chart.js';
 import { failure, now, onSample } from '../samples.js';
 import { isRestricted, may, noAccessibleQueues } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 
-export function Overview() {
+export function Overview({ address }) {
   const [, redraw] = useReducer((n) => n + 1, 0);
   useEffect(() => onSample(redraw), []);
   if (!now) {
@@ -22,7 +23,7 @@ export function Overview() {
         : may('enqueue')
           ? html`<${FirstJob} />`
           : html`<${Empty}>No jobs yet.<//>`
-    }`;
+    }<${History} address=${address} />`;
   }
   return html`
     <${Heading} title="Overview" />
@@ -41,7 +42,8 @@ export function Overview() {
         hint="oldest ready job" />
     </ul>
     <${Throughput} />
-    <${Busy} />`;
+    <${Busy} />
+    <${History} address=${address} />`;
 }
 
 /** Fetches the throughput history, which covers the last hour, or less if the node started more recently. */

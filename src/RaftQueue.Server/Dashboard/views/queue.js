@@ -3,18 +3,20 @@ import { html, useState } from '../lib/preact.js';
 import { change, useLive } from '../api.js';
 import { to } from '../address.js';
 import { capital, count, duration, plural } from '../format.js';
+import { History } from '../history/history.js';
 import { Limits, describeLimits } from '../limits.js';
 import { Operation } from '../operation.js';
 import { Action, Failure, Heading, countOf, stateName, states } from '../parts.js';
 import { may } from '../session.js';
 import { WhyWaiting, useWhyWaiting } from '../waiting.js';
-import { QueueCharts } from './queue-charts.js';
 
-export function Queue({ name }) {
+export function Queue({ address }) {
+  const { name } = address;
   const { data: queue, error, refresh } = useLive(`queues/${encodeURIComponent(name)}`);
   const [operation, setOperation] = useState(null);
   const isHeld = useWhyWaiting(name) !== null;
-  if (!queue) return html`<${Heading} title=${name} /><${Failure} error=${error} />`;
+  const history = html`<${History} address=${address} />`; // outlives a queue that was removed with its last job
+  if (!queue) return html`<${Heading} title=${name} /><${Failure} error=${error} />${error?.status === 404 && history}`;
   const { counts, settings, paused, oldestReadyAgeMs, oldestGroupBlockedAgeMs, heldBy } = queue;
   const limits = describeLimits(settings);
   const unfinished = counts.scheduled + counts.ready + counts.leased + counts.blocked;
@@ -71,7 +73,7 @@ export function Queue({ name }) {
         aria-label="All settings">${JSON.stringify(settings, null, 2)}</pre></details>`
       }
     </section>
-    <${QueueCharts} key=${name} name=${name} />`;
+    ${history}`;
 }
 
 function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) {

@@ -3,6 +3,7 @@ import { html, useReducer } from '../lib/preact.js';
 import { change } from '../api.js';
 import { to } from '../address.js';
 import { capital, count, duration, rate } from '../format.js';
+import { JobType } from '../history/history.js';
 import { Action, Empty, Heading, State, countOf, stateName, states } from '../parts.js';
 import { useSample } from '../samples.js';
 import { isRestricted, may, noAccessibleQueues } from '../session.js';
@@ -22,7 +23,8 @@ const columns = {
 
 export function Queues({ address }) {
   const sample = useSample();
-  if (address.name) return html`<${Queue} key=${address.name} name=${address.name} />`;
+  const type = address.filter.get('type');
+  if (address.name) return html`<${type === null ? Queue : JobType} key="${address.name} ${type}" address=${address} />`;
   const search = address.filter.get('search') ?? '';
   const sort = address.filter.get('sort');
   const found = (sample?.queues ?? []).filter((queue) => queue.name.toLowerCase().includes(search.toLowerCase()));

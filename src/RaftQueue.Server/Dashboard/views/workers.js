@@ -3,12 +3,14 @@ import { html } from '../lib/preact.js';
 import { to } from '../address.js';
 import { get, useLive } from '../api.js';
 import { attemptOfLimit, count, plural } from '../format.js';
+import { describeWorker, isSilent } from '../history/lost-jobs.js';
 import { readJobs } from '../job-lists.js';
 import { Empty, Failure, Heading, JobName, Time } from '../parts.js';
 import { now } from '../samples.js';
 import { isRestricted } from '../session.js';
 
 const maxJobs = 1000;
+const maxMissing = 5;
 const shownFields = 'type,queue,state,attempt,maxAttempts,failures,startedAt,cancelRequested,lease,payloadPreview,contentType';
 const betweenRequestsMs = 10_000;
 const evictAfterMs = 600_000;
@@ -21,13 +23,29 @@ const noName = 'Unnamed worker';
 const seen = new Map();
 
 async function read(path) {
-  const [{ jobs, next }, { workers: waiting }] = await Promise.all([readJobs(path, shownFields, maxJobs), get('leases/waiting')]);
+  const [{ jobs, next }, { workers: waiting }, { workers: recent }] = await Promise.all([
+    readJobs(path, shownFields, maxJobs),
+    get('leases/waiting'),
+    get('stats/workers'),
+  ]);
   const at = Date.now();
   const busy = Map.groupBy(jobs, (job) => job.lease?.worker || noName);
   for (const name of busy.keys()) seen.set(name, { ...seen.get(name), at, waits: false });
   for (const { worker = noName, queues } of waiting) seen.set(worker, { at, waits: true, queues });
   for (const [name, last] of seen) if (at - last.at > evictAfterMs) seen.delete(name);
-  return { jobs, busy, hasMore: next !== undefined };
+  return { jobs, busy, hasMore: next !== undefined, missing: missingOf(recent) };
+}
+
+/** Returns the inactive workers that explain a problem, each with the queue that it used last. */
+function missingOf(recent) {
+  recent.sort((one, other) => Date.parse(other.lastLeasedAt) - Date.parse(one.lastLeasedAt));
+  const inactive = [...Map.groupBy(recent, (row) => row.worker ?? noName)]
+    .filter(([name]) => !seen.has(name) || !isActive(seen.get(name)))
+    .map(([, rows]) => rows[0]);
+  const isNoneActive = ![...seen.values()].some(isActive);
+  // A crashed worker is usually replaced under another name, so it is not reported for long.
+  const isReported = (row) => isSilent(row) && (row.timeouts > 0 || Date.now() - Date.parse(row.lastLostAt) < evictAfterMs);
+  return inactive.filter((row, index) => isReported(row) || (isNoneActive && index === 0)).slice(0, maxMissing);
 }
 
 /** A worker is briefly invisible between two jobs or two lease requests, so it counts as active for a grace period. */
@@ -49,10 +67,13 @@ export function Workers() {
       )}, ${plural(data.jobs.length, 'job')}</span>`
     }<//>
     <${Failure} error=${error} />
+    ${data.missing.map((row) => html`<p key=${row.worker} class=${isSilent(row) ? 'notice' : 'quiet'}>${describeWorker(row)}</p>`)}
     ${data.hasMore && html`<p class="notice">Showing only the first ${count(data.jobs.length)} running jobs.</p>`}
     ${
       names.length === 0
-        ? html`<${NoWorker} />`
+        ? data.missing.some(isSilent)
+          ? html`<${Empty}>No worker is asking for work.<//>`
+          : html`<${NoWorker} />`
         : html`
       <div class="scroll" tabindex="0" role="region" aria-label="Jobs by worker">
         <table class="cards workers">
@@ -64,7 +85,7 @@ export function Workers() {
 }
 
 const NoWorker = () => html`
-  <${Empty}>No workers are connected${isRestricted() && ' to the queues of this token'}${
+  <${Empty}>No worker is asking for work${isRestricted() && ' from the queues of this token'}${
     now?.counts.ready > 0 &&
     html`, with <a href=${to('jobs', '', { state: 'ready' })}>${plural(now.counts.ready, 'job')}</a> ready to run`
   }.

@@ -9,7 +9,8 @@ namespace RaftQueue.Commands;
 /// <summary>Lists the jobs that match a filter, and changes them in bulk.</summary>
 internal sealed class JobsCommand
 {
-    private const string ShownFields = "queue,type,group,state,limit,attempt,maxAttempts,failures,createdAt,movedTo,error";
+    private const string ShownFields =
+        "queue,type,group,state,limit,attempt,maxAttempts,failures,createdAt,startedAt,finishedAt,movedTo,error";
 
     private readonly Argument<string?> _queue = new("QUEUE")
     {
@@ -161,7 +162,7 @@ internal sealed class JobsCommand
 
     private async Task<int> ListAsync(ClientCommand run, bool newestFirst, int limit)
     {
-        var table = new TextTable("ID", "QUEUE", "TYPE", "GROUP", "STATE", "ATTEMPT", "CREATED", "ERROR");
+        var table = new TextTable("ID", "QUEUE", "TYPE", "GROUP", "STATE", "ATTEMPT", "CREATED", "DURATION", "ERROR");
         string fields = run.IsJson ? "" : "&fields=" + ShownFields;
         JobFilter filter = Filter(run.Parsed);
         string path =
@@ -202,6 +203,10 @@ internal sealed class JobsCommand
             ),
             $"{job.Attempt} of {job.AttemptLimit}",
             Durations.Approximate(DateTimeOffset.UtcNow - job.CreatedAt) + " ago",
+            (job.State == JobState.Leased ? DateTimeOffset.UtcNow : job.FinishedAt) - job.StartedAt is { } duration
+            && job is { State: JobState.Leased or JobState.Succeeded } or { Reason: "attempts" or "nacked" }
+                ? Durations.Approximate(duration)
+                : "",
             WorkRun.Headline(job.Error ?? "")
         );
 }

@@ -38,6 +38,7 @@ internal static class QueuesCommand
             )
         );
         command.Add(QueueSetCommand.Build());
+        command.Add(QueueStatsCommand.Build());
         Command delete = BuildChange("delete", "Delete a queue with its settings and all its jobs.", async (run, queue) =>
             await run.Client.DeleteQueueAsync(queue, run.Parsed.GetValue(force)) ? ExitCode.Success : null
         );

@@ -176,6 +176,27 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
     }
 
     [Fact]
+    public async Task TheStatisticsOfAnotherTeamAreHidden()
+    {
+        (string own, string other) = (teams.NewQueue(0), teams.NewQueue(1, "blue-counted"));
+        foreach (string queue in List(own, other))
+        {
+            await teams.EnqueueAsync(Teams.Admin, queue, new { type = "counted" });
+            await teams.OkAsync(Teams.Admin, "POST /v1/leases", new { queues = List(queue) });
+        }
+
+        foreach (string request in List("GET /v1/stats?limit=500", "GET /v1/stats?type=counted", "GET /v1/stats/workers"))
+        {
+            Assert.Contains(other, $"{await teams.OkAsync(Teams.Admin, request)}", StringComparison.Ordinal);
+            string seen = $"{await teams.OkAsync(Red, request)}";
+            Assert.Contains(own, seen, StringComparison.Ordinal);
+            Assert.DoesNotContain(other, seen, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(403, (await teams.SendAsync(Red, $"GET /v1/stats?queue={other}")).Status);
+    }
+
+    [Fact]
     public async Task EventsAndWaitingWorkersOfAnotherTeamAreHidden()
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "/v1/events");

@@ -1,0 +1,61 @@
+// A job's waits, attempts and backoffs on one time axis.
+import { html } from '../lib/preact.js';
+import { dateTime, duration } from '../format.js';
+
+const runs = { succeeded: 'succeeded after', failed: 'failed after', expired: 'lease expired after', running: 'running for' };
+const hasFailed = (attempt) => ['failed', 'expired'].includes(attempt?.outcome);
+
+/** Describes the time before an attempt. A job keeps only its latest due time, so earlier backoffs include their waits. */
+function pauseOf(job, before, next, to) {
+  const from = Date.parse(before?.endedAt ?? job.createdAt);
+  const whole = (kind, text) => [{ kind, text, from, to }];
+  if (next?.attempt > (before?.attempt ?? 0) + 1 || (next && !before && job.runs > 0))
+    return whole('idle', 'earlier attempts took');
+  if (hasFailed(before) && (next ? next.attempt > 0 && next.attempt <= before.attempt : job.attempt === 0)) {
+    return whole('idle', next ? 'retried manually after' : 'retried manually, not started for');
+  }
+  if (!next && (job.state === 'blocked' || job.external)) return whole('idle', 'blocked for');
+  const delay = hasFailed(before) ? { kind: 'backoff', text: 'backoff' } : { kind: 'idle', text: 'not due for' };
+  const due = Math.max(from, Date.parse(job.runAt));
+  if (next && due > to) return hasFailed(before) ? whole('backoff', 'backoff and wait') : whole('wait', 'started after');
+  const ready = Math.min(due, to);
+  return [
+    { ...delay, from, to: ready },
+    { kind: 'wait', text: 'waited', from: ready, to },
+  ];
+}
+
+/** Returns one row of segments per attempt, and one for the time since the last attempt. */
+function rowsOf(job, now) {
+  const rows = job.attempts.map((attempt, index) => {
+    const from = Date.parse(attempt.startedAt);
+    const text = attempt.count > 1 ? `released ${attempt.count} times in` : (runs[attempt.outcome] ?? `${attempt.outcome} after`);
+    const run = { kind: attempt.outcome, text, from, to: attempt.endedAt ? Date.parse(attempt.endedAt) : Math.max(from, now) };
+    const pause = pauseOf(job, job.attempts[index - 1], attempt, from).filter((each) => each.to > each.from);
+    return { title: attempt.attempt > 0 ? `Attempt ${attempt.attempt}` : 'Outcome', segments: [...pause, run] };
+  });
+  if (job.state === 'leased') return rows;
+  const end = job.finishedAt ? Date.parse(job.finishedAt) : Math.max(now, Date.parse(job.runAt));
+  const segments = pauseOf(job, job.attempts.at(-1), null, end).filter((each) => each.to > each.from);
+  return segments.length > 0 ? [...rows, { title: job.finishedAt ? 'Until the end' : 'Next', segments }] : rows;
+}
+
+export function Timeline({ job }) {
+  const rows = rowsOf(job, Date.now());
+  if (rows.length === 0) return null;
+  const [start, end] = [rows[0].segments[0].from, rows.at(-1).segments.at(-1).to];
+  const widthOf = (ms) => (99.4 * ms) / Math.max(1, end - start);
+  const bar = ({ kind, from, to }) =>
+    html`<rect class=${kind} x=${widthOf(from - start)} width=${Math.max(0.6, widthOf(to - from))} height="1" />`;
+  const row = ({ title, segments }) => html`
+    <li>
+      <span>${title}</span>
+      <svg viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">${segments.map(bar)}</svg>
+      <small>${segments.map(({ text, from, to }) => `${text} ${duration(to - from)}`).join(', ')}</small>
+    </li>`;
+  return html`
+    <section class="card timeline" aria-label="Timeline">
+      <h2>Timeline <small>${duration(end - start)} from ${dateTime(start)}</small></h2>
+      <ol>${rows.map(row)}</ol>
+    </section>`;
+}

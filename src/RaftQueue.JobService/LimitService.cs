@@ -1,7 +1,6 @@
 using System.Text;
 using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 

@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;

@@ -12,6 +12,25 @@ public sealed class SizeTests
     private const int MaxLineLength = 130;
     private static readonly string[] SourceDirectories = ["src", "tests", "jepsen-style-tests"];
 
+    /// <summary>The partial types that already exceeded the limit for a file. They may shrink, but not grow.</summary>
+    private static readonly Dictionary<string, int> LargeTypes = new(StringComparer.Ordinal)
+    {
+        ["RaftQueue.Checkers.Model.JobModel"] = 4603,
+        ["RaftQueue.Checkers.Tests.CheckerTests"] = 731,
+        ["RaftQueue.Client.RaftQueueClient"] = 1669,
+        ["RaftQueue.Consensus.RaftNode"] = 726,
+        ["RaftQueue.Jobs.Enqueues"] = 643,
+        ["RaftQueue.Jobs.JobStore"] = 1436,
+        ["RaftQueue.Jobs.LimitUses"] = 699,
+        ["RaftQueue.Jobs.Structures.OrderedTree"] = 653,
+        ["RaftQueue.Pages.CheckpointFile"] = 1006,
+        ["RaftQueue.Pages.PageStore"] = 1301,
+        ["RaftQueue.Pages.SlotFile"] = 723,
+        ["RaftQueue.Simulation.ClientRequests"] = 1467,
+        ["RaftQueue.Simulation.SeedEnd"] = 800,
+        ["RaftQueue.Simulation.SeedRun"] = 775,
+    };
+
     [Fact]
     public void FilesAreShort() =>
         Assert.Empty(
@@ -20,6 +39,19 @@ public sealed class SizeTests
                 .Select(file => (File: Repository.Relative(file), Lines: File.ReadLines(file).Count()))
                 .Where(found => found.Lines > MaxFileLines)
                 .Select(found => $"{found.File}: {found.Lines} lines")
+        );
+
+    [Fact]
+    public void ThePartsOfATypeAreShortTogether() =>
+        Assert.Empty(
+                from file in Repository.CSharpFiles("src", "jepsen-style-tests")
+                let text = File.ReadAllText(file)
+                where text.Contains(" partial ", StringComparison.Ordinal)
+                from space in CodeText.Parse(text).Members.OfType<BaseNamespaceDeclarationSyntax>()
+                from type in space.Members.OfType<TypeDeclarationSyntax>()
+                group type.ToString().AsSpan().Count('\n') + 1 by $"{space.Name}.{type.Identifier}" into parts
+                where parts.Sum() > LargeTypes.GetValueOrDefault(parts.Key, MaxFileLines)
+                select $"{parts.Key}: {parts.Sum()} lines"
         );
 
     [Fact]

@@ -177,7 +177,7 @@ public sealed class HostileTests
 
     private static (CommandType Type, byte[] Body)[] ValidLongJobCommands(JobId id, LeaseToken token)
     {
-        Commands.Dependency[] first = [new() { EarlierJob = 0 }];
+        Dependency[] first = [new() { EarlierJob = 0 }];
         var item = new ModelItem(token)
         {
             Resume = new("[1]", Sequence: 2),

@@ -1,7 +1,6 @@
 using System.Text;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests;

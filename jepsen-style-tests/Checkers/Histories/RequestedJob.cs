@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Checkers;
 

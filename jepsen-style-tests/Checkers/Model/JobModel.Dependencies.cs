@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;

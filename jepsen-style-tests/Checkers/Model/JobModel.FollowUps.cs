@@ -1,6 +1,5 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;

@@ -5,7 +5,6 @@ using RaftQueue.Bench;
 using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Harness;
 

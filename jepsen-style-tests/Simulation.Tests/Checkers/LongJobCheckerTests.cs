@@ -1,6 +1,5 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using static RaftQueue.Checkers.Tests.HistoryBuilder;
 
 namespace RaftQueue.Checkers.Tests;

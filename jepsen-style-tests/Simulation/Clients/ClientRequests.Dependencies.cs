@@ -1,6 +1,5 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Simulation;

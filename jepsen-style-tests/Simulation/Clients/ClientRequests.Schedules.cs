@@ -2,7 +2,6 @@ using System.Text;
 using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 

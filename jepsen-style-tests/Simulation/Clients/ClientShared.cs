@@ -107,7 +107,7 @@ internal sealed class ClientShared(TokenClient? tokens = null)
         _flows.AddRange(flow);
     }
 
-    private static JobId DependencyOf(Operation enqueue, Jobs.Commands.Dependency one) =>
+    private static JobId DependencyOf(Operation enqueue, Jobs.Dependency one) =>
         one.Slot == 0
             ? enqueue.Jobs[one.EarlierJob].Job!.Value
             : new JobId(one.Sequence, new ShardId((ushort)one.Shard), one.Slot);

@@ -1,6 +1,5 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 

@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.Commands;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>An immutable snapshot of the access tokens, which any thread may read.</summary>

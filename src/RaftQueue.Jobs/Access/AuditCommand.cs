@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Appends an <see cref="AuditEntry"/> to the audit log: <c>[ envelope, entry ]</c>.</summary>
 public static class AuditCommand

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.MessagePack;
 using RaftQueue.Pages;

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The access token on whose behalf a command runs: <c>[ tokenId, queues, owner?, keepsHeaders? ]</c>. The command carries the

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Adds a secret to a named token: <c>[ envelope, token ]</c>. The result is the <see cref="AccessToken"/> with its id and

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Deletes secrets of a named token: <c>[ envelope, name, choice ]</c>.</summary>
 public ref struct DeleteTokenCommand

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Records the entry's time as the last use of a secret: <c>[ envelope, id ]</c>.</summary>
 public static class TokenUsedCommand

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Informs a shard of the secrets that the first shard has deleted: <c>[ envelope, through, [ id, … ] ]</c>. Every id up to

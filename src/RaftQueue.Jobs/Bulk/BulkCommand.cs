@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Changes all jobs that match a filter: <c>[ envelope, action, filter, to? ]</c>.</summary>
 public ref struct BulkCommand

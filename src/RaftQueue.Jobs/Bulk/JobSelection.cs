@@ -2,7 +2,7 @@ using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The jobs that one running operation has yet to process, in enqueue order. This temporary index avoids a permanent one, which

@@ -1,7 +1,6 @@
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Adds a moved job to its new queue: <c>[ envelope, [ queue, origin, job, hasJoinedGroup ], predecessor? ]</c>. See

@@ -1,6 +1,3 @@
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 

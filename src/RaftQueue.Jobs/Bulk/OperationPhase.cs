@@ -1,4 +1,4 @@
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>The progress of a purge, redrive or bulk change. The numeric values are persisted, so they must not change.</summary>
 internal enum OperationPhase : byte

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Structures;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>The page layout (little endian) of a purge, redrive or bulk change.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 2, Size = RecordSize)]

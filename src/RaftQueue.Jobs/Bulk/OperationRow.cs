@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Views;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The result of starting a background purge, redrive or bulk change: <c>[ number, slot ]</c>. Together with the shard, these

@@ -1,4 +1,4 @@
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The trees and lists of a queue, in the order in which an operation scans them. The numbers are stored in pages.

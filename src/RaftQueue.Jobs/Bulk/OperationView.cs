@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Views;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The progress of a purge, redrive or bulk change, with job counts so far: <c>[ done, matched, changed, skipped ]</c>.

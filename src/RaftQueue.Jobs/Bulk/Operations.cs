@@ -4,7 +4,7 @@ using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Purges, redrives and bulk changes. The running ones, at most <see cref="JobLimits.MaxRunningOperations"/>, are held in memory

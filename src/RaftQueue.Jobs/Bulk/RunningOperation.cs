@@ -2,7 +2,7 @@ using RaftQueue.MessagePack;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The in-memory copy of a running purge, redrive or bulk change. <see cref="Operations.Flush"/> writes it back to the state

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Stops a running bulk move, which then skips its remaining jobs: <c>[ envelope, operation number ]</c>.</summary>
 public ref struct StopMoveCommand

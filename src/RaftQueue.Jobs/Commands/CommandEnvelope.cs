@@ -31,7 +31,7 @@ public ref struct CommandEnvelope
     /// </summary>
     public NameClaim Claim;
 
-    /// <summary>The encoded <see cref="Commands.RemoteUsage"/>, or empty.</summary>
+    /// <summary>The encoded <see cref="RemoteUsage"/>, or empty.</summary>
     public ReadOnlySpan<byte> RemoteUsage;
 
     public readonly bool HasKey => !ScopedKey.IsEmpty;
@@ -50,7 +50,7 @@ public ref struct CommandEnvelope
     /// <summary>Returns a copy of a well-formed command body with a claim.</summary>
     public static byte[] WithClaim(ReadOnlySpan<byte> body, NameClaim claim) => With(body, new() { Claim = claim });
 
-    /// <summary>Returns a copy of a well-formed command body with an encoded <see cref="Commands.RemoteUsage"/>.</summary>
+    /// <summary>Returns a copy of a well-formed command body with an encoded <see cref="RemoteUsage"/>.</summary>
     public static byte[] WithRemoteUsage(ReadOnlySpan<byte> body, ReadOnlySpan<byte> usage) =>
         With(body, new() { RemoteUsage = usage });
 

@@ -1,7 +1,7 @@
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Subscribes another shard to jobs in this shard that its jobs depend on, or ends such subscriptions:

@@ -1,4 +1,4 @@
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>What an <see cref="AwaitCommand"/> does to its subscriptions. The numbers are stored in logs.</summary>
 public enum AwaitMode : byte

@@ -1,7 +1,7 @@
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Stores the results and errors of dependencies. A job of another shard has one record for each subscription, and many jobs can

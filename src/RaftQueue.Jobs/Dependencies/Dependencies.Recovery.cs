@@ -1,7 +1,7 @@
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 internal sealed partial class Dependencies
 {

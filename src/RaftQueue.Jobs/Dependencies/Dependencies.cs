@@ -1,10 +1,9 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Tracks which jobs depend on which: a <see cref="DependencyRecord"/> holds the status of a job that others depend on, and a

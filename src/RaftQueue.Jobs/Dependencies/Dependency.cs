@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A reference to a job that another job depends on: <c>[ earlierJob?, sequence?, slot?, shard?, number? ]</c>. It has either

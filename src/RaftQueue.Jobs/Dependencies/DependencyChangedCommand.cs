@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Another shard reports the status of a job that this shard subscribed to with an <see cref="AwaitCommand"/>:

@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs;
@@ -79,7 +78,7 @@ internal sealed class DependencyChanges(
     {
         List<DependencyLink> links = [link];
         while (
-            links.Count < Commands.DependencyChangedCommand.MaxNumbers
+            links.Count < DependencyChangedCommand.MaxNumbers
             && _state.Dependencies.TryNextLink(timer.Value, ref link)
             && _state.Dependencies.TryTakeNext(timer, out _, out link)
         )

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 internal static class DependencyError
 {

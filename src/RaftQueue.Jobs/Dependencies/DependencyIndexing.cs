@@ -1,4 +1,4 @@
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>The key under which a <see cref="DependencyRecord"/> is indexed. The numeric values are persisted.</summary>
 internal enum DependencyIndexing : byte

@@ -1,7 +1,7 @@
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>A subscription to the status of a dependency, by a job of this shard or by another shard.</summary>
 /// <param name="Entry">

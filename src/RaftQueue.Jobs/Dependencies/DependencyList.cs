@@ -1,7 +1,7 @@
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The jobs that must succeed before a job starts: <c>[ runsAfterFailure, [ dependency, … ] ]</c>. See <see cref="Dependency"/>.

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// What a shard knows about a job that others depend on, in its page layout (little endian). The record outlives the job, so

@@ -1,7 +1,7 @@
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.Views;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// One dependency of a job: <c>[ sequence, slot, shard, state, isOpen, result, isResultOmitted ; reason, error ]</c>.

@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.State;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;

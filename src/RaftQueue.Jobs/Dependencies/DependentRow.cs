@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Views;
+namespace RaftQueue.Jobs;
 
 /// <summary>A job of the same shard that depends on the job in a <see cref="JobView"/>: <c>[ sequence, slot ]</c>.</summary>
 public readonly record struct DependentRow(ulong Sequence, long Slot)

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Announces that another shard is about to enqueue a job that depends on jobs in this shard: <c>[ envelope, dependencies ; ends

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A job's dependencies in its <see cref="RareFields"/>: one byte for the <c>onDependencyFailure</c> with which the job was

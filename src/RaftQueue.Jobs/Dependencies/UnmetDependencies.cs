@@ -1,6 +1,6 @@
 using RaftQueue.Jobs.Structures;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// For each job, the dependencies that keep it from running. The entries are maintained in every job state, even while the job is

@@ -1,4 +1,4 @@
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>Why a dependency keeps one dependent from running, most severe first. The numbers are stored in pages.</summary>
 internal enum UnmetDependency : byte

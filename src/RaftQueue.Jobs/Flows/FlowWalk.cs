@@ -1,5 +1,4 @@
 using System.Text;
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
 

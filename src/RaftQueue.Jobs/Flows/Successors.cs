@@ -1,6 +1,6 @@
 using RaftQueue.Jobs.Structures;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Finds the jobs of this shard that have a given job, of any shard, as their parent or as a dependency. An entry belongs to the

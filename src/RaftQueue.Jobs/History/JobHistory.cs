@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>Counts the history of a shard, which consists of its succeeded jobs, and says which may be removed early.</summary>

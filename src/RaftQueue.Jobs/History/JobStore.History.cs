@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
 using RaftQueue.Pages;
 
 namespace RaftQueue.Jobs;

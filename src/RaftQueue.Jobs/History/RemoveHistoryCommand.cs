@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Removes succeeded jobs before their retention ends: <c>[ [ [ slot, sequence ], … ] ]</c>. The leader chooses them with a

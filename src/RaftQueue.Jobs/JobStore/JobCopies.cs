@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>Helpers for dead-lettering and moving jobs. Both operations create a copy of the job in another queue.</summary>

@@ -1,6 +1,4 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;

@@ -1,6 +1,4 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
@@ -244,7 +242,7 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>
-    /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>, see <see cref="Views.DependencyRow"/>. If the
+    /// Writes one page of a job's dependencies as <c>[ total, [ row, … ] ]</c>, see <see cref="DependencyRow"/>. If the
     /// dependencies' results are too large, the page has fewer rows rather than omitting a result. Returns false, and writes
     /// nothing, if there is no such job.
     /// </summary>
@@ -349,7 +347,7 @@ public sealed partial class JobStore : IDisposable
     }
 
     /// <summary>
-    /// Writes the progress of a purge, redrive or bulk change as a <see cref="Views.OperationView"/>. Returns false, and writes
+    /// Writes the progress of a purge, redrive or bulk change as a <see cref="OperationView"/>. Returns false, and writes
     /// nothing, if no operation has this id.
     /// </summary>
     public bool TryWriteOperation(in OperationId id, in MessagePackWriter writer)
@@ -357,7 +355,7 @@ public sealed partial class JobStore : IDisposable
         _pages.BeginStep();
         if (id.Shard != Shard || !_operations.TryFind(id, out OperationRecord operation))
             return false;
-        writer.WriteArrayHeader(Views.OperationView.RequiredFields);
+        writer.WriteArrayHeader(OperationView.RequiredFields);
         writer.WriteBool(operation.Phase == OperationPhase.Done && !_timers.HasMessage(operation.LastMessage));
         writer.WriteInt64(operation.Matched);
         writer.WriteInt64(operation.Changed);
@@ -445,7 +443,7 @@ public sealed partial class JobStore : IDisposable
     public long ScheduleOverdueSinceMs => _recurring.OverdueSinceMs;
 
     /// <inheritdoc cref="RecurringJobs.AwaitingTimes"/>
-    public IEnumerable<Views.ScheduleTiming> AwaitingTimes() => _recurring.AwaitingTimes();
+    public IEnumerable<ScheduleTiming> AwaitingTimes() => _recurring.AwaitingTimes();
 
     /// <inheritdoc cref="RecurringJobs.TryWrite"/>
     public bool TryWriteSchedule(ReadOnlySpan<byte> name, in MessagePackWriter writer) => _recurring.TryWrite(name, writer);

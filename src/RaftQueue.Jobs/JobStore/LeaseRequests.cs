@@ -1,8 +1,5 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 

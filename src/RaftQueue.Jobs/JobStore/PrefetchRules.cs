@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>Decides which jobs may wait in a worker. See docs/decisions/0028-adaptive-prefetch.md.</summary>

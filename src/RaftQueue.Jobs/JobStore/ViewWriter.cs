@@ -1,6 +1,4 @@
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs;

@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
 
 namespace RaftQueue.Jobs;

@@ -1,6 +1,4 @@
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Statistics;
-using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs;
 

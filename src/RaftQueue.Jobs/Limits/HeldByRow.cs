@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Views;
+namespace RaftQueue.Jobs;
 
 /// <summary>A named limit that holds ready jobs of a queue back: <c>[ limit, jobs ]</c>.</summary>
 public ref struct HeldByRow

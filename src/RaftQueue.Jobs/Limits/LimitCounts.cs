@@ -2,7 +2,7 @@ using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// For each named rate or concurrency limit, counts the ready jobs and the leased jobs of one queue that list it in their own

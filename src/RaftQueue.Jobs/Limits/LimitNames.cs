@@ -1,7 +1,7 @@
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>The names of a job's limits, encoded as an array of strings.</summary>
 public ref struct LimitNames

@@ -1,7 +1,7 @@
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A message between shards about the permits of a limit with <c>scope: cluster</c>: <c>[ envelope, [ name, shard, lent|nil,

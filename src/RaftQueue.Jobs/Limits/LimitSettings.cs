@@ -3,7 +3,7 @@ using RaftQueue.MessagePack;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The settings of the named limits, stored in pages and indexed by name in memory. A name that ends in <c>*</c> applies to all

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Structures;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The usage of one named limit, as stored in its page (little endian). A name that no job needs has no record. A limit with

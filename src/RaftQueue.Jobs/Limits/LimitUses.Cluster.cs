@@ -1,9 +1,8 @@
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Implements limits with <c>scope: cluster</c>. The shard that a limit's name hashes to is its home shard, which lends permits

@@ -1,6 +1,6 @@
 using RaftQueue.Jobs.Structures;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 internal sealed partial class LimitUses
 {

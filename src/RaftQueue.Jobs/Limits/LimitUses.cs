@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>Tracks the usage of each named limit, and the queues in which it holds jobs back.</summary>
 internal sealed partial class LimitUses(ShardState state, int header, BlobStore blobs)

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Views;
+namespace RaftQueue.Jobs;
 
 /// <summary>A named limit and its current usage: <c>[ name, limit, running ]</c>.</summary>
 public ref struct LimitView

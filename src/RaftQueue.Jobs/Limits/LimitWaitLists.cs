@@ -2,7 +2,7 @@ using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The ready jobs of one queue that have named rate or concurrency limits. Jobs with the same set of limits share a wait list, of

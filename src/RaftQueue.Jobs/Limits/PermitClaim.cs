@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A ready job's right to reserve a permit of a named limit, which keeps a job that needs several limits from starving (see

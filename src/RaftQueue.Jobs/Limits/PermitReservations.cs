@@ -1,6 +1,3 @@
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>Keeps a job that needs permits from several limits from being starved by later jobs that need fewer.</summary>

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Sets or deletes a named limit: <c>[ envelope, name, limit|nil ]</c>. See <see cref="Jobs.Limit"/>.</summary>
 public ref struct PutLimitCommand

@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>Enforces the queue settings that keep ready jobs from being leased: pause, concurrency and rate.</summary>

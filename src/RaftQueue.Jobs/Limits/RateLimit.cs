@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A rate limit. At most <see cref="Permits"/> jobs start in any interval of <see cref="PerMs"/>, which
-/// <see cref="State.StartHistory"/> enforces, and at most <see cref="Burst"/> start together, which an integer token bucket
+/// <see cref="StartHistory"/> enforces, and at most <see cref="Burst"/> start together, which an integer token bucket
 /// enforces.
 /// </summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A histogram of job start times, used to enforce rate limits. A queue keeps it even without a <c>rate</c>, so that a new or

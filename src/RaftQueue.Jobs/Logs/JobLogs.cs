@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;

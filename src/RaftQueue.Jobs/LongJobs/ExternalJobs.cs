@@ -1,6 +1,3 @@
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>Completes external jobs, which wait for an event instead of a worker.</summary>

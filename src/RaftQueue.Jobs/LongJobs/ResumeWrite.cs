@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>A new resume state in an extend, nack or release: <c>[ state ; sequence, progressed ]</c>.</summary>
 public ref struct ResumeWrite

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Stores the claim in its envelope: <c>[ envelope ]</c>.</summary>
 public static class ClaimNameCommand

@@ -1,7 +1,7 @@
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Orders the changes to a schedule or a limit, whose name is shared by all shards. A request stores a claim in every shard and

@@ -1,10 +1,10 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A change that another shard passes on: <c>[ envelope, content ]</c>. The content of <see cref="CommandType.MovedSchedule"/> is
-/// a <see cref="Views.ScheduleView"/>, and that of <see cref="CommandType.LimitChanged"/> is a <see cref="PutLimitCommand"/>.
+/// a <see cref="ScheduleView"/>, and that of <see cref="CommandType.LimitChanged"/> is a <see cref="PutLimitCommand"/>.
 /// </summary>
 public static class NameMessage
 {

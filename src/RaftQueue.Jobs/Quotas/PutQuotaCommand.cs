@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Sets a quota in the first shard: <c>[ envelope, quota ]</c>. A <see cref="Quota"/> without bounds deletes the quota with its

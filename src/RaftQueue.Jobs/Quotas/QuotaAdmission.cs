@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs;

@@ -20,7 +20,7 @@ public sealed class QuotaRow
     /// <summary>The usage of this shard's queues. It is derived from the pages, and is not stored itself.</summary>
     public QuotaUsage Local => new(Volatile.Read(ref _queues), Volatile.Read(ref _bytes));
 
-    /// <summary>The usage in all other shards, according to the last <see cref="Commands.SyncQuotasCommand"/>.</summary>
+    /// <summary>The usage in all other shards, according to the last <see cref="SyncQuotasCommand"/>.</summary>
     public QuotaUsage Remote { get; }
 
     /// <summary>The part of <see cref="Local"/> that succeeded jobs store.</summary>

@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>The quotas that one shard knows. A change replaces the table, so any thread may read it.</summary>
@@ -26,7 +24,7 @@ public sealed class QuotaTable
     /// <summary>The quotas in the ordinal order of their patterns.</summary>
     public IReadOnlyList<QuotaRow> Rows { get; }
 
-    /// <inheritdoc cref="Commands.SyncQuotasCommand.IsDiskLow"/>
+    /// <inheritdoc cref="SyncQuotasCommand.IsDiskLow"/>
     public bool IsDiskLow { get; internal init; }
 
     public bool IsEmpty => _byPattern.Count == 0;

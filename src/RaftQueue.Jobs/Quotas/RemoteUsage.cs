@@ -1,7 +1,7 @@
 using System.Text;
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// What the node that received a request knows about the other shards, as far as it concerns the request:

@@ -1,7 +1,7 @@
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Gives a shard the first shard's quotas, each with its usage in all other shards:

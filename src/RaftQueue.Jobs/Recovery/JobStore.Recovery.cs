@@ -1,6 +1,3 @@
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs;
 
 /// <summary>

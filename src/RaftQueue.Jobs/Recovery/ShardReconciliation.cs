@@ -1,6 +1,4 @@
 using System.Text;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs;
 

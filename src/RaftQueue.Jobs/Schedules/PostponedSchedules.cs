@@ -1,4 +1,4 @@
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// An index in memory of the schedules with <see cref="ScheduleRecord.IsPostponed"/>, by the hash of their queue's name. Its

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Creates or replaces a schedule: <c>[ envelope, name, schedule ]</c>. See <see cref="ScheduleSpec"/>.</summary>
 public ref struct PutScheduleCommand

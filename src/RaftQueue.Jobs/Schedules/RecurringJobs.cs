@@ -1,7 +1,4 @@
 using System.Text;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Deletes, pauses, resumes or runs a recurring schedule: <c>[ envelope, name ]</c>.</summary>
 public ref struct ScheduleCommand

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Structures;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>The page layout (little endian) of a recurring schedule.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]

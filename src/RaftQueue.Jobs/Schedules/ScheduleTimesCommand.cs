@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>Supplies the next run times of schedules: <c>[ [ item, … ] ]</c>. See <see cref="ScheduleTimesItem"/>.</summary>
 public ref struct ScheduleTimesCommand

@@ -1,6 +1,6 @@
 using RaftQueue.MessagePack;
 
-namespace RaftQueue.Jobs.Commands;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The next run times of one schedule, computed by the leader: <c>[ name, number, after, [ time, … ] ]</c>. An item applies

@@ -1,4 +1,4 @@
-namespace RaftQueue.Jobs.Views;
+namespace RaftQueue.Jobs;
 
 /// <summary>The input that the leader needs to compute the next fire times of a recurring schedule.</summary>
 /// <param name="Name">The schedule's name in UTF-8.</param>

@@ -1,7 +1,7 @@
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.Views;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// A recurring schedule: <c>[ name, number, schedule, paused, knownThrough, [ time, … ], lastSequence, lastSlot, errorAt|nil,

@@ -1,10 +1,9 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>
 /// The recurring schedules of the shard. Their names are also indexed in memory, because there are at most

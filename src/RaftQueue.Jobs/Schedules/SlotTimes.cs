@@ -1,4 +1,4 @@
-namespace RaftQueue.Jobs.State;
+namespace RaftQueue.Jobs;
 
 /// <summary>An in-memory map from slots to times (Unix ms) that finds the earliest time without a scan.</summary>
 internal sealed class SlotTimes

@@ -37,7 +37,7 @@ public sealed class JobDefaults
     public byte[] Group { get; private set; } = [];
 
     /// <summary>
-    /// The named limits that every job of the queue needs, in the encoding of <see cref="Commands.LimitNames"/>. They apply at
+    /// The named limits that every job of the queue needs, in the encoding of <see cref="LimitNames"/>. They apply at
     /// lease time and are not copied to jobs.
     /// </summary>
     public byte[] Limits { get; private set; } = [];
@@ -113,7 +113,7 @@ public sealed class JobDefaults
             case "group" when reader.TryReadStringOrNil(JobLimits.MaxGroupBytes, out bytes):
                 Group = bytes.ToArray();
                 break;
-            case "limits" when Commands.LimitNames.TryRead(ref reader, out bytes):
+            case "limits" when LimitNames.TryRead(ref reader, out bytes):
                 Limits = bytes.ToArray();
                 break;
             case "priority" when reader.TryReadInt32OrNil(0, JobLimits.MaxPriority, out int? priority):

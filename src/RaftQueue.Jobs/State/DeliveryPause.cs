@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Jobs.State;
 

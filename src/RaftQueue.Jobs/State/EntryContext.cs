@@ -1,9 +1,8 @@
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Statistics;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs;
+namespace RaftQueue.Jobs.State;
 
 /// <summary>The context of the log entry being applied: its index, its timestamp and its outputs.</summary>
 internal sealed class EntryContext : IDisposable

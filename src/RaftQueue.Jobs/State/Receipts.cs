@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;

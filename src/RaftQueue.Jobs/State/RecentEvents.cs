@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.Views;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;

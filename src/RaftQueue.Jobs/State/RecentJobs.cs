@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.State;

@@ -1,9 +1,8 @@
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
 
-namespace RaftQueue.Jobs;
+namespace RaftQueue.Jobs.State;
 
 /// <summary>
 /// The data structures stored in a shard's pages, and the context of the entry being applied. All parts of a
@@ -211,10 +210,10 @@ internal sealed class ShardState
     public long Now => Math.Max(Entry.Now, Root.LastTimestampMs);
 
     /// <summary>
-    /// Returns the limits that a job needs: its own, then those of its queue (see <see cref="Commands.LimitNames"/>).
+    /// Returns the limits that a job needs: its own, then those of its queue (see <see cref="LimitNames"/>).
     /// </summary>
     public byte[] AllLimitsOf(in JobRecord job) =>
-        Commands.LimitNames.Union(Jobs.LimitsOf(job), Queues.At(job.Queue).Settings.Defaults.Limits);
+        LimitNames.Union(Jobs.LimitsOf(job), Queues.At(job.Queue).Settings.Defaults.Limits);
 
     /// <summary>Returns the job's version as exposed by the API.</summary>
     public long VersionOf(in JobRecord job) => Root.VersionsBefore + job.Version;

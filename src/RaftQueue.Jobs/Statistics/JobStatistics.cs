@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.State;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Statistics;

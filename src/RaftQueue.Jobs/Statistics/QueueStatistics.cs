@@ -1,5 +1,3 @@
-using RaftQueue.Jobs.State;
-
 namespace RaftQueue.Jobs.Statistics;
 
 /// <summary>The statistics of one queue. Its total is separate from its types, so dropping a type leaves it exact.</summary>

@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.State;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Statistics;

@@ -1,5 +1,4 @@
 using System.Numerics;
-using RaftQueue.Jobs.State;
 
 namespace RaftQueue.Jobs.Statistics;
 

@@ -9,11 +9,10 @@ public static class CommandTypes
     /// a version, because every node that applies it would stop.
     /// </summary>
     public static bool ExistsIn(this CommandType type, byte clusterVersion) =>
-        (ushort)type switch
+        type switch
         {
-            (>= 16 and <= 18) or (>= 20 and <= 48) or (>= 50 and <= 53) or 60 or 70 or (>= 80 and <= 85) or (>= 87 and <= 93) =>
-                clusterVersion >= ClusterVersions.Oldest,
-            (ushort)CommandType.TestOnly => clusterVersion == ClusterVersions.TestOnly,
+            (>= CommandType.Settings and <= CommandType.Checkpoint) or (>= CommandType.Enqueue and <= CommandType.LimitPermits) or (>= CommandType.Pause and <= CommandType.StopMove) or CommandType.HoldDependencies or CommandType.PauseDelivery or (>= CommandType.CreateToken and <= CommandType.NameQueue) or (>= CommandType.ClaimName and <= CommandType.RemoveHistory) => clusterVersion >= ClusterVersions.Oldest,
+            CommandType.TestOnly => clusterVersion == ClusterVersions.TestOnly,
             _ => false,
         };
 

@@ -1,6 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Runtime;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using RaftQueue.Jobs.Views;
+using RaftQueue.Jobs;
 using RaftQueue.Sqs.Protocol;
 
 namespace RaftQueue.Sqs.Queues;

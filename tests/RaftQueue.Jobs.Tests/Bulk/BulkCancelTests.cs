@@ -193,7 +193,7 @@ public sealed class BulkCancelTests : IDisposable
     private (JobId Parent, JobId Child) EnqueuePair(PlainJob job)
     {
         JobId parent = _shard.Enqueue(Queue, job)[0];
-        var dependency = new Commands.Dependency
+        var dependency = new Dependency
         {
             Sequence = parent.Sequence,
             Slot = parent.Slot,

@@ -1,6 +1,5 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Jobs.Views;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Tests.Capacity;

@@ -1,9 +1,7 @@
 using RaftQueue.Checkers.Model;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Bulk;
 using RaftQueue.Jobs.Tests.Paths;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs.Tests.Capacity;
 

@@ -2,7 +2,6 @@ using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Formats.FormatScenario;

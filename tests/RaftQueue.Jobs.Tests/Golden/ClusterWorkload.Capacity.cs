@@ -1,7 +1,5 @@
 using RaftQueue.Checkers.Model;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Jobs.Views;
 using RaftQueue.Primitives;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;
 

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
-using RaftQueue.Jobs.State;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.MessagePack;
 using RaftQueue.Pages;

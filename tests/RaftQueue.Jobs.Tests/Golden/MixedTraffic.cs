@@ -2,7 +2,6 @@ using System.Text;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Model;
 using RaftQueue.Jobs.Tests.Support;
-using RaftQueue.Jobs.Views;
 using RaftQueue.Primitives;
 using RaftQueue.TestKit;
 using static RaftQueue.Jobs.Tests.Bulk.BulkShard;

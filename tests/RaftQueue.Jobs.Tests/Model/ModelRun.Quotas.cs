@@ -1,5 +1,4 @@
 using RaftQueue.Checkers.Model;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Capacity;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.TestKit;

@@ -1,6 +1,5 @@
 using System.Text;
 using RaftQueue.Checkers.Model;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
 

@@ -1,5 +1,4 @@
 using RaftQueue.Checkers.Model;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Bulk;
 using RaftQueue.Jobs.Tests.Support;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Tests.Support;

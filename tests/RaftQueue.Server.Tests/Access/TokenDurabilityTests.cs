@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;

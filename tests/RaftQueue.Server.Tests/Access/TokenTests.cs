@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Server.Tests.Support;

@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Primitives;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Tests.Support;

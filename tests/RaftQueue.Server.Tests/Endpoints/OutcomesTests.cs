@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Checkers.Model;

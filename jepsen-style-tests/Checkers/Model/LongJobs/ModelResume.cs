@@ -1,5 +1,5 @@
 using System.Text;
-using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
 

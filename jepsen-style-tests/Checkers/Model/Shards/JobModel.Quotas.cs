@@ -1,6 +1,5 @@
 using System.Text;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Checkers.Model;
 

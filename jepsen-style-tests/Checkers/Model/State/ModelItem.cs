@@ -1,5 +1,4 @@
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Checkers.Model;
 

@@ -1,4 +1,4 @@
-using RaftQueue.Jobs.Commands;
+using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Checkers.Model;

@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Commands;

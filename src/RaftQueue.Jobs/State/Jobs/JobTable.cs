@@ -243,7 +243,7 @@ internal sealed class JobTable : IDisposable
     }
 
     /// <summary>
-    /// Returns the job's named limits (see <see cref="Commands.LimitNames"/>). The span is valid until the next call and is not
+    /// Returns the job's named limits (see <see cref="LimitNames"/>). The span is valid until the next call and is not
     /// affected by calls to <see cref="Rare"/>.
     /// </summary>
     public ReadOnlySpan<byte> LimitsOf(in JobRecord job)

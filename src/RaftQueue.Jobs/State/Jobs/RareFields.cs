@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 
@@ -52,10 +51,10 @@ internal ref struct RareFields
     /// <summary>The job's dependencies, in the encoding of <see cref="StoredDependencies"/>.</summary>
     public ReadOnlySpan<byte> DependsOn;
 
-    /// <summary>The job's named limits, in the encoding of <see cref="Commands.LimitNames"/>.</summary>
+    /// <summary>The job's named limits, in the encoding of <see cref="LimitNames"/>.</summary>
     public ReadOnlySpan<byte> Limits;
 
-    /// <summary>The <see cref="Commands.CommandCaller.Owner"/> that enqueued the job or replaced it last, or 0.</summary>
+    /// <summary>The <see cref="CommandCaller.Owner"/> that enqueued the job or replaced it last, or 0.</summary>
     public ulong Owner;
 
     /// <inheritdoc cref="JobSpec.Parent"/>

@@ -63,7 +63,7 @@ internal sealed class RunData(BlobStore blobs)
     /// <summary>The blob that holds the job's resume state. See <see cref="ResumeStates"/>.</summary>
     public BlobRef ResumeState { get; set; }
 
-    /// <summary>The highest <see cref="Commands.ResumeWrite.Sequence"/> of the last lease, or 0 if there was none.</summary>
+    /// <summary>The highest <see cref="ResumeWrite.Sequence"/> of the last lease, or 0 if there was none.</summary>
     public long ResumeSequence { get; set; }
 
     /// <summary>The attempts that failed before the job last progressed. They no longer count as its failures.</summary>

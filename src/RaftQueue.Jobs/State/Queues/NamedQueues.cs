@@ -1,4 +1,3 @@
-using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.MessagePack;
 

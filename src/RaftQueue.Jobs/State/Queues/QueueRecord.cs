@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using RaftQueue.Jobs.Structures;
-using RaftQueue.Jobs.Views;
 
 namespace RaftQueue.Jobs.State;
 

@@ -1,4 +1,4 @@
-using RaftQueue.Jobs.Views;
+using RaftQueue.Jobs;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;

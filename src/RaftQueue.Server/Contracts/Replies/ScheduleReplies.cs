@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 using RaftQueue.Primitives;

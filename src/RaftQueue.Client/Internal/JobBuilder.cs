@@ -53,19 +53,13 @@ internal struct JobBuilder()
             Payload = Payload,
             Attempts = Attempts,
             Lease = Lease,
-            Rare =
-                (Source ?? Group ?? Parent ?? UniqueKey ?? Error) is null && Tags.Count + Limits.Count == 0
-                    ? RareJobMembers.None
-                    : new RareJobMembers
-                    {
-                        Source = Source,
-                        Group = Group,
-                        Parent = Parent,
-                        UniqueKey = UniqueKey,
-                        Error = Error,
-                        Tags = Tags,
-                        Limits = Limits,
-                    },
+            Source = Source,
+            Group = Group,
+            Parent = Parent,
+            UniqueKey = UniqueKey,
+            Error = Error,
+            Tags = Tags,
+            Limits = Limits,
         };
     }
 }

@@ -13,11 +13,7 @@ public sealed record Job
     public string? Type { get; init; }
 
     /// <summary>The producer that enqueued the job, if it identified itself.</summary>
-    public string? Source
-    {
-        get => Rare.Source;
-        init => Rare = (value ?? Source) is null ? Rare : Rare with { Source = value };
-    }
+    public string? Source { get; init; }
 
     public JobState State { get; init; }
 
@@ -28,11 +24,7 @@ public sealed record Job
     /// <c>dependency</c> while it waits for other jobs, and <c>external</c> while it waits to be completed. A ready job has
     /// <c>limit</c> while a named rate or concurrency limit holds it back.
     /// </summary>
-    public string? Reason
-    {
-        get => Rare.Reason;
-        init => Rare = (value ?? Reason) is null ? Rare : Rare with { Reason = value };
-    }
+    public string? Reason { get; init; }
 
     public int Priority { get; init; }
 
@@ -67,29 +59,17 @@ public sealed record Job
 
     public DateTimeOffset? StartedAt { get; init; }
 
-    public DateTimeOffset? FinishedAt
-    {
-        get => Rare.FinishedAt;
-        init => Rare = (value ?? FinishedAt) is null ? Rare : Rare with { FinishedAt = value };
-    }
+    public DateTimeOffset? FinishedAt { get; init; }
 
-    public string? Group
-    {
-        get => Rare.Group;
-        init => Rare = (value ?? Group) is null ? Rare : Rare with { Group = value };
-    }
+    public string? Group { get; init; }
 
-    public string? UniqueKey
-    {
-        get => Rare.UniqueKey;
-        init => Rare = (value ?? UniqueKey) is null ? Rare : Rare with { UniqueKey = value };
-    }
+    public string? UniqueKey { get; init; }
 
     public IReadOnlyList<string> Tags
     {
-        get => Rare.Tags;
-        init => Rare = value is null && Tags.Count == 0 ? Rare : Rare with { Tags = value ?? [] };
-    }
+        get;
+        init => field = value ?? [];
+    } = [];
 
     // Source-generated deserialization sets omitted properties to null, overriding their initializers.
     public IReadOnlyDictionary<string, string> Headers
@@ -101,35 +81,24 @@ public sealed record Job
     /// <summary>The message attributes of a job that was sent by an SQS client, by name.</summary>
     public IReadOnlyDictionary<string, MessageAttribute> Attributes
     {
-        get => Rare.Attributes;
-        init =>
-            Rare =
-                value is null && Attributes.Count == 0
-                    ? Rare
-                    : Rare with
-                    {
-                        Attributes = value ?? ImmutableDictionary<string, MessageAttribute>.Empty,
-                    };
-    }
+        get;
+        init => field = value ?? ImmutableDictionary<string, MessageAttribute>.Empty;
+    } = ImmutableDictionary<string, MessageAttribute>.Empty;
 
     /// <summary>
     /// The names of the rate or concurrency limits that apply to the job. It starts only when all of them have capacity.
     /// </summary>
     public IReadOnlyList<string> Limits
     {
-        get => Rare.Limits;
-        init => Rare = value is null && Limits.Count == 0 ? Rare : Rare with { Limits = value ?? [] };
-    }
+        get;
+        init => field = value ?? [];
+    } = [];
 
     /// <summary>
     /// The name of the rate or concurrency limit in <see cref="Limits"/> that currently keeps the job from starting, or null if
     /// there is none. Such a job is in the ready state, and its <see cref="Reason"/> is <c>limit</c>.
     /// </summary>
-    public string? Limit
-    {
-        get => Rare.Limit;
-        init => Rare = (value ?? Limit) is null ? Rare : Rare with { Limit = value };
-    }
+    public string? Limit { get; init; }
 
     /// <summary>
     /// The JSON payload, exactly as it was enqueued. Null if the payload is JSON <c>null</c>, is binary, was not requested or
@@ -145,76 +114,40 @@ public sealed record Job
 
     /// <summary>The payload, if it was enqueued as bytes.</summary>
     [JsonPropertyName("payloadBase64")]
-    public byte[]? PayloadBytes
-    {
-        get => Rare.PayloadBytes;
-        init => Rare = (value ?? PayloadBytes) is null ? Rare : Rare with { PayloadBytes = value };
-    }
+    public byte[]? PayloadBytes { get; init; }
 
-    public string? ContentType
-    {
-        get => Rare.ContentType;
-        init => Rare = (value ?? ContentType) is null ? Rare : Rare with { ContentType = value };
-    }
+    public string? ContentType { get; init; }
 
-    public JsonText? Result
-    {
-        get => Rare.Result;
-        init => Rare = (value ?? Result) is null ? Rare : Rare with { Result = value };
-    }
+    public JsonText? Result { get; init; }
 
-    public JsonText? Progress
-    {
-        get => Rare.Progress;
-        init => Rare = (value ?? Progress) is null ? Rare : Rare with { Progress = value };
-    }
+    public JsonText? Progress { get; init; }
 
     /// <summary>
     /// The state that an earlier run stored so that the job can resume, such as its finished steps. Null if there is none, or if
     /// it was not requested or is hidden (see <see cref="PayloadHidden"/>).
     /// </summary>
-    public JsonText? ResumeState
-    {
-        get => Rare.ResumeState;
-        init => Rare = (value ?? ResumeState) is null ? Rare : Rare with { ResumeState = value };
-    }
+    public JsonText? ResumeState { get; init; }
 
     /// <summary>
     /// Whether the job is finished by <see cref="RaftQueueClient.CompleteAsync"/> instead of a worker. Omitted when jobs are
     /// listed without their content, but <see cref="Reason"/> still shows that such a job is waiting.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool External
-    {
-        get => Rare.External;
-        init => Rare = value == External ? Rare : Rare with { External = value };
-    }
+    public bool External { get; init; }
 
     /// <summary>
     /// The name of the token that completed this external job, or null if the cluster requires no token. Omitted when jobs are
     /// listed without their content.
     /// </summary>
-    public string? CompletedBy
-    {
-        get => Rare.CompletedBy;
-        init => Rare = (value ?? CompletedBy) is null ? Rare : Rare with { CompletedBy = value };
-    }
+    public string? CompletedBy { get; init; }
 
     /// <summary>
     /// The time at which a waiting external job times out, or null if it has no timeout. Omitted when jobs are listed without
     /// their content.
     /// </summary>
-    public DateTimeOffset? ExpiresAt
-    {
-        get => Rare.ExpiresAt;
-        init => Rare = (value ?? ExpiresAt) is null ? Rare : Rare with { ExpiresAt = value };
-    }
+    public DateTimeOffset? ExpiresAt { get; init; }
 
-    public string? Error
-    {
-        get => Rare.Error;
-        init => Rare = (value ?? Error) is null ? Rare : Rare with { Error = value };
-    }
+    public string? Error { get; init; }
 
     public bool CancelRequested { get; init; }
 
@@ -232,50 +165,26 @@ public sealed record Job
     /// <summary>
     /// The name of the recurring schedule that created the job. <see cref="ScheduledFor"/> is the scheduled time of that run.
     /// </summary>
-    public string? Schedule
-    {
-        get => Rare.Schedule;
-        init => Rare = (value ?? Schedule) is null ? Rare : Rare with { Schedule = value };
-    }
+    public string? Schedule { get; init; }
 
-    public DateTimeOffset? ScheduledFor
-    {
-        get => Rare.ScheduledFor;
-        init => Rare = (value ?? ScheduledFor) is null ? Rare : Rare with { ScheduledFor = value };
-    }
+    public DateTimeOffset? ScheduledFor { get; init; }
 
     /// <summary>
     /// The id of the job that enqueued this one as a follow-up (see <see cref="Ack.Then"/>) or as its event, or null.
     /// Omitted when jobs are listed without their content.
     /// </summary>
-    public string? Parent
-    {
-        get => Rare.Parent;
-        init => Rare = (value ?? Parent) is null ? Rare : Rare with { Parent = value };
-    }
+    public string? Parent { get; init; }
 
     /// <summary>How often the job has been given a different payload since it was first leased.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    internal long Revision
-    {
-        get => Rare.Revision;
-        init => Rare = value == Revision ? Rare : Rare with { Revision = value };
-    }
+    internal long Revision { get; init; }
 
     /// <summary>The original job, if this job was created from a dead job in another queue.</summary>
-    public JobReference? Origin
-    {
-        get => Rare.Origin;
-        init => Rare = (value ?? Origin) is null ? Rare : Rare with { Origin = value };
-    }
+    public JobReference? Origin { get; init; }
 
     /// <summary>The job that replaced this one, if this job was moved to a dead-letter queue.</summary>
-    public JobReference? MovedTo
-    {
-        get => Rare.MovedTo;
-        init => Rare = (value ?? MovedTo) is null ? Rare : Rare with { MovedTo = value };
-    }
+    public JobReference? MovedTo { get; init; }
 
     /// <summary>
     /// The jobs in <see cref="NewJob.DependsOn"/> and then those of each <see cref="Release.DependsOn"/>, in the same order, with
@@ -283,16 +192,16 @@ public sealed record Job
     /// </summary>
     public IReadOnlyList<JobDependency> Dependencies
     {
-        get => Rare.Dependencies;
-        init => Rare = value is null && Dependencies.Count == 0 ? Rare : Rare with { Dependencies = value ?? [] };
-    }
+        get;
+        init => field = value ?? [];
+    } = [];
 
     /// <summary>The ids of up to 100 jobs in the same shard that depend on this job. Omitted when jobs are listed.</summary>
     public IReadOnlyList<string> Dependents
     {
-        get => Rare.Dependents;
-        init => Rare = value is null && Dependents.Count == 0 ? Rare : Rare with { Dependents = value ?? [] };
-    }
+        get;
+        init => field = value ?? [];
+    } = [];
 
     /// <summary>Whether the job is in a final state: succeeded, dead or cancelled.</summary>
     [JsonIgnore]
@@ -305,10 +214,4 @@ public sealed record Job
     [JsonIgnore]
     public bool HasFailed =>
         this is { State: JobState.Dead } or { State: JobState.Cancelled, MovedTo: not null, Reason: not null };
-
-    /// <summary>
-    /// The storage of the members that most leased jobs do not have. The deserializer assigns every member, so their accessors
-    /// copy this record only if the member has or gets a value.
-    /// </summary>
-    internal RareJobMembers Rare { get; init; } = RareJobMembers.None;
 }

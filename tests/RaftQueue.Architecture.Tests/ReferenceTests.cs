@@ -31,12 +31,14 @@ public sealed class ReferenceTests
         ["RaftQueue.Import"] = ["StackExchange.Redis"],
         ["RaftQueue.JobService"] = ["Microsoft.Extensions.Caching.Memory"],
         ["RaftQueue.Kafka"] = ["Confluent.Kafka", "System.CommandLine"],
+        ["RaftQueue.MessagePack"] = ["DotNext"],
         ["RaftQueue.Outbox.EntityFrameworkCore"] = ["Microsoft.EntityFrameworkCore.Relational"],
         ["RaftQueue.Runtime"] = ["Cronos", "TimeZoneConverter"],
         ["RaftQueue.Server"] = ["OpenTelemetry.Exporter.OpenTelemetryProtocol", "OpenTelemetry.Exporter.Prometheus.AspNetCore"],
         ["RaftQueue.Testing"] =
         [
             "Cronos",
+            "DotNext",
             "MessagePack",
             "Microsoft.AspNetCore.TestHost",
             "System.Diagnostics.DiagnosticSource",

@@ -44,14 +44,14 @@ public sealed class SizeTests
     [Fact]
     public void ThePartsOfATypeAreShortTogether() =>
         Assert.Empty(
-                from file in Repository.CSharpFiles("src", "jepsen-style-tests")
-                let text = File.ReadAllText(file)
-                where text.Contains(" partial ", StringComparison.Ordinal)
-                from space in CodeText.Parse(text).Members.OfType<BaseNamespaceDeclarationSyntax>()
-                from type in space.Members.OfType<TypeDeclarationSyntax>()
-                group type.ToString().AsSpan().Count('\n') + 1 by $"{space.Name}.{type.Identifier}" into parts
-                where parts.Sum() > LargeTypes.GetValueOrDefault(parts.Key, MaxFileLines)
-                select $"{parts.Key}: {parts.Sum()} lines"
+            from file in Repository.CSharpFiles("src", "jepsen-style-tests")
+            let text = File.ReadAllText(file)
+            where text.Contains(" partial ", StringComparison.Ordinal)
+            from space in CodeText.Parse(text).Members.OfType<BaseNamespaceDeclarationSyntax>()
+            from type in space.Members.OfType<TypeDeclarationSyntax>()
+            group type.ToString().AsSpan().Count('\n') + 1 by $"{space.Name}.{type.Identifier}" into parts
+            where parts.Sum() > LargeTypes.GetValueOrDefault(parts.Key, MaxFileLines)
+            select $"{parts.Key}: {parts.Sum()} lines"
         );
 
     [Fact]

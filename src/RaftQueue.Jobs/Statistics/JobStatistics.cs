@@ -144,8 +144,7 @@ public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
     {
         foreach ((QueueStatistics queue, Series series) in _open)
         {
-            int length = 0;
-            series.Open!.Encode(_encoded, ref length);
+            int length = series.Open!.Encode(_encoded);
             queue.Append(series, _minuteMs, _encoded.AsSpan(0, length), _scratch);
             series.Open.Clear();
             _free.Push(series.Open);

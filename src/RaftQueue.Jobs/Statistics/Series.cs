@@ -1,3 +1,5 @@
+using DotNext.Buffers;
+using DotNext.Buffers.Binary;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Statistics;
@@ -48,12 +50,13 @@ internal sealed class Series(long droppedUntilMs)
     public void Append(long minuteMs, ReadOnlySpan<byte> encoded, Tally scratch)
     {
         minuteMs = Math.Max(minuteMs, LastMs);
-        int needed = VarInt.MaxBytes + encoded.Length;
+        int needed = Leb128<ulong>.MaxSizeInBytes + encoded.Length;
         if (needed > _bytes.Length - _length)
             Compact(minuteMs, Period.Day(minuteMs).FromMs, (2 * needed) + (_length / 8), scratch);
-        VarInt.Write(_bytes, ref _length, (ulong)((minuteMs - LastMs) / Period.MinuteMs));
-        encoded.CopyTo(_bytes.AsSpan(_length));
-        _length += encoded.Length;
+        var writer = new SpanWriter<byte>(_bytes.AsSpan(_length));
+        writer.WriteLeb128((ulong)((minuteMs - LastMs) / Period.MinuteMs));
+        writer.Write(encoded);
+        _length += writer.WrittenCount;
         LastMs = minuteMs;
     }
 
@@ -64,7 +67,7 @@ internal sealed class Series(long droppedUntilMs)
         if (_length <= maxBytes)
             return;
         var records = new Reader(Records.Span);
-        while (records.RemainingBytes + VarInt.MaxBytes > maxBytes && records.MoveNext())
+        while (records.RemainingBytes + Leb128<ulong>.MaxSizeInBytes > maxBytes && records.MoveNext())
             DroppedUntilMs = Math.Max(DroppedUntilMs, records.TimeMs + StepAt(records.TimeMs, nowMs) - 1);
         Compact(nowMs, records.TimeMs + 1, 0, scratch);
     }
@@ -76,7 +79,7 @@ internal sealed class Series(long droppedUntilMs)
     private void Compact(long nowMs, long fromMs, int spareBytes, Tally scratch)
     {
         long StepOf(long timeMs) => timeMs - (timeMs % StepAt(timeMs, nowMs));
-        using var output = new PooledBuffer(_length + VarInt.MaxBytes + Tally.MaxEncodedBytes);
+        using var output = new PooledBuffer(_length + Leb128<ulong>.MaxSizeInBytes + Tally.MaxEncodedBytes);
         var records = new Reader(Records.Span);
         LastMs = 0;
         bool hasRecord = records.MoveNext();
@@ -87,12 +90,9 @@ internal sealed class Series(long droppedUntilMs)
             long stepMs = StepOf(records.TimeMs);
             for (; hasRecord && StepOf(records.TimeMs) == stepMs; hasRecord = records.MoveNext())
                 scratch.AddEncoded(records.Encoded);
-            Span<byte> record = output.GetSpan(VarInt.MaxBytes + Tally.MaxEncodedBytes);
-            int length = 0;
-            VarInt.Write(record, ref length, (ulong)((stepMs - LastMs) / Period.MinuteMs));
-            scratch.Encode(record, ref length);
+            output.WriteLeb128((ulong)((stepMs - LastMs) / Period.MinuteMs));
+            output.Advance(scratch.Encode(output.GetSpan(Tally.MaxEncodedBytes)));
             scratch.Clear();
-            output.Advance(length);
             LastMs = stepMs;
         }
 
@@ -102,23 +102,21 @@ internal sealed class Series(long droppedUntilMs)
 
     public ref struct Reader(ReadOnlySpan<byte> records)
     {
-        private readonly ReadOnlySpan<byte> _records = records;
-        private int _offset;
+        private SpanReader<byte> _records = new(records);
 
         public long TimeMs { get; private set; }
 
         public ReadOnlySpan<byte> Encoded { get; private set; }
 
-        public readonly int RemainingBytes => _records.Length - _offset;
+        public readonly int RemainingBytes => _records.RemainingCount;
 
         public bool MoveNext()
         {
             if (RemainingBytes == 0)
                 return false;
-            TimeMs += (long)VarInt.Read(_records, ref _offset) * Period.MinuteMs;
+            TimeMs += (long)_records.ReadLeb128<ulong>() * Period.MinuteMs;
             // The encoding of a positive integer has no zero byte, so the first one ends the tally.
-            Encoded = _records.Slice(_offset, _records[_offset..].IndexOf((byte)0) + 1);
-            _offset += Encoded.Length;
+            Encoded = _records.Read(_records.RemainingSpan.IndexOf((byte)0) + 1);
             return true;
         }
     }

@@ -1,4 +1,6 @@
 using System.Numerics;
+using DotNext.Buffers;
+using DotNext.Buffers.Binary;
 
 namespace RaftQueue.Jobs.Statistics;
 
@@ -8,7 +10,7 @@ namespace RaftQueue.Jobs.Statistics;
 /// </summary>
 public sealed class Tally
 {
-    internal const int MaxEncodedBytes = 1 + (Length * (2 + VarInt.MaxBytes));
+    internal const int MaxEncodedBytes = 1 + (Length * 12); // 2 bytes for a distance, and 10 for a value
 
     private const int SubBits = 3;
     private const int Bins = (33 - SubBits) << SubBits; // covers 2^32 ms, or 49 days
@@ -50,25 +52,28 @@ public sealed class Tally
     }
 
     /// <summary>Writes each nonzero value after its distance from the previous one, and ends with a distance of 0.</summary>
-    internal void Encode(Span<byte> into, ref int offset)
+    internal int Encode(Span<byte> into)
     {
+        var writer = new SpanWriter<byte>(into);
         for (int next = 0; _values.AsSpan(next).IndexOfAnyExcept(0) + 1 is > 0 and int distance; next += distance)
         {
-            VarInt.Write(into, ref offset, (ulong)distance);
-            VarInt.Write(into, ref offset, (ulong)_values[next + distance - 1]);
+            writer.WriteLeb128((ulong)distance);
+            writer.WriteLeb128((ulong)_values[next + distance - 1]);
         }
 
-        into[offset++] = 0;
+        writer.Add(0);
+        return writer.WrittenCount;
     }
 
     /// <summary>Adds an encoded tally, which must not be older than those that were added before.</summary>
     internal void AddEncoded(ReadOnlySpan<byte> encoded)
     {
         bool hasBacklog = this[Measure.MaxBacklog] > 0;
-        for (int offset = 0, index = -1; encoded[offset] != 0; )
+        var reader = new SpanReader<byte>(encoded);
+        for (int index = -1; reader.Current != 0; )
         {
-            index += (int)VarInt.Read(encoded, ref offset);
-            long value = (long)VarInt.Read(encoded, ref offset);
+            index += (int)reader.ReadLeb128<ulong>();
+            long value = (long)reader.ReadLeb128<ulong>();
             if (index == (int)Measure.MaxBacklog)
                 _values[index] = Math.Max(_values[index], value);
             else if (index != (int)Measure.InitialBacklog || !hasBacklog)

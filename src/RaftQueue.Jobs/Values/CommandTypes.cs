@@ -11,7 +11,13 @@ public static class CommandTypes
     public static bool ExistsIn(this CommandType type, byte clusterVersion) =>
         type switch
         {
-            (>= CommandType.Settings and <= CommandType.Checkpoint) or (>= CommandType.Enqueue and <= CommandType.LimitPermits) or (>= CommandType.Pause and <= CommandType.StopMove) or CommandType.HoldDependencies or CommandType.PauseDelivery or (>= CommandType.CreateToken and <= CommandType.NameQueue) or (>= CommandType.ClaimName and <= CommandType.RemoveHistory) => clusterVersion >= ClusterVersions.Oldest,
+            (>= CommandType.Settings and <= CommandType.Checkpoint)
+            or (>= CommandType.Enqueue and <= CommandType.LimitPermits)
+            or (>= CommandType.Pause and <= CommandType.StopMove)
+            or CommandType.HoldDependencies
+            or CommandType.PauseDelivery
+            or (>= CommandType.CreateToken and <= CommandType.NameQueue)
+            or (>= CommandType.ClaimName and <= CommandType.RemoveHistory) => clusterVersion >= ClusterVersions.Oldest,
             CommandType.TestOnly => clusterVersion == ClusterVersions.TestOnly,
             _ => false,
         };

@@ -81,8 +81,7 @@ public sealed class QueueScopeTests : IDisposable
     public void AJobCannotDependOnAForeignJob()
     {
         (JobId own, JobId foreign) = (_shard.Enqueue(Own, new PlainJob())[0], _shard.Enqueue(Foreign, new PlainJob())[0]);
-        byte[] Body(params Dependency[] dependsOn) =>
-            Bodies.Enqueue(Own, false, [new(), new() { DependsOn = dependsOn }]);
+        byte[] Body(params Dependency[] dependsOn) => Bodies.Enqueue(Own, false, [new(), new() { DependsOn = dependsOn }]);
         AssertForbidden(CommandType.Enqueue, Body(On(own), On(foreign)), own, foreign);
         AssertForbidden(CommandType.Enqueue, Body(On(foreign) with { Shard = -1 }), foreign);
         AssertForbidden(CommandType.Enqueue, Body(On(own with { Sequence = 999 }), On(foreign)), foreign);

@@ -1,4 +1,5 @@
-using System.Buffers.Binary;
+using DotNext.Buffers;
+using DotNext.Buffers.Binary;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Primitives;
 
@@ -9,13 +10,14 @@ namespace RaftQueue.Jobs.State;
 /// attempts. An instance edits one job at a time: call <see cref="Load"/>, modify it, then call <see cref="Save"/>.
 /// </summary>
 /// <remarks>
-/// Every job that has run keeps this data, so it is stored compactly as <see cref="VarInt"/>s: times are delta-encoded, and the
+/// Every job that has run keeps this data, so it is stored compactly as LEB128 integers: times are delta-encoded, and the
 /// worker is stored only if it differs from the previous attempt's. docs/formats.md specifies the encoding.
 /// </remarks>
 internal sealed class RunData(BlobStore blobs)
 {
+    private const int MaxIntegerBytes = 10;
     private const int ReferenceBytes = 1 + (2 * sizeof(ulong));
-    private const int HeaderBytes = ReferenceBytes + 1 + (8 * VarInt.MaxBytes);
+    private const int HeaderBytes = ReferenceBytes + 1 + (8 * MaxIntegerBytes);
 
     // The first byte holds the attempt count and flags for whether Log, ExpiresAt, StartedAt and LeaseKey are set.
     private const byte CountMask = 0x0f;
@@ -25,7 +27,7 @@ internal sealed class RunData(BlobStore blobs)
     private const byte HasStarted = 1 << 6;
     private const byte HasLeaseKey = 1 << 7;
     private const byte HasRepeats = 1 << 3; // in the outcome of an attempt
-    private const int AttemptBytes = 1 + (6 * VarInt.MaxBytes);
+    private const int AttemptBytes = 1 + (6 * MaxIntegerBytes);
     private const uint MaxRepeats = int.MaxValue - 1;
     private const ulong SameWorker = 0;
     private const int InitialBytes = 1024;
@@ -157,7 +159,8 @@ internal sealed class RunData(BlobStore blobs)
             return default;
         Span<byte> start = stackalloc byte[ReferenceBytes];
         blobs.Read(blob, start);
-        return BlobsIn(start, out _);
+        var reader = new SpanReader<byte>(start);
+        return ReadBlobs(ref reader);
     }
 
     /// <summary>
@@ -287,23 +290,11 @@ internal sealed class RunData(BlobStore blobs)
         return blobs.Write(encoded, district);
     }
 
-    private static (BlobRef Log, BlobRef ResumeState) BlobsIn(ReadOnlySpan<byte> bytes, out int offset)
+    private static (BlobRef Log, BlobRef ResumeState) ReadBlobs(ref SpanReader<byte> reader)
     {
-        offset = 1;
-        BlobRef log = (bytes[0] & HasLog) != 0 ? ReadBlob(bytes, ref offset) : default;
-        return (log, (bytes[0] & CountMask) == HasResumeFields ? ReadBlob(bytes, ref offset) : default);
-    }
-
-    private static BlobRef ReadBlob(ReadOnlySpan<byte> bytes, ref int offset)
-    {
-        offset += sizeof(ulong);
-        return new BlobRef(BinaryPrimitives.ReadUInt64LittleEndian(bytes[(offset - sizeof(ulong))..]));
-    }
-
-    private static void WriteBlob(Span<byte> bytes, ref int offset, BlobRef blob)
-    {
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[offset..], blob.Value);
-        offset += sizeof(ulong);
+        byte flags = reader.Read();
+        BlobRef log = (flags & HasLog) != 0 ? new(reader.ReadLittleEndian<ulong>()) : default;
+        return (log, (flags & CountMask) == HasResumeFields ? new BlobRef(reader.ReadLittleEndian<ulong>()) : default);
     }
 
     private bool IsReleased(int index) => _attempts[index].Outcome == AttemptOutcome.Released;
@@ -325,45 +316,46 @@ internal sealed class RunData(BlobStore blobs)
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _used);
         AttemptCount = bytes[0] & CountMask;
         _hasStarted = (bytes[0] & HasStarted) != 0;
-        (Log, ResumeState) = BlobsIn(bytes, out int offset);
+        var reader = new SpanReader<byte>(bytes);
+        (Log, ResumeState) = ReadBlobs(ref reader);
         if (AttemptCount == HasResumeFields)
         {
-            ResumeSequence = (long)VarInt.Read(bytes, ref offset);
-            ForgivenAttempts = (uint)VarInt.Read(bytes, ref offset);
-            FailureResets = (int)VarInt.Read(bytes, ref offset);
-            AttemptCount = bytes[offset++];
+            ResumeSequence = (long)reader.ReadLeb128<ulong>();
+            ForgivenAttempts = (uint)reader.ReadLeb128<ulong>();
+            FailureResets = (int)reader.ReadLeb128<ulong>();
+            AttemptCount = reader.Read();
         }
 
         if ((bytes[0] & HasLeaseKey) != 0)
-            LeaseKey = (long)VarInt.Read(bytes, ref offset);
+            LeaseKey = (long)reader.ReadLeb128<ulong>();
         if ((bytes[0] & HasExpiry) != 0)
-            ExpiresAt = (long)VarInt.Read(bytes, ref offset);
-        ulong finished = VarInt.Read(bytes, ref offset);
-        int progress = (int)VarInt.Read(bytes, ref offset);
-        int result = (int)VarInt.Read(bytes, ref offset);
+            ExpiresAt = (long)reader.ReadLeb128<ulong>();
+        ulong finished = reader.ReadLeb128<ulong>();
+        int progress = (int)reader.ReadLeb128<ulong>();
+        int result = (int)reader.ReadLeb128<ulong>();
         long previous = 0;
         ByteRange worker = default;
         for (int i = 0; i < AttemptCount; i++)
         {
             ref RunAttempt attempt = ref _attempts[i];
-            byte outcome = bytes[offset++];
+            byte outcome = reader.Read();
             attempt.Outcome = (AttemptOutcome)(outcome & ~HasRepeats);
-            attempt.Repeats = (outcome & HasRepeats) == 0 ? 0 : (uint)VarInt.Read(bytes, ref offset);
-            attempt.Number = (uint)VarInt.Read(bytes, ref offset);
-            attempt.StartedAt = previous += (long)VarInt.Read(bytes, ref offset);
-            attempt.EndedAt = DecodeEnd(previous, VarInt.Read(bytes, ref offset));
-            ulong length = VarInt.Read(bytes, ref offset);
+            attempt.Repeats = (outcome & HasRepeats) == 0 ? 0 : (uint)reader.ReadLeb128<ulong>();
+            attempt.Number = (uint)reader.ReadLeb128<ulong>();
+            attempt.StartedAt = previous += (long)reader.ReadLeb128<ulong>();
+            attempt.EndedAt = DecodeEnd(previous, reader.ReadLeb128<ulong>());
+            ulong length = reader.ReadLeb128<ulong>();
             if (length != SameWorker)
-                worker = Next(ref offset, (int)length - 1);
+                worker = Next(ref reader, (int)length - 1);
             attempt.Worker = worker;
-            int error = (int)VarInt.Read(bytes, ref offset);
-            attempt.Error = Next(ref offset, error);
+            int error = (int)reader.ReadLeb128<ulong>();
+            attempt.Error = Next(ref reader, error);
         }
 
         FinishedAt = DecodeEnd(StartedAt, finished);
-        _progress = Next(ref offset, progress);
-        _result = Next(ref offset, result);
-        Invariant.That(offset == _used, "a job's run data decodes to the end of its blob");
+        _progress = Next(ref reader, progress);
+        _result = Next(ref reader, result);
+        Invariant.That(reader.RemainingCount == 0, "a job's run data decodes to the end of its blob");
     }
 
     private ReadOnlySpan<byte> Encode()
@@ -372,61 +364,60 @@ internal sealed class RunData(BlobStore blobs)
         for (int i = 0; i < AttemptCount; i++)
             size += AttemptBytes + _attempts[i].Worker.Length + _attempts[i].Error.Length;
         Span<byte> bytes = _encoded.Take(size);
-        bytes[0] = (byte)(AttemptCount | (_hasStarted ? HasStarted : 0) | (LeaseKey == 0 ? 0 : HasLeaseKey));
-        int offset = 1;
+        var writer = new SpanWriter<byte>(bytes);
+        writer.Add((byte)(AttemptCount | (_hasStarted ? HasStarted : 0) | (LeaseKey == 0 ? 0 : HasLeaseKey)));
         if (!Log.IsNone)
         {
             bytes[0] |= HasLog;
-            WriteBlob(bytes, ref offset, Log);
+            writer.WriteLittleEndian(Log.Value);
         }
 
         if (!ResumeState.IsNone || ResumeSequence != 0 || FailureResets != 0)
         {
             bytes[0] |= HasResumeFields;
-            WriteBlob(bytes, ref offset, ResumeState);
-            VarInt.Write(bytes, ref offset, (ulong)ResumeSequence);
-            VarInt.Write(bytes, ref offset, ForgivenAttempts);
-            VarInt.Write(bytes, ref offset, (ulong)FailureResets);
-            bytes[offset++] = (byte)AttemptCount;
+            writer.WriteLittleEndian(ResumeState.Value);
+            writer.WriteLeb128((ulong)ResumeSequence);
+            writer.WriteLeb128(ForgivenAttempts);
+            writer.WriteLeb128((ulong)FailureResets);
+            writer.Add((byte)AttemptCount);
         }
 
         if (LeaseKey != 0)
-            VarInt.Write(bytes, ref offset, (ulong)LeaseKey);
+            writer.WriteLeb128((ulong)LeaseKey);
         if (ExpiresAt != 0)
         {
             bytes[0] |= HasExpiry;
-            VarInt.Write(bytes, ref offset, (ulong)ExpiresAt);
+            writer.WriteLeb128((ulong)ExpiresAt);
         }
 
-        VarInt.Write(bytes, ref offset, EncodeEnd(StartedAt, FinishedAt));
-        VarInt.Write(bytes, ref offset, (ulong)_progress.Length);
-        VarInt.Write(bytes, ref offset, (ulong)_result.Length);
+        writer.WriteLeb128(EncodeEnd(StartedAt, FinishedAt));
+        writer.WriteLeb128((ulong)_progress.Length);
+        writer.WriteLeb128((ulong)_result.Length);
         long previous = 0;
         ReadOnlySpan<byte> worker = default;
         for (int i = 0; i < AttemptCount; i++)
         {
             ref readonly RunAttempt attempt = ref _attempts[i];
             Invariant.That(attempt.StartedAt >= previous, "attempts are in chronological order");
-            bytes[offset++] = (byte)((byte)attempt.Outcome | (attempt.Repeats == 0 ? 0 : HasRepeats));
+            writer.Add((byte)((byte)attempt.Outcome | (attempt.Repeats == 0 ? 0 : HasRepeats)));
             if (attempt.Repeats != 0)
-                VarInt.Write(bytes, ref offset, attempt.Repeats);
-            VarInt.Write(bytes, ref offset, attempt.Number);
-            VarInt.Write(bytes, ref offset, (ulong)(attempt.StartedAt - previous));
-            VarInt.Write(
-                bytes,
-                ref offset,
-                EncodeEnd(attempt.StartedAt, attempt.Outcome == AttemptOutcome.Running ? 0 : attempt.EndedAt)
-            );
-            WriteWorker(bytes, ref offset, Bytes(attempt.Worker), worker);
-            VarInt.Write(bytes, ref offset, (ulong)attempt.Error.Length);
-            Append(bytes, ref offset, attempt.Error);
+                writer.WriteLeb128(attempt.Repeats);
+            writer.WriteLeb128(attempt.Number);
+            writer.WriteLeb128((ulong)(attempt.StartedAt - previous));
+            writer.WriteLeb128(EncodeEnd(attempt.StartedAt, attempt.Outcome == AttemptOutcome.Running ? 0 : attempt.EndedAt));
+            bool isSameWorker = worker.SequenceEqual(Bytes(attempt.Worker));
+            writer.WriteLeb128(isSameWorker ? SameWorker : (ulong)attempt.Worker.Length + 1);
+            if (!isSameWorker)
+                writer.Write(Bytes(attempt.Worker));
+            writer.WriteLeb128((ulong)attempt.Error.Length);
+            writer.Write(Bytes(attempt.Error));
             previous = attempt.StartedAt;
             worker = Bytes(attempt.Worker);
         }
 
-        Append(bytes, ref offset, _progress);
-        Append(bytes, ref offset, _result);
-        return bytes[..offset];
+        writer.Write(Bytes(_progress));
+        writer.Write(Bytes(_result));
+        return bytes[..writer.WrittenCount];
     }
 
     /// <summary>
@@ -442,31 +433,8 @@ internal sealed class RunData(BlobStore blobs)
 
     private static long DecodeEnd(long start, ulong stored) => stored == 0 ? 0 : start + (long)stored - 1;
 
-    private static void WriteWorker(Span<byte> bytes, ref int offset, ReadOnlySpan<byte> worker, ReadOnlySpan<byte> previous)
-    {
-        if (worker.SequenceEqual(previous))
-        {
-            VarInt.Write(bytes, ref offset, SameWorker);
-            return;
-        }
-
-        VarInt.Write(bytes, ref offset, (ulong)worker.Length + 1);
-        worker.CopyTo(bytes[offset..]);
-        offset += worker.Length;
-    }
-
-    private static ByteRange Next(ref int offset, int length)
-    {
-        var range = new ByteRange(offset, length);
-        offset += length;
-        return range;
-    }
-
-    private void Append(Span<byte> destination, ref int offset, ByteRange range)
-    {
-        Bytes(range).CopyTo(destination[offset..]);
-        offset += range.Length;
-    }
+    private static ByteRange Next(ref SpanReader<byte> reader, int length) =>
+        new(reader.ConsumedCount, reader.Read(length).Length);
 
     private ByteRange Store(ReadOnlySpan<byte> value)
     {

@@ -1,4 +1,3 @@
-using System.Text;
 using RaftQueue.Jobs.Statistics;
 
 namespace RaftQueue.JobService;
@@ -25,7 +24,7 @@ public sealed class StatisticsReport
         {
             var total = new Tally();
             Row row = Sum([series], snapshot.Gaps, total);
-            Types.Add((Encoding.UTF8.GetString(series.Queue), Encoding.UTF8.GetString(series.Type!), row));
+            Types.Add((series, row));
             unlisted.Subtract(total);
         }
 
@@ -42,7 +41,7 @@ public sealed class StatisticsReport
     /// <summary>The highest backlog in each step, or null unless the report is for a whole queue.</summary>
     public long?[]? Backlog { get; }
 
-    public List<(string Queue, string Type, Row Row)> Types { get; } = [];
+    public List<(SeriesSnapshot Series, Row Row)> Types { get; } = [];
 
     public int TypeCount { get; }
 

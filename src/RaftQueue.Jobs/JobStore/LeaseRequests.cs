@@ -48,6 +48,8 @@ internal sealed class LeaseRequests(
         if (!LeaseCommand.TryRead(body, out LeaseCommand command))
             return ResultCode.InvalidCommand;
         GrantAll(command);
+        if (Granted.Count > command.MaxJobs)
+            _state.Prefetched.Add(Granted[0].Fence, Granted[command.MaxJobs].Fence, Granted[^1].Fence);
         return Granted.Count == 0 ? ResultCode.Empty : ResultCode.Ok;
     }
 

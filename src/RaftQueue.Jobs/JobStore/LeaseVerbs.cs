@@ -97,11 +97,11 @@ internal sealed class LeaseVerbs(
         if (!TryEnd(item.Lease, LeaseEnd.Nack, next, writer, out JobRecord job, out QueueState queue))
             return;
         long slot = item.Lease.Slot;
-        Tally? tally = lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Failed, item.Error);
+        lifecycle.EndAttempt(queue, ref job, end, AttemptOutcome.Failed, item.Error);
         _logs.Append(job, item.Logs, endsLease: true);
         _resumeStates.Apply(ref job, item.Resume);
         if (!_wasLate)
-            lifecycle.CountFailure(queue, tally);
+            lifecycle.CountFailure(queue, slot, job);
         if (!lifecycle.TryFinishFailed(queue, slot, ref job, item.Dead))
         {
             states.Leave(queue, slot, ref job);

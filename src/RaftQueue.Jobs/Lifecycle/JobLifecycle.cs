@@ -79,14 +79,14 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
             job.Set(JobFlags.HasBegun);
         if (outcome is AttemptOutcome.Succeeded or AttemptOutcome.Rescheduled)
             _jobs.Run.RemoveRescheduled();
-        long ranMs = _entry.Now - _jobs.Run.StartedAt;
+        long ranMs = _state.Prefetched.End(job.Fence, _entry.Now - _jobs.Run.StartedAt);
         _jobs.Run.End(outcome, error, _entry.Now);
         _jobs.Run.Compact();
         Tally? tally = TallyOf(queue, _jobs.Rare(job));
         tally?.Add(Measure.RunMs, ranMs);
         if (outcome != AttemptOutcome.Released)
         {
-            _entry.Output.Ran.Add((queue.Name, ranMs));
+            _entry.Output.Ran.Add((queue.Name, _entry.Now - _jobs.Run.StartedAt));
             tally?.AddRun(ranMs);
         }
 
@@ -273,10 +273,11 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     public void ExpireLease(QueueState queue, long slot, ref JobRecord job)
     {
         bool isTimeout = AttemptDeadline(job) <= job.Time;
-        Tally? tally = isTimeout
-            ? EndAttempt(queue, ref job, LeaseEnd.Timeout, AttemptOutcome.Failed, TimeoutText)
-            : EndAttempt(queue, ref job, LeaseEnd.Expiry, AttemptOutcome.Expired, LeaseExpiredText);
-        CountFailure(queue, tally);
+        if (isTimeout)
+            EndAttempt(queue, ref job, LeaseEnd.Timeout, AttemptOutcome.Failed, TimeoutText);
+        else
+            EndAttempt(queue, ref job, LeaseEnd.Expiry, AttemptOutcome.Expired, LeaseExpiredText);
+        CountFailure(queue, slot, job);
         _entry.StatisticsFor(queue)?.QueueOf(queue.Name).Lost(_jobs.Run.LastWorker, _jobs.Run.StartedAt, isTimeout, _entry.Now);
         if (TryFinishFailed(queue, slot, ref job, dead: false))
             return;
@@ -292,9 +293,10 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         _state.Recent.Now.Succeeded++;
     }
 
-    public void CountFailure(QueueState queue, Tally? tally)
+    public void CountFailure(QueueState queue, long slot, in JobRecord job)
     {
-        tally?.Add(Measure.Failed);
+        ReadOnlySpan<byte> type = JobContent.FindText(_jobs.Rare(job).Content, ContentField.Type);
+        _entry.StatisticsFor(queue)?.CountFailure(queue.Name, type, new JobId(job.Sequence, _state.Shard, slot));
         queue.Record.FailedTotal++;
         _state.Recent.Now.Failed++;
     }

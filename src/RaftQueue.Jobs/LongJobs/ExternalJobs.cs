@@ -29,11 +29,10 @@ internal sealed class ExternalJobs(ShardState state, JobLifecycle lifecycle, Cur
         job.Version++;
         if (!command.CompletedBy.IsEmpty)
             _jobs.SetRare(ref job, _jobs.Rare(job) with { CompletedBy = command.CompletedBy }, _jobs.DistrictOf(command.Slot));
-        Statistics.Tally? tally = lifecycle.TallyOf(queue, _jobs.Rare(job));
         if (!command.Error.IsEmpty)
         {
             _jobs.Run.RecordWithoutLease(AttemptOutcome.Failed, command.Error, _entry.Now);
-            lifecycle.CountFailure(queue, tally);
+            lifecycle.CountFailure(queue, command.Slot, job);
             lifecycle.Finish(queue, command.Slot, ref job, JobState.Dead, JobReason.External, runLoaded: true);
             return;
         }
@@ -42,7 +41,7 @@ internal sealed class ExternalJobs(ShardState state, JobLifecycle lifecycle, Cur
         if (!_jobs.Run.LastError.IsEmpty)
             _jobs.Run.RecordWithoutLease(AttemptOutcome.Succeeded, default, _entry.Now);
         _jobs.Run.SetResult(command.Result);
-        lifecycle.CountSuccess(queue, tally);
+        lifecycle.CountSuccess(queue, lifecycle.TallyOf(queue, _jobs.Rare(job)));
         lifecycle.Finish(queue, command.Slot, ref job, JobState.Succeeded, JobReason.None, runLoaded: true);
     }
 

@@ -129,6 +129,8 @@ internal sealed class ShardState
 
     public RecentJobs Recent { get; } = new();
 
+    public Statistics.PrefetchedStarts Prefetched { get; } = new();
+
     public RecentEvents Events { get; }
 
     public ReplicatedSettings Settings { get; set; } = new();

@@ -10,6 +10,7 @@ namespace RaftQueue.Jobs.Statistics;
 public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
 {
     private const int MaxOpenTallies = 256;
+    private const int UsesPerFailure = 10; // so that a rare type that failed outlasts one that succeeded
 
     private readonly ShardCoverage[] _shards = [.. Enumerable.Range(0, shards).Select(static _ => new ShardCoverage())];
     private readonly Dictionary<byte[], QueueStatistics> _queues = new(new NameComparer());
@@ -46,7 +47,7 @@ public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
 
             series.Add(new SeriesSnapshot(each.Name, null, each.Total.Records, each.Total.DroppedUntilMs));
             foreach ((byte[] name, Series ofType) in each.Types)
-                series.Add(new SeriesSnapshot(each.Name, name, ofType.Records, ofType.DroppedUntilMs));
+                series.Add(new SeriesSnapshot(each.Name, name, ofType.Records, ofType.DroppedUntilMs, ofType.LastFailed));
         }
 
         ShardCoverage[] covering = queue.Length == 0 ? _shards : [_shards[QueueName.ShardOf(queue, _shards.Length).Value]];
@@ -111,6 +112,15 @@ public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
     {
         QueueStatistics found = QueueOf(queue);
         return Open(found, found.TypeOf(type));
+    }
+
+    internal void CountFailure(byte[] queue, ReadOnlySpan<byte> type, JobId job)
+    {
+        QueueStatistics found = QueueOf(queue);
+        Series series = found.TypeOf(type);
+        Open(found, series).Add(Measure.Failed);
+        series.LastFailed = job;
+        series.Uses += UsesPerFailure;
     }
 
     internal QueueStatistics QueueOf(byte[] name)

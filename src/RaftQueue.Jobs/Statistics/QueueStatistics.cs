@@ -104,7 +104,7 @@ internal sealed class QueueStatistics(byte[] name, Series total)
     /// <summary>Returns the snapshot of a type, which has no records if the type is unknown or was dropped.</summary>
     public SeriesSnapshot SnapshotOf(byte[] type) =>
         Types.TryGetValue(type, out Series? series)
-            ? new(Name, type, series.Records, series.DroppedUntilMs)
+            ? new(Name, type, series.Records, series.DroppedUntilMs, series.LastFailed)
             : new(Name, type, default, _typesDroppedUntilMs);
 
     public static QueueStatistics Read(BinaryReader reader)

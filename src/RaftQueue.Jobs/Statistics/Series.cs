@@ -22,6 +22,8 @@ internal sealed class Series(long droppedUntilMs)
     /// <summary>How often the series was updated. The least used types are dropped first.</summary>
     public long Uses { get; set; }
 
+    public JobId LastFailed { get; set; }
+
     /// <summary>The counts that have not been appended yet, if any.</summary>
     public Tally? Open { get; set; }
 
@@ -32,6 +34,7 @@ internal sealed class Series(long droppedUntilMs)
     public static Series Read(BinaryReader reader)
     {
         var series = new Series(reader.ReadInt64()) { LastMs = reader.ReadInt64(), Uses = reader.ReadInt64() };
+        series.LastFailed = new JobId(reader.ReadUInt64(), new(reader.ReadUInt16()), reader.ReadInt64());
         series._bytes = reader.ReadBlob();
         series._length = series._bytes.Length;
         return series;
@@ -42,6 +45,9 @@ internal sealed class Series(long droppedUntilMs)
         writer.Write(DroppedUntilMs);
         writer.Write(LastMs);
         writer.Write(Uses);
+        writer.Write(LastFailed.Sequence);
+        writer.Write(LastFailed.Shard.Value);
+        writer.Write(LastFailed.Slot);
         writer.WriteBlob(Records.Span);
     }
 

@@ -9,11 +9,15 @@ const clock = (seconds, apart) =>
 const colourOf = (name) => getComputedStyle(document.documentElement).getPropertyValue(name);
 const dataOf = ({ time, lines }) => [time, ...lines.map((line) => line.values)];
 
+/** Returns the indexes of the values that have no neighbor, and therefore no line. */
+const isolated = ({ data }, series) =>
+  data[series].flatMap((value, index, all) => (value != null && all[index - 1] == null && all[index + 1] == null ? [index] : []));
+
 function seriesOf({ name, colour, isBars }, hasPoints) {
   const paint = colourOf(colour);
   return isBars
     ? { label: name, fill: paint, width: 0, points: { show: false }, paths: window.uPlot.paths.bars({ size: [0.8] }) }
-    : { label: name, stroke: paint, width: 2, points: { show: hasPoints, size: 3, fill: paint } };
+    : { label: name, stroke: paint, width: 2, points: { show: false, filter: hasPoints ? isolated : null, size: 7, fill: paint } };
 }
 
 function shade(plot, gaps = []) {

@@ -34,7 +34,7 @@ export function whyWaiting({
   if (oldestReadyAgeMs < longWaitMs) return null;
   if (counts.leased === 0 && succeeded + failed === 0 && !(rate?.perMs > longWaitMs)) {
     const [last] = workers.toSorted((one, other) => Date.parse(other.lastLeasedAt) - Date.parse(one.lastLeasedAt));
-    if (last && isSilent(last)) return { short: last.timeouts ? 'worker stuck' : 'worker lost', text: describeWorker(last) };
+    if (last && isSilent(last)) return { short: 'worker silent', text: describeWorker(last) };
     return {
       short: 'no worker',
       text: last

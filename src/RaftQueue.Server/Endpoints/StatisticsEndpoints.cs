@@ -77,8 +77,9 @@ internal static class StatisticsEndpoints
             ["typeCount"] = report.TypeCount,
             ["types"] = report.Types.ToJsonArray(static each => new JsonObject
             {
-                ["queue"] = each.Queue,
-                ["type"] = each.Type,
+                ["queue"] = Encoding.UTF8.GetString(each.Series.Queue),
+                ["type"] = Encoding.UTF8.GetString(each.Series.Type!),
+                ["lastFailedJob"] = each.Row.Total.Failed > 0 ? $"{each.Series.LastFailed}" : null,
                 ["partial"] = each.Row.Gaps.Count > 0,
                 ["total"] = Write(each.Row.Total),
                 ["steps"] = Write(each.Row.Steps),

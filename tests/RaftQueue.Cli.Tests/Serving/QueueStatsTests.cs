@@ -38,13 +38,15 @@ public sealed class QueueStatsTests : IAsyncLifetime
             IEnumerable<string> rows =
                 from row in report.GetProperty("types").EnumerateArray()
                 let total = row.GetProperty("total")
-                select $"[{row.GetProperty("type")}, ({total.GetProperty("succeeded")}, {total.GetProperty("failed")}, {total.GetProperty("dead")})]";
+                let counts = (total.GetProperty("succeeded"), total.GetProperty("failed"), total.GetProperty("dead"))
+                select $"[{row.GetProperty("type")}, {counts}]";
             Assert.Equal(_counts.Select(each => $"{each}"), rows.Order(StringComparer.Ordinal));
         }
 
         string[] table = (await _cluster.CommandAsync("queues", "stats", "q1", "--sort", "failure-rate", "--limit", "1")).Lines;
         Assert.Matches(@"^t10 +q1 +0 +8 \(100%\) +4 .*█", table[1]);
         Assert.Matches(@"^\(other types\) +16 +4 \(20%\) +0 ", table[2]);
+        Assert.Matches(@"ago +\d+m?s", (await _cluster.CommandAsync("jobs", "--state", "dead")).Lines[1]);
     }
 
     /// <summary>Runs one job of each of 20 types. In each queue, the first type always fails and the second fails once.</summary>

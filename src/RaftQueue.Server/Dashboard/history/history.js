@@ -12,20 +12,22 @@ import { TypeTable } from './type-table.js';
 const periods = { hour: 'Last hour', day: 'Last 24 hours' };
 const maxTypes = 500;
 
-/** `address.name` is the queue, or empty for all queues. */
-export function History({ address: { view, name: queue, filter } }) {
+/** `address.name` is the queue, or empty for all queues. With `isOptional`, an empty history is not shown. */
+export function History({ address: { view, name: queue, filter }, isOptional }) {
   const query = (change) => new URLSearchParams({ ...Object.fromEntries(filter), ...change });
   const link = (change) => `${to(view, queue)}?${query(change)}`;
   const { data, error } = useLive(`stats?${query(queue ? { queue } : {})}`, 5000);
   const last = useRef(null); // stays on the screen while another order loads, so that the page keeps its scroll position
   const stats = (last.current = data ?? last.current);
   if (!stats) return html`<${Failure} error=${error} />`;
+  if (isOptional && stats.typeCount === 0 && !filter.has('period')) return null;
   const button = ([period, title]) =>
     html`<a key=${period} class="button" href=${link({ period })} aria-current=${period === stats.period}>${title}</a>`;
   const table =
     stats.types.length > 0 || stats.others
       ? html`<${TypeTable} stats=${stats} sort=${filter.get('sort') ?? 'runMs'} link=${link} hasQueues=${!queue} />`
-      : html`<${Empty}>No jobs ran in the ${periods[stats.period].toLowerCase()}${stats.gaps.length > 0 && ', as far as this node knows'}.<//>`;
+      : html`<${Empty}>No attempts were recorded in the ${periods[stats.period].toLowerCase()}.<//>`;
+  const lastFailed = filter.has('type') && stats.types[0]?.lastFailedJob;
   const listed = Math.min(stats.typeCount, maxTypes);
   return html`
     <div class="heading history">
@@ -34,9 +36,10 @@ export function History({ address: { view, name: queue, filter } }) {
     </div>
     <${Failure} error=${error} />
     ${stats.gaps.length > 0 && html`<${Gaps} gaps=${stats.gaps} />`}
-    ${queue && html`<${HistoryCharts} stats=${stats} />`}
     ${!filter.has('type') && table}
-    ${stats.types.length < listed && html`<p><a href=${link({ limit: maxTypes })}>Show ${count(listed)} types</a></p>`}`;
+    ${stats.types.length < listed && html`<p><a href=${link({ limit: maxTypes })}>Show ${count(listed)} types</a></p>`}
+    ${lastFailed && html`<p><a href=${to('jobs', lastFailed)}>Open the job that failed last</a>, if it is still retained.</p>`}
+    ${queue && html`<${HistoryCharts} stats=${stats} />`}`;
 }
 
 const Gaps = ({ gaps }) => html`
@@ -47,7 +50,7 @@ const Gaps = ({ gaps }) => html`
 export function JobType({ address }) {
   const [queue, type] = [address.name, address.filter.get('type')];
   const deadLetters = useSample()?.queues.find((each) => each.name === queue)?.settings.deadLetterQueue;
-  const jobs = (title, filter) => html`<a class="button" href=${to('jobs', '', { queue, type, ...filter })}>${title}</a>`;
+  const jobs = (title, filter) => html`<a class="button" href=${to('jobs', '', { queue, type, ...filter })}>${title}${!type && ' of any type'}</a>`;
   return html`
     <${Heading} title=${type || 'Jobs without a type'}>
       ${jobs('Dead jobs', { state: 'dead' })}

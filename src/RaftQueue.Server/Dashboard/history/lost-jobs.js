@@ -8,7 +8,7 @@ const explanations = new Map([
     'An expired lease usually means that the worker crashed or was killed, for example for lack of memory. ' +
       'It may also have lost its connection, or not have extended the lease in time.',
   ],
-  ['timeout', "The attempt reached the job's timeout before its worker reported an outcome. The handler may be stuck."],
+  ['timeout', "The attempt reached the job's timeout before its worker reported an outcome. It may be stuck or dead."],
 ]);
 
 /** Explains an error that the cluster recorded itself. */
@@ -27,7 +27,7 @@ export function describeWorker(row) {
     expiredLeases && `${plural(expiredLeases, 'lease')} expired`,
   ];
   const advice = timeouts
-    ? 'If its process is still running, its handlers are probably stuck: check its log and restart it.'
+    ? 'The worker is probably stuck in its handlers, or has crashed. Check its log, and restart it.'
     : explanations.get('lease expired');
   return `${took}, and ${list(lost.filter(Boolean))} there. ${advice}`;
 }

@@ -15,9 +15,10 @@ function pauseOf(job, before, next, to) {
     return whole('idle', next ? 'retried manually after' : 'retried manually, not started for');
   }
   if (!next && (job.state === 'blocked' || job.external)) return whole('idle', 'blocked for');
-  const delay = hasFailed(before) ? { kind: 'backoff', text: 'backoff' } : { kind: 'idle', text: 'not due for' };
+  const idle = job.dependencies?.length > 0 ? 'blocked or not due for' : 'not due for';
+  const delay = hasFailed(before) ? { kind: 'backoff', text: 'backoff' } : { kind: 'idle', text: idle };
   const due = Math.max(from, Date.parse(job.runAt));
-  if (next && due > to) return hasFailed(before) ? whole('backoff', 'backoff and wait') : whole('wait', 'started after');
+  if (next && due > to) return hasFailed(before) ? whole('backoff', 'backoff and wait') : whole('idle', 'started after');
   const ready = Math.min(due, to);
   return [
     { ...delay, from, to: ready },
@@ -29,7 +30,8 @@ function pauseOf(job, before, next, to) {
 function rowsOf(job, now) {
   const rows = job.attempts.map((attempt, index) => {
     const from = Date.parse(attempt.startedAt);
-    const text = attempt.count > 1 ? `released ${attempt.count} times in` : (runs[attempt.outcome] ?? `${attempt.outcome} after`);
+    const outcome = attempt.error === 'timeout' ? 'timed out after' : (runs[attempt.outcome] ?? `${attempt.outcome} after`);
+    const text = attempt.count > 1 ? `released ${attempt.count} times in` : outcome;
     const run = { kind: attempt.outcome, text, from, to: attempt.endedAt ? Date.parse(attempt.endedAt) : Math.max(from, now) };
     const pause = pauseOf(job, job.attempts[index - 1], attempt, from).filter((each) => each.to > each.from);
     return { title: attempt.attempt > 0 ? `Attempt ${attempt.attempt}` : 'Outcome', segments: [...pause, run] };

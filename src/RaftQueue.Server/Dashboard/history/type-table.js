@@ -14,7 +14,7 @@ const columns = Object.entries({
   dead: { title: 'Dead', cell: (total) => count(total.dead) },
   failureRate: {
     title: 'Failure rate',
-    cell: (total) => percent(total.failureRate ?? 0),
+    cell: (total) => (total.failureRate === undefined ? '–' : percent(total.failureRate)),
     sparkline: (steps) => html`<${Sparkline} values=${failureRates(steps)} minTop=${0.5} colour="red" />`,
   },
   runP95Ms: {
@@ -45,7 +45,7 @@ const Cells = ({ total, steps }) =>
   columns.map(
     ({ order, title, cell, sparkline }) => html`
       <td key=${order} class="number ${total[order] ? '' : 'none'}" data-label=${title}><span
-        class="trend">${cell(total)}${steps && sparkline?.(steps)}</span></td>`,
+        class="trend">${steps && sparkline?.(steps)}<span class=${order}>${cell(total)}</span></span></td>`,
   );
 
 /** `link` returns the current address with changed parameters. */

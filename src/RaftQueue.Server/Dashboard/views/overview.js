@@ -23,7 +23,7 @@ export function Overview({ address }) {
         : may('enqueue')
           ? html`<${FirstJob} />`
           : html`<${Empty}>No jobs yet.<//>`
-    }<${History} address=${address} />`;
+    }<${History} address=${address} isOptional />`;
   }
   return html`
     <${Heading} title="Overview" />

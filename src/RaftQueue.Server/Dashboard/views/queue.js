@@ -15,7 +15,7 @@ export function Queue({ address }) {
   const { data: queue, error, refresh } = useLive(`queues/${encodeURIComponent(name)}`);
   const [operation, setOperation] = useState(null);
   const isHeld = useWhyWaiting(name) !== null;
-  const history = html`<${History} address=${address} />`; // outlives a queue that was removed with its last job
+  const history = html`<${History} address=${address} isOptional=${!queue} />`; // outlives a removed queue
   if (!queue) return html`<${Heading} title=${name} /><${Failure} error=${error} />${error?.status === 404 && history}`;
   const { counts, settings, paused, oldestReadyAgeMs, oldestGroupBlockedAgeMs, heldBy } = queue;
   const limits = describeLimits(settings);

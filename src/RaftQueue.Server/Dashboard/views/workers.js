@@ -43,8 +43,9 @@ function missingOf(recent) {
     .filter(([name]) => !seen.has(name) || !isActive(seen.get(name)))
     .map(([, rows]) => rows[0]);
   const isNoneActive = ![...seen.values()].some(isActive);
-  // A crashed worker is usually replaced under another name, so it is not reported for long.
-  const isReported = (row) => isSilent(row) && (row.timeouts > 0 || Date.now() - Date.parse(row.lastLostAt) < evictAfterMs);
+  // A worker is usually replaced under another name, so it is not reported for long once its queue is served again.
+  const isReplaced = (row) => recent.some((other) => other.queue === row.queue && other.lastLeasedAt > row.lastLostAt);
+  const isReported = (row) => isSilent(row) && (!isReplaced(row) || Date.now() - Date.parse(row.lastLostAt) < evictAfterMs);
   return inactive.filter((row, index) => isReported(row) || (isNoneActive && index === 0)).slice(0, maxMissing);
 }
 
@@ -67,7 +68,7 @@ export function Workers() {
       )}, ${plural(data.jobs.length, 'job')}</span>`
     }<//>
     <${Failure} error=${error} />
-    ${data.missing.map((row) => html`<p key=${row.worker} class=${isSilent(row) ? 'notice' : 'quiet'}>${describeWorker(row)}</p>`)}
+    ${data.missing.map((row) => html`<p class=${isSilent(row) ? 'notice' : 'quiet'}>${describeWorker(row)}</p>`)}
     ${data.hasMore && html`<p class="notice">Showing only the first ${count(data.jobs.length)} running jobs.</p>`}
     ${
       names.length === 0

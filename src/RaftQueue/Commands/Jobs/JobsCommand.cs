@@ -10,7 +10,7 @@ namespace RaftQueue.Commands;
 internal sealed class JobsCommand
 {
     private const string ShownFields =
-        "queue,type,group,state,limit,attempt,maxAttempts,failures,createdAt,startedAt,finishedAt,movedTo,error";
+        "queue,type,group,state,reason,limit,attempt,maxAttempts,failures,createdAt,startedAt,finishedAt,movedTo,error";
 
     private readonly Argument<string?> _queue = new("QUEUE")
     {

@@ -66,7 +66,9 @@ internal static class QueueStatsCommand
         string period = report.GetProperty("period").ValueEquals("day") ? "24 hours" : "hour";
         Console.Error.WriteLine($"Last {period}. RUN and WAIT show the median and the 95th percentile.");
         foreach (JsonElement gap in report.GetProperty("gaps").EnumerateArray())
-            Console.Error.WriteLine($"Incomplete from {gap.GetProperty("from")} to {gap.GetProperty("to")}. Try another node.");
+            Console.Error.WriteLine(
+                $"This node's history is incomplete from {gap.GetProperty("from")} to {gap.GetProperty("to")}."
+            );
         var table = new TextTable(
             "TYPE",
             "QUEUE",
@@ -83,18 +85,19 @@ internal static class QueueStatsCommand
         {
             string type = row.GetProperty("type").GetString() is { Length: > 0 } name ? name : "(no type)";
             JsonElement steps = row.GetProperty("steps");
+            double?[] medians = [.. Slices(steps, "runP50Ms").Select(static slice => slice.Max())];
             table.Add([
                 row.GetProperty("partial").GetBoolean() ? $"{type} (incomplete)" : type,
                 $"{row.GetProperty("queue")}",
                 .. Cells(row.GetProperty("total")),
-                Sparkline(steps.GetProperty("failed")),
-                Sparkline(steps.GetProperty("runP50Ms")),
+                Sparkline([.. Slices(steps, "failed").Zip(Slices(steps, "succeeded"), FailureRate)], minTop: 0.5),
+                Sparkline(medians, minTop: 4 * Math.Max(10, medians.Min() ?? 0)),
             ]);
         }
 
         if (report.TryGetProperty("others", out JsonElement others))
             table.Add(["(other types)", "", .. Cells(others), "", ""]);
-        table.Write("No jobs ran.");
+        table.Write("No jobs ran. 'raftqueue queues' lists the queues.");
     }
 
     private static Cell[] Cells(JsonElement total)
@@ -115,19 +118,21 @@ internal static class QueueStatsCommand
         ];
     }
 
-    /// <summary>Draws the highest value in each twelfth of the period, or a space if there is none.</summary>
-    private static string Sparkline(JsonElement steps)
+    /// <summary>Divides a field's values among the characters of a sparkline.</summary>
+    private static IEnumerable<double?[]> Slices(JsonElement steps, string field) =>
+        steps
+            .GetProperty(field)
+            .EnumerateArray()
+            .Select(static step => step.ValueKind == JsonValueKind.Null ? (double?)null : step.GetDouble())
+            .Chunk(steps.GetProperty(field).GetArrayLength() / SparklineWidth);
+
+    private static double? FailureRate(double?[] failed, double?[] succeeded) =>
+        failed.Sum() + succeeded.Sum() is > 0 and double attempts ? failed.Sum() / attempts : null;
+
+    /// <summary>Draws a space for an unknown value. <paramref name="minTop"/> keeps insignificant changes flat.</summary>
+    private static string Sparkline(double?[] values, double minTop)
     {
-        long?[] values =
-        [
-            .. steps
-                .EnumerateArray()
-                .Select(static step => step.ValueKind == JsonValueKind.Null ? (long?)null : step.GetInt64())
-                .Chunk(steps.GetArrayLength() / SparklineWidth)
-                .Select(static chunk => chunk.Max()),
-        ];
-        return values.Max() is > 0 and long max
-            ? string.Concat(values.Select(value => value is { } known ? Bars[(int)Math.Ceiling(7.0 * known / max)] : ' '))
-            : "";
+        double top = Math.Max(minTop, values.Max() ?? 0);
+        return string.Concat(values.Select(value => value is { } known ? Bars[(int)Math.Ceiling(7 * (known / top))] : ' '));
     }
 }

@@ -46,13 +46,29 @@ public sealed class StatisticsTests : IAsyncLifetime
     public async Task AnExpiredLeaseIsAFailureAndADeadLetterIsDeadInItsFirstQueue()
     {
         await Http.SendAsync(HttpMethod.Put, "/v1/queues/q", """{"deadLetterQueue":"letters"}"""u8.ToArray(), "application/json");
-        await Http.PostAsync("/v1/queues/q/jobs", """{"type":"t","maxAttempts":1}""");
+        Reply job = await Http.PostAsync("/v1/queues/q/jobs", """{"type":"t","maxAttempts":1}""");
         await Http.PostAsync("/v1/leases", """{"queues":["q"],"leaseMs":60000,"worker":"w"}""");
         _time.Minutes++;
         JsonNode row = Assert.Single((await Http.GetReplyAsync("/v1/stats")).Json["types"]!.AsArray())!;
+        Assert.Equal($"{job.Json["id"]}", $"{row["lastFailedJob"]}");
         Assert.Equal("q 1 1 60000", $"{row["queue"]} {row["total"]!["failed"]} {row["total"]!["dead"]} {row["total"]!["runMs"]}");
         Assert.Equal(1, (int)(await Http.GetReplyAsync("/v1/stats/workers")).Json["workers"]![0]!["expiredLeases"]!);
         Assert.Empty((await Http.GetReplyAsync("/v1/stats?type=")).Json["types"]!.AsArray());
+    }
+
+    [Theory]
+    [InlineData("""{"queues":["q"],"maxJobs":1,"prefetch":3}""", 80)]
+    [InlineData("""{"queues":["q"],"maxJobs":4}""", 200)]
+    public async Task WaitingInAWorkerIsNotRunTime(string lease, int runMs)
+    {
+        await Http.PostAsync("/v1/queues/q/jobs", """{"jobs":[{},{},{},{}]}""");
+        foreach (JsonNode? job in (await Http.PostAsync("/v1/leases", lease)).Json["jobs"]!.AsArray())
+        {
+            _time.Ms += 20;
+            await Http.PostAsync("/v1/leases/ack", $$"""{"acks":[{"token":"{{job!["lease"]!["token"]}}"}]}""");
+        }
+
+        Assert.Equal(runMs, (int)(await Http.GetReplyAsync("/v1/stats")).Json["total"]!["runMs"]!);
     }
 
     [Fact]
@@ -80,6 +96,9 @@ public sealed class StatisticsTests : IAsyncLifetime
     {
         public int Minutes { get; set; }
 
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddYears(57).AddMinutes(Minutes);
+        public int Ms { get; set; }
+
+        public override DateTimeOffset GetUtcNow() =>
+            DateTimeOffset.UnixEpoch.AddYears(57).AddMinutes(Minutes).AddMilliseconds(Ms);
     }
 }

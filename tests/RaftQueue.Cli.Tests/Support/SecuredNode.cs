@@ -43,11 +43,28 @@ public sealed class SecuredNode : IAsyncLifetime
         _node = Run.Start(environment, "serve", "--config", config);
         _ = _node.StandardOutput.ReadToEndAsync();
         Task<string> error = _node.StandardError.ReadToEndAsync();
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        trust.CustomTrustStore.ImportFromPemFile(Authority);
+        using var http = new HttpClient(new SocketsHttpHandler { SslOptions = { CertificateChainPolicy = trust } })
+        {
+            BaseAddress = Address,
+        };
         await Run.UntilAsync("the node is ready", async () =>
         {
             if (_node.HasExited)
                 Assert.Fail(await error);
-            return (await Run.ToEndAsync("health", $"{Address}", "--ca", Authority)).Code == 0;
+            try
+            {
+                return (await http.GetReplyAsync("/healthz/ready")).Status == 200;
+            }
+            catch (HttpRequestException notListening) when (notListening.HttpRequestError == HttpRequestError.ConnectionError)
+            {
+                return false;
+            }
         });
     }
 

@@ -25,7 +25,8 @@ import type { AnyJobs, Completion, Dependency, EnqueuedJob, Job, JobLogs, NewJob
 import type { Middleware } from "./types/middleware.js";
 import type { Limit, LimitSettings, Queue, QueueChanges, QueueSettings } from "./types/queues.js";
 import type { NewSchedule, Schedule } from "./types/schedules.js";
-import type { StuckJob, WorkerOptions } from "./types/worker.js";
+import type { WorkerOptions } from "./types/worker-options.js";
+import type { StuckJob } from "./types/worker.js";
 import { Validator } from "./validator.js";
 import { decodePayload, encodeJob, encodeQuery, encodeSettings, requireFinite, segment } from "./wire.js";
 import { stuckJobsOf } from "./worker/stuck.js";

@@ -8,4 +8,5 @@ export type * from "./types/middleware.js";
 export type * from "./types/queues.js";
 export type * from "./types/schedules.js";
 export type * from "./types/steps.js";
+export type * from "./types/worker-options.js";
 export type * from "./types/worker.js";

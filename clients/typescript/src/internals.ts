@@ -1,6 +1,6 @@
 import type { Pipeline } from "./middleware.js";
 import type { Transport } from "./transport.js";
-import type { WorkerOptions } from "./types/worker.js";
+import type { WorkerOptions } from "./types/worker-options.js";
 
 interface ClientInternals {
   transport: Transport;

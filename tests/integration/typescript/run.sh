@@ -56,6 +56,7 @@ has_the_version_of_the_program() {
 }
 
 check "the package has the version of the program" has_the_version_of_the_program
+check "the modules have no import cycles" in_app node import-cycles.mjs "$package"/src/*.ts
 check "the examples compile, and wrong payloads do not" examples_compile
 check "the import sample has no type errors" sample_has_no_type_errors
 check "the types have every field of the OpenAPI document" types_match_the_api

@@ -2,49 +2,13 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
-from types import TracebackType
 from typing import Any
 
-from ._error_text import native_field
-from ._invocation import Ending, Invocation, Invoker
+from ._invocation import Invocation, Invoker
 from ._leasing.suspects import is_suspect
-from ._running_job import RunningJob
+from ._running_job import Batch, RunningJob
 
 BatchFunction = Callable[[Sequence[RunningJob]], Any]
-
-
-def batch_entries(ending: Ending, count: int) -> list[Any]:
-    """Returns a new list with the exception or the return value of each job of a call."""
-    value, error = ending
-    if error is None and value is not None and not (isinstance(value, list) and len(value) == count):
-        actual = f"{len(value)} entries" if isinstance(value, list) else f"a value of type {type(value).__name__}"
-        error = ValueError(f"The batch handler must return None or a list of {count} entries, but returned {actual}.")
-    return [error] * count if error is not None or value is None else list(value)
-
-
-class _Batch:
-    """The jobs of one call. Each is keyed by its lease token."""
-
-    def __init__(self) -> None:
-        self.jobs: dict[str, RunningJob] = {}
-        self.entries: dict[str, tuple[object, TracebackType | None]] = {}
-        self.ended = asyncio.Event()
-        self.call: Invocation | None = None
-        self._is_cancelled = False
-
-    @property
-    def is_needed(self) -> bool:
-        return not all(job.cancelled for job in self.jobs.values())
-
-    def end(self, ending: Ending) -> None:
-        for token, entry in zip(self.jobs, batch_entries(ending, len(self.jobs)), strict=True):
-            self.entries[token] = entry, native_field(entry, "__traceback__")
-        self.ended.set()
-
-    def cancel_if_unneeded(self) -> None:
-        if self.call and not self._is_cancelled and not self.is_needed:
-            self.call.cancel()
-            self._is_cancelled = True
 
 
 class BatchHandler:
@@ -57,7 +21,7 @@ class BatchHandler:
         self.max_size = max_size
         self._function = function
         self._max_wait_seconds = max_wait_seconds
-        self._open: _Batch | None = None
+        self._open: Batch | None = None
 
     def start(self, invoker: Invoker, all_handlers: Sequence["BatchHandler"], concurrency: int) -> None:
         self._invoker = invoker
@@ -74,7 +38,7 @@ class BatchHandler:
         job._run = None  # Suspending one job would unwind the call for all of them.
         # Jobs that failed together tend to be retried together, so one bad job could otherwise use up the attempts of the others.
         is_alone = job.failures > 0 and (job.failures + 1 >= job.max_attempts or is_suspect(job.raw))
-        batch = _Batch() if is_alone else self._open or self._open_batch()
+        batch = Batch() if is_alone else self._open or self._open_batch()
         token = job.raw["lease"]["token"]
         batch.jobs[token] = job
         job._batch = batch
@@ -104,12 +68,12 @@ class BatchHandler:
     def _waiting_jobs(self) -> int:
         return len(self._open.jobs) if self._open else 0
 
-    def _open_batch(self) -> _Batch:
-        self._open = _Batch()
+    def _open_batch(self) -> Batch:
+        self._open = Batch()
         self._timer = self._invoker.loop.call_later(0 if self._is_stopping else self._max_wait_seconds, self._call)
         return self._open
 
-    def _leave(self, batch: _Batch, token: str) -> None:
+    def _leave(self, batch: Batch, token: str) -> None:
         del batch.jobs[token]
         if not batch.jobs:
             self._timer.cancel()
@@ -121,7 +85,7 @@ class BatchHandler:
             self._timer.cancel()
             self._run(batch)
 
-    def _run(self, batch: _Batch) -> None:
+    def _run(self, batch: Batch) -> None:
         # A job's task learns of a cancellation a moment after the job does.
         batch.jobs = {token: job for token, job in batch.jobs.items() if not job.cancelled}
         if batch.jobs:

@@ -14,6 +14,7 @@ from ._leasing.pending_outcomes import PendingOutcomes
 from ._leasing.prefetch import Prefetch
 from ._logs import LogCapture, logger
 from ._models import Json
+from ._process.watchdog import Watchdog
 from ._resuming.waits import has_seen_suspension
 from ._running_job import RunningJob
 from ._state import WorkerState
@@ -36,6 +37,7 @@ class Dispatcher:
         transport: Transport,
         invoker: Invoker,
         state: WorkerState,
+        watchdog: Watchdog | None,
         handlers: Handlers,
         capture: LogCapture | None,
         concurrency: int,
@@ -46,6 +48,7 @@ class Dispatcher:
         self.aborting = asyncio.Event()
         self._invoker = invoker
         self._state = state
+        self._watchdog = watchdog
         self._handlers = handlers
         self._capture = capture
         self._concurrency = concurrency
@@ -127,7 +130,7 @@ class Dispatcher:
 
     def on_handler_ended(self, run: JobRun, seconds: float | None) -> None:
         self._running -= 1
-        if watchdog := self._state.watchdog:
+        if watchdog := self._watchdog:
             watchdog.on_ended(run)
         if seconds is not None:
             self.prefetch.record_handler(seconds)
@@ -137,8 +140,8 @@ class Dispatcher:
     def on_stuck_changed(self, job: RunningJob, is_stuck: bool) -> None:
         state = self._state
         state.stuck_jobs = (*state.stuck_jobs, job) if is_stuck else tuple(each for each in state.stuck_jobs if each is not job)
-        if is_stuck and state.watchdog:
-            state.watchdog.request_replacement(f"the handler of job {job.id} is stuck")
+        if is_stuck and self._watchdog:
+            self._watchdog.request_replacement(f"the handler of job {job.id} is stuck")
         state.notify()
 
     def on_lost(self, lease: LeaseKeeper) -> None:
@@ -238,7 +241,7 @@ class Dispatcher:
             if self._capture:
                 context.run(self._capture.current.set, job._logs)
             self._running += 1
-            if watchdog := self._state.watchdog:
+            if watchdog := self._watchdog:
                 watchdog.on_starting(run)
             if is_suspect:
                 self._suspects.add(run)

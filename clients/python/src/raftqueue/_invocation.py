@@ -15,6 +15,15 @@ Ending = tuple[Any, BaseException | None]
 """What a handler returned, and what it raised."""
 
 
+def batch_entries(ending: Ending, count: int) -> list[Any]:
+    """Returns a new list with the exception or the return value of each job of a call."""
+    value, error = ending
+    if error is None and value is not None and not (isinstance(value, list) and len(value) == count):
+        actual = f"{len(value)} entries" if isinstance(value, list) else f"a value of type {type(value).__name__}"
+        error = ValueError(f"The batch handler must return None or a list of {count} entries, but returned {actual}.")
+    return [error] * count if error is not None or value is None else list(value)
+
+
 def call_ending(function: Callable[..., Any], *arguments: object) -> Ending:
     try:
         return function(*arguments), None

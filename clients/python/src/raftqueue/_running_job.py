@@ -6,9 +6,12 @@ import inspect
 import json
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Literal, ParamSpec, TypeVar, Unpack, overload
+from types import TracebackType
+from typing import Any, Literal, ParamSpec, TypeVar, Unpack, overload
 
+from ._error_text import native_field
 from ._errors import PermanentError
+from ._invocation import Ending, Invocation, batch_entries
 from ._logs import LogBuffer
 from ._middleware.enqueuing import defer, enqueuing
 from ._middleware.middleware import Middleware
@@ -21,9 +24,6 @@ from ._resuming.state import StateError, parse_state
 from ._resuming.step_result import step_result
 from ._resuming.waits import Waits, digest_of, unreached_wait
 from ._tasks.task_call import TaskCall, resolve
-
-if TYPE_CHECKING:
-    from ._batch_handler import _Batch
 
 _P = ParamSpec("_P")
 _T = TypeVar("_T")
@@ -45,7 +45,7 @@ class RunningJob(Job):
     _run: Run | None = None
     _resumable: ResumableRun | None = None
     _middleware: Sequence[Middleware] = ()
-    _batch: "_Batch | None" = None
+    _batch: "Batch | None" = None
     _batch_context: contextvars.Context | None = None
 
     def __init__(self, data: Json) -> None:
@@ -280,6 +280,31 @@ class RunningJob(Job):
                 self._resumable = ResumableRun(run, self.raw.get("resumeState"), self.dependencies)
                 self._resumable.root.follow_ups = len(self._follow_ups)
             return self._resumable
+
+
+class Batch:
+    """The jobs of one call of a batch handler. Each is keyed by its lease token."""
+
+    def __init__(self) -> None:
+        self.jobs: dict[str, RunningJob] = {}
+        self.entries: dict[str, tuple[object, TracebackType | None]] = {}
+        self.ended = asyncio.Event()
+        self.call: Invocation | None = None
+        self._is_cancelled = False
+
+    @property
+    def is_needed(self) -> bool:
+        return not all(job.cancelled for job in self.jobs.values())
+
+    def end(self, ending: Ending) -> None:
+        for token, entry in zip(self.jobs, batch_entries(ending, len(self.jobs)), strict=True):
+            self.entries[token] = entry, native_field(entry, "__traceback__")
+        self.ended.set()
+
+    def cancel_if_unneeded(self) -> None:
+        if self.call and not self._is_cancelled and not self.is_needed:
+            self.call.cancel()
+            self._is_cancelled = True
 
 
 def _snapshot(value: object) -> Any:

@@ -2,13 +2,9 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from ._logs import logger
-
-if TYPE_CHECKING:
-    from ._process.watchdog import Watchdog
-    from ._running_job import RunningJob
+from ._running_job import RunningJob
 
 
 class WorkerState:
@@ -20,7 +16,6 @@ class WorkerState:
         self.grace_is_over = False
         self.error: BaseException | None = None
         self.stuck_jobs: tuple[RunningJob, ...] = ()
-        self.watchdog: Watchdog | None = None
         self._changed = asyncio.Event()
 
     @property

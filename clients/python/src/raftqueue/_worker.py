@@ -22,6 +22,7 @@ from ._middleware.middleware import Middleware, checked
 from ._options import Duration, milliseconds, seconds, without_none
 from ._process.importing import refuse_during_import
 from ._process.signals import handle_signals, restore_signals
+from ._process.watchdog import Watchdog
 from ._running_job import RunningJob
 from ._state import WorkerState
 from ._tasks.task import Task
@@ -101,6 +102,7 @@ class Worker:
         self._batch_handlers: list[BatchHandler] = []
         self._loop: asyncio.AbstractEventLoop | None = None
         self._state = WorkerState()
+        self._watchdog: Watchdog | None = None
         self._was_signalled = False
         declared = {(task.queue, task.type) for task in tasks}
         for task in tasks:
@@ -242,15 +244,17 @@ class Worker:
         state, concurrency = self._state, self._concurrency
         transport = BackgroundTransport(self._cluster, timeout_seconds=None, retry_seconds=0)
         invoker = Invoker(concurrency)
-        dispatcher = Dispatcher(transport, invoker, state, self._handlers, self._capture, concurrency, self._max_prefetch)
+        dispatcher = Dispatcher(
+            transport, invoker, state, self._watchdog, self._handlers, self._capture, concurrency, self._max_prefetch
+        )
         leases = LeaseLoop(dispatcher, state, {"worker": f"{socket.gethostname()}-{os.getpid()}", **self._request})
         for batches in self._batch_handlers:
             batches.start(invoker, self._batch_handlers, concurrency)
         if self._capture:
             self._capture.install()
         logger.info("Processing %s with concurrency %d.", ", ".join(self._queues), concurrency)
-        if state.watchdog:
-            state.watchdog.beat()
+        if self._watchdog:
+            self._watchdog.beat()
         leasing = asyncio.create_task(leases.run())
         leasing.add_done_callback(lambda _: state.record_error(None if leasing.cancelled() else leasing.exception()))
         try:

@@ -4,7 +4,7 @@ import { Enqueuer } from "../enqueuer.js";
 import { internalsOf } from "../internals.js";
 import { requireInteger } from "../settings.js";
 import type { AnyJobs } from "../types/jobs.js";
-import type { WorkerOptions } from "../types/worker.js";
+import type { WorkerOptions } from "../types/worker-options.js";
 import { hasEarlierAttempt, STILL_RUNNING } from "../worker/active-attempts.js";
 import type { WorkerContext } from "../worker/context.js";
 import { HandlerTable } from "../worker/handlers.js";

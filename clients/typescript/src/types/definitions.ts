@@ -1,5 +1,3 @@
-import type { Stored } from "./steps.js";
-
 // These keys exist only for the compiler.
 declare const definition: unique symbol;
 declare const result: unique symbol;
@@ -45,6 +43,17 @@ export type ReturnOf<Entry> = IsAny<Entry> extends true ? unknown : Entry extend
 export type ResultOf<Entry> = Received<ReturnOf<Entry>>;
 
 type Received<Result> = unknown extends Result ? unknown : Result extends void ? undefined : Stored<Result>;
+
+/** The type of a value after a round trip through JSON, in which a `Date` becomes a string and `undefined` becomes `null`. */
+export type Stored<T> = unknown extends T ? T : T extends void ? null : StoredMember<T>;
+
+type StoredMember<T> = unknown extends T
+  ? T
+  : T extends { toJSON(): infer Json }
+    ? Json
+    : T extends object
+      ? { [Key in keyof T]: StoredMember<T[Key]> }
+      : T;
 
 /** A job's id, from which `waitForResult` infers the type of the result. It is an ordinary string at run time. */
 export type JobId<Result = unknown> = string & { readonly [result]?: Result };

@@ -1,4 +1,4 @@
-import type { ResultOf } from "./definitions.js";
+import type { ResultOf, Stored } from "./definitions.js";
 import type { AnyJobs, JobOptions, NewJob } from "./jobs.js";
 
 /**
@@ -94,14 +94,3 @@ export interface Success<Result = unknown> {
   state: "succeeded";
   result: Result;
 }
-
-/** The type of a value after a round trip through JSON, in which a `Date` becomes a string and `undefined` becomes `null`. */
-export type Stored<T> = unknown extends T ? T : T extends void ? null : StoredMember<T>;
-
-type StoredMember<T> = unknown extends T
-  ? T
-  : T extends { toJSON(): infer Json }
-    ? Json
-    : T extends object
-      ? { [Key in keyof T]: StoredMember<T[Key]> }
-      : T;

@@ -1,7 +1,8 @@
-import type { RaftQueue } from "../client.js";
 import type { Enqueuer } from "../enqueuer.js";
 import type { Pipeline } from "../middleware.js";
 import type { Transport } from "../transport.js";
+import type { CallOptions } from "../types/client.js";
+import type { Dependency } from "../types/jobs.js";
 import type { Logger } from "../types/worker.js";
 import type { LeaseOperations } from "./leases.js";
 import type { PendingOutcomes } from "./pending-outcomes.js";
@@ -9,7 +10,7 @@ import type { PostponedJobs } from "./postponed.js";
 
 /** What the jobs of a worker share. The signals are the stages of a shutdown, in their order. */
 export interface WorkerContext {
-  client: Pick<RaftQueue, "listDependencies">;
+  client: { listDependencies(id: string, options: CallOptions): AsyncIterable<Dependency> };
   /** Enqueues through the worker's middleware, which includes that of the client. */
   enqueuer: Pick<Enqueuer, "one">;
   transport: Transport;

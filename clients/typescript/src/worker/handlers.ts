@@ -1,5 +1,6 @@
 import { requireInteger } from "../settings.js";
-import type { Handler, Logger, WorkerOptions } from "../types/worker.js";
+import type { WorkerOptions } from "../types/worker-options.js";
+import type { Handler, Logger } from "../types/worker.js";
 import { BatchHandler, OpenBatch } from "./batch.js";
 import type { LeasedJob } from "./leases.js";
 import { about } from "./logging.js";

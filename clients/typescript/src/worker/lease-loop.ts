@@ -1,7 +1,8 @@
 import { backoffMs, sleep } from "../async.js";
 import { RequestError } from "../errors.js";
 import { isRejection, type ApiRequest, type Transport } from "../transport.js";
-import type { Logger, WorkerOptions } from "../types/worker.js";
+import type { WorkerOptions } from "../types/worker-options.js";
+import type { Logger } from "../types/worker.js";
 import type { LeasedJob, LeaseResult } from "./leases.js";
 import type { Finish } from "./pending-outcomes.js";
 

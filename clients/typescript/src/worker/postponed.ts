@@ -1,4 +1,5 @@
-import type { Logger, WorkerOptions } from "../types/worker.js";
+import type { WorkerOptions } from "../types/worker-options.js";
+import type { Logger } from "../types/worker.js";
 import type { LeasedJob } from "./leases.js";
 import { about } from "./logging.js";
 

@@ -6,8 +6,8 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from typing import Any, TypeVar
 
-from .._batch_handler import BatchFunction, batch_entries
-from .._invocation import Ending, await_ending, call_ending, unwrap
+from .._batch_handler import BatchFunction
+from .._invocation import Ending, await_ending, batch_entries, call_ending, unwrap
 from .._outcomes import result_error
 from .._running_job import RunningJob
 from .middleware import Middleware

@@ -4,9 +4,9 @@ import inspect
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from .._batch_handler import BatchFunction, batch_entries
+from .._batch_handler import BatchFunction
 from .._errors import PermanentError
-from .._invocation import Ending, await_ending, call_ending, unwrap
+from .._invocation import Ending, await_ending, batch_entries, call_ending, unwrap
 from .._outcomes import deciding_error
 from .._running_job import RunningJob
 

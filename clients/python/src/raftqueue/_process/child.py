@@ -30,7 +30,7 @@ def run_child(load: Callable[[], Worker], recycling: Recycling) -> int:
         traceback.print_exc()
         Status(time.monotonic() + EXIT_TIMEOUT_SECONDS, EXIT_REASON, has_failed_import=True).send(pipe)
         return 1
-    watchdog = worker._state.watchdog = Watchdog(worker, recycling, pipe)
+    watchdog = worker._watchdog = Watchdog(worker._state, worker._concurrency, worker._grace_seconds, recycling, pipe)
     listener.loaded = worker, watchdog
     try:
         worker.run()

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from .._job_run import CLEANUP_SECONDS, JobRun
 from .._leasing import stuck_watch
-from .._worker import Worker
+from .._state import WorkerState
 from .channel import Status
 
 EXIT_TIMEOUT_SECONDS = 15.0
@@ -38,12 +38,12 @@ class Watchdog:
     The timer belongs to `faulthandler`, so it needs neither the event loop, the interpreter lock nor the supervisor.
     """
 
-    def __init__(self, worker: Worker, recycling: Recycling, pipe: int) -> None:
-        self._state = worker._state
-        self._is_serial = worker._concurrency == 1
+    def __init__(self, state: WorkerState, concurrency: int, grace_seconds: float, recycling: Recycling, pipe: int) -> None:
+        self._state = state
+        self._is_serial = concurrency == 1
         self._recycling = recycling
         self._pipe = pipe
-        self._status = Status(grace_seconds=worker._grace_seconds, exit_seconds=EXIT_TIMEOUT_SECONDS)
+        self._status = Status(grace_seconds=grace_seconds, exit_seconds=EXIT_TIMEOUT_SECONDS)
         self._lock = threading.Lock()
         self._runs: set[JobRun] = set()
         self._ended_jobs = 0

@@ -87,7 +87,7 @@ class LocalNode:
         deadline = time.monotonic() + seconds(timeout)
         # A worker can be run only once, but an application usually has one for all of its tests.
         worker = copy.copy(worker)
-        worker._loop, worker._state = None, WorkerState()
+        worker._loop, worker._watchdog, worker._state = None, None, WorkerState()
         unhandled = worker._state.unhandled_types
         running = asyncio.create_task(worker.run_async())
         try:

@@ -49,7 +49,8 @@ is_complete_package() { # is_complete_package FILE: has the metadata, and its Ra
     [ -n "$(nuspec_value "$unpacked" "$element")" ] || { echo "<$element> is missing" >"$scratch/output"; return 1; }
   done
   for dependency in $(sed -n 's/.*<dependency id="\(RaftQueue[^"]*\)" version="\([^"]*\)".*/\1.\2/p' "$unpacked"/*.nuspec); do
-    quietly ls "$out/$dependency.nupkg" || return 1
+    [[ $dependency == *".[$version]" ]] || { echo "$dependency is not an exact version" >"$scratch/output"; return 1; }
+    quietly ls "$out/${dependency//[][]/}.nupkg" || return 1
   done
 }
 

@@ -20,6 +20,11 @@ requires_patched_json() {
     grep -q '<dependency id="Newtonsoft.Json" version="13\.' "$scratch/output"
 }
 
+requires_exact_version() {
+  unzip -p "$out/RaftQueue.Hangfire.$version.nupkg" '*.nuspec' >"$scratch/output" &&
+    grep -qF "<dependency id=\"RaftQueue.Extensions.Hosting\" version=\"[$version]\"" "$scratch/output"
+}
+
 mkdir "$out" "$work"
 publish "$work/raftqueue-$version-$native_system"
 (set -e; pack RaftQueue; pack RaftQueue.Hangfire; archive "$native_system") >"$scratch/output" 2>&1
@@ -28,4 +33,5 @@ check_archive
 check_tool
 check "no artifact contains Hangfire, which is licensed under the LGPL" nothing_contains_hangfire
 check "the Hangfire package requires a patched Newtonsoft.Json" requires_patched_json
+check "a library requires the exact version of the RaftQueue library that it uses" requires_exact_version
 finish

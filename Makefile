@@ -1,4 +1,4 @@
-.PHONY: help build test soak lint format golden docs sim bench release
+.PHONY: help build test soak lint audit format golden docs sim bench release
 SIM ?= --minutes 5
 SYSTEMS ?= linux-x64 linux-arm64 osx-arm64 win-x64
 RELEASE_DIRECTORY ?= out/release
@@ -21,6 +21,9 @@ lint: ## runs the linters and the analyzers, and fails if 'make format' would ch
 	dotnet csharpier check .
 	tests/scripts/lint.sh
 	dotnet build -c Release --no-incremental -p:RunAnalyzers=true
+
+audit: ## checks the dependencies for known vulnerabilities; needs the registries
+	tests/scripts/audit.sh
 
 format: ## formats the C#, JavaScript, TypeScript and Python code
 	dotnet tool restore

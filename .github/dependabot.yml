@@ -1,0 +1,21 @@
+version: 2
+updates:
+  - package-ecosystem: nuget
+    directory: /
+    schedule: { interval: weekly }
+    groups:
+      compatible: { update-types: [minor, patch] }
+  - package-ecosystem: npm
+    directory: /clients/typescript
+    schedule: { interval: weekly }
+    groups:
+      compatible: { update-types: [minor, patch] }
+  - package-ecosystem: pip
+    directory: /clients/python
+    schedule: { interval: weekly }
+    versioning-strategy: increase-if-necessary
+  - package-ecosystem: github-actions
+    directory: /
+    schedule: { interval: weekly }
+    groups:
+      compatible: { update-types: [minor, patch] }

@@ -1,0 +1,47 @@
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+permissions:
+  contents: read
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+jobs:
+  suites:
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [tests, simulation, integration, faults]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: .github/debian/run.sh .ci/run group ${{ matrix.group }}
+
+  smoke:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { system: linux-arm64, runner: ubuntu-24.04-arm }
+          - { system: osx-arm64, runner: macos-latest }
+          - { system: win-x64, runner: windows-latest }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: dotnet publish src/RaftQueue -c Release -r ${{ matrix.system }} -o out/program
+      - run: python tests/integration/smoke/run.py out/program

@@ -21,7 +21,7 @@ public sealed class RunnerOptionsTests
     [InlineData("--seeds 5 --workers 4294967297", "--workers must be an integer")]
     [InlineData("--seed -1", "--seed must be a seed")]
     [InlineData("--seed x", "--seed must be a seed")]
-    [InlineData("--seed", "--seed requires a value")]
+    [InlineData("--seed", "argument missing for option: '--seed'")]
     [InlineData("--corpus /no/such/file", "--corpus: there is no file '/no/such/file'")]
     [InlineData("--schedule /no/such/file", "--schedule: there is no file")]
     [InlineData("--shrink /no/such/file", "--shrink: there is no file")]
@@ -63,6 +63,8 @@ public sealed class RunnerOptionsTests
         );
         Assert.Equal("12", Parse("--shrink 12").Shrink);
         Assert.Equal(["A", "B"], Parse("--mutants A B --plain").MutantNames);
+        Assert.Equal(["A", "B"], Parse("--mutants --workers 2 --plain A B").MutantNames);
+        Assert.Equal(2UL, Parse("--seed 1 --seed 2").Seed);
         Assert.True(Parse("--mutants --plain").Plain);
         Assert.Equal("A", Parse("--mutant A --seed 5").MutantName);
         File.Delete(file);

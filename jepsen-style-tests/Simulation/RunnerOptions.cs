@@ -1,8 +1,9 @@
+using System.CommandLine;
 using System.Globalization;
 
 namespace RaftQueue.Simulation;
 
-internal sealed record RunnerOptions
+internal sealed class RunnerOptions(ParseResult result)
 {
     public const string Usage = """
         usage: dotnet run -c Release --project jepsen-style-tests/Simulation -- MODE [OPTION...]
@@ -29,140 +30,104 @@ internal sealed record RunnerOptions
 
     private const int MaxWorkers = 256;
 
-    public double? Minutes { get; init; }
+    public double? Minutes { get; } = Real(result.GetValue<string>("--minutes"));
 
-    public ulong? Seeds { get; init; }
+    public ulong? Seeds { get; } = Integer(result.GetValue<string>("--seeds"));
 
-    public ulong? First { get; init; }
+    public ulong? First { get; } = Integer(result.GetValue<string>("--first"));
 
-    public string? Corpus { get; init; }
+    public string? Corpus { get; } = result.GetValue<string>("--corpus");
 
-    public ulong? Fixed { get; init; }
+    public ulong? Fixed { get; } = Integer(result.GetValue<string>("--fixed"));
 
     /// <summary>The number of random simulation runs to generate with FsCheck, the property-based testing library.</summary>
-    public ulong? Property { get; init; }
+    public ulong? Property { get; } = Integer(result.GetValue<string>("--property"));
 
     /// <summary>The number of cases of <see cref="SlowProperty"/> to check.</summary>
-    public ulong? Slow { get; init; }
+    public ulong? Slow { get; } = Integer(result.GetValue<string>("--slow"));
 
     /// <summary>The number from which FsCheck generates the first run, so that a failing run can be reproduced.</summary>
-    public ulong? Replay { get; init; }
+    public ulong? Replay { get; } = Integer(result.GetValue<string>("--replay"));
 
-    public ulong? Seed { get; init; }
+    public ulong? Seed { get; } = Integer(result.GetValue<string>("--seed"));
 
-    public bool Verbose { get; init; }
+    public bool Verbose { get; } = result.GetValue<bool>("--verbose");
 
-    public string? Schedule { get; init; }
+    public string? Schedule { get; } = result.GetValue<string>("--schedule");
 
     /// <summary>The seed or file to shrink.</summary>
-    public string? Shrink { get; init; }
+    public string? Shrink { get; } = result.GetValue<string>("--shrink");
 
     /// <summary>
     /// The mutants (deliberately introduced bugs) to run; empty for all of them, and null without <c>--mutants</c>.
     /// </summary>
-    public IReadOnlyList<string>? MutantNames { get; init; }
+    public IReadOnlyList<string>? MutantNames { get; } = result.GetValue<bool>("--mutants") ? result.UnmatchedTokens : null;
 
-    public bool Plain { get; init; }
+    public bool Plain { get; } = result.GetValue<bool>("--plain");
 
-    public string? MutantName { get; init; }
+    public string? MutantName { get; } = result.GetValue<string>("--mutant");
 
-    public int Workers { get; init; } = Environment.ProcessorCount;
+    public int Workers { get; } = (int?)Integer(result.GetValue<string>("--workers")) ?? Environment.ProcessorCount;
 
     /// <summary>Parses the arguments. Returns null and sets <paramref name="error"/> if they are invalid.</summary>
     public static RunnerOptions? Parse(IReadOnlyList<string> arguments, out string error)
     {
-        RunnerOptions? options = new();
-        error = "";
-        for (int at = 0; at < arguments.Count && options is not null; at++)
+        const string Positive = " must be a positive integer, not";
+        const string AnySeed = " must be a seed (a non-negative integer), not";
+        const string NoFile = ": there is no file";
+        var command = new Command("simulation")
         {
-            string name = arguments[at];
-            if (options.MutantNames is { } mutants && !name.StartsWith('-'))
-            {
-                options = options with { MutantNames = [.. mutants, name] };
-                continue;
-            }
-
-            if (options.WithFlag(name) is { } flagged)
-                options = flagged;
-            else if (!IsOption(name))
-                (options, error) = (null, $"'{name}' is not an option");
-            else if (at + 1 == arguments.Count)
-                (options, error) = (null, $"{name} requires a value");
-            else
-                options = options.With(name, arguments[++at], out error);
-        }
-
-        if (options is null)
-            return null;
-        error = options.FindConflict() ?? "";
+            Checked("--minutes", text => Real(text) > 0, " must be a number above 0, not"),
+            Checked("--seeds", text => Integer(text) > 0, Positive),
+            Checked("--fixed", text => Integer(text) > 0, Positive),
+            Checked("--property", text => Integer(text) > 0, Positive),
+            Checked("--slow", text => Integer(text) > 0, Positive),
+            Checked("--first", text => Integer(text) is not null, AnySeed),
+            Checked("--seed", text => Integer(text) is not null, AnySeed),
+            Checked("--replay", text => Integer(text) <= long.MaxValue, " must be a number below 2^63, not"),
+            Checked(
+                "--workers",
+                text => Integer(text) is > 0 and <= MaxWorkers,
+                $" must be an integer from 1 to {MaxWorkers}, not"
+            ),
+            Checked("--corpus", File.Exists, NoFile),
+            Checked("--schedule", File.Exists, NoFile),
+            Checked("--shrink", text => Integer(text) is not null || File.Exists(text), NoFile),
+            new Option<string>("--mutant") { AllowMultipleArgumentsPerToken = true },
+            new Option<bool>("--mutants"),
+            new Option<bool>("--plain"),
+            new Option<bool>("--verbose"),
+        };
+        command.TreatUnmatchedTokensAsErrors = false; // They are the names of mutants.
+        ParseResult parsed = command.Parse(arguments);
+        RunnerOptions? options = parsed.Errors.Count == 0 ? new(parsed) : null;
+        error = options is null ? parsed.Errors[0].Message : options.FindConflict(parsed.UnmatchedTokens) ?? "";
         return error.Length == 0 ? options : null;
     }
 
-    private static bool IsOption(string name) =>
-        name
-            is "--minutes"
-                or "--seeds"
-                or "--first"
-                or "--fixed"
-                or "--corpus"
-                or "--property"
-                or "--slow"
-                or "--replay"
-                or "--seed"
-                or "--schedule"
-                or "--shrink"
-                or "--mutant"
-                or "--workers";
-
-    private RunnerOptions? WithFlag(string name) =>
-        name switch
-        {
-            "--verbose" => this with { Verbose = true },
-            "--mutants" => this with { MutantNames = [] },
-            "--plain" => this with { Plain = true },
-            _ => null,
-        };
-
-    private RunnerOptions? With(string name, string value, out string error)
+    /// <summary>Creates an option whose value is validated. If it is repeated, the last value applies.</summary>
+    private static Option<string> Checked(string name, Func<string, bool> isValid, string complaint)
     {
-        CultureInfo culture = CultureInfo.InvariantCulture;
-        bool isNumber = ulong.TryParse(value, NumberStyles.None, culture, out ulong number);
-        bool isPositive = isNumber && number > 0;
-        error = name switch
+        var option = new Option<string>(name) { AllowMultipleArgumentsPerToken = true };
+        option.Validators.Add(given =>
         {
-            "--minutes" => $"--minutes must be a number above 0, not '{value}'",
-            "--workers" => $"--workers must be an integer from 1 to {MaxWorkers}, not '{value}'",
-            "--seeds" or "--fixed" or "--property" or "--slow" => $"{name} must be a positive integer, not '{value}'",
-            "--first" or "--seed" => $"{name} must be a seed (a non-negative integer), not '{value}'",
-            "--replay" => $"--replay must be a number below 2^63, not '{value}'",
-            _ => $"{name}: there is no file '{value}'",
-        };
-        return name switch
-        {
-            "--minutes" when double.TryParse(value, NumberStyles.AllowDecimalPoint, culture, out double minutes) && minutes > 0 =>
-                this with
-                {
-                    Minutes = minutes,
-                },
-            "--seeds" when isPositive => this with { Seeds = number },
-            "--first" when isNumber => this with { First = number },
-            "--fixed" when isPositive => this with { Fixed = number },
-            "--property" when isPositive => this with { Property = number },
-            "--slow" when isPositive => this with { Slow = number },
-            "--replay" when isNumber && number <= long.MaxValue => this with { Replay = number },
-            "--seed" when isNumber => this with { Seed = number },
-            "--workers" when isPositive && number <= MaxWorkers => this with { Workers = (int)number },
-            "--corpus" when File.Exists(value) => this with { Corpus = value },
-            "--schedule" when File.Exists(value) => this with { Schedule = value },
-            "--shrink" when isNumber || File.Exists(value) => this with { Shrink = value },
-            "--mutant" => this with { MutantName = value },
-            _ => null,
-        };
+            if (given.Tokens.FirstOrDefault(token => !isValid(token.Value)) is { } invalid)
+                given.AddError($"{name}{complaint} '{invalid.Value}'");
+        });
+        return option;
     }
 
-    /// <summary>Returns an error message if the options conflict, or else null.</summary>
-    private string? FindConflict()
+    private static ulong? Integer(string? text) =>
+        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : null;
+
+    private static double? Real(string? text) =>
+        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double number) ? number : null;
+
+    /// <summary>Returns an error message if an option is unknown or the options conflict, or else null.</summary>
+    private string? FindConflict(IReadOnlyList<string> unmatched)
     {
+        if (unmatched.FirstOrDefault(token => MutantNames is null || token.StartsWith('-')) is { } unknown)
+            return $"'{unknown}' is not an option";
         bool many = Minutes is not null || Corpus is not null || (Seeds ?? Fixed ?? Property ?? Slow) is not null;
         bool fromFile = Schedule is not null && Seed is null;
         int modes =

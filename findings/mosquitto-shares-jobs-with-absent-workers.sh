@@ -20,6 +20,7 @@ share() { # TITLE QOS [--disable-clean-session], which keeps the session of the 
   local title="$1" qos="$2" absent=(-i absent "${@:3}")
   work() { chroot . mosquitto_sub --unix socket -q "$qos" -t '$share/workers/jobs' "$@" 2>>log || true; }
   work "${absent[@]}" -E # subscribes and leaves
+  # shellcheck disable=SC2094 # -i names a client, not a file
   work -i present -W 3 >present &
   sleep 1
   seq 6 | chroot . mosquitto_pub --unix socket -q "$qos" -t jobs -l

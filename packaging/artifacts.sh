@@ -40,7 +40,7 @@ third_party_notices() { # third_party_notices PROJECT [RUNTIME-PACK-DIRECTORY…
 pack() { # pack PROJECT
   local notices=""
   if grep -q '<PackAsTool>true' "src/$1/$1.csproj"; then # a tool contains its dependencies, while a library only names them
-    notices="$work/THIRD-PARTY-NOTICES.txt"
+    notices="${work:?}/THIRD-PARTY-NOTICES.txt"
     third_party_notices "$1" >"$notices"
   fi
   dotnet pack "src/$1" -c Release --no-build -v q -nologo -o "$out" -p:PublishDir="$work/$1/" -p:ThirdPartyNotices="$notices"

@@ -79,6 +79,7 @@ image() { # gives the Dockerfile an SDK image that already contains the program,
 
 helm package "$chart" --destination "$out" >/dev/null
 pack_wheel
+# shellcheck disable=SC2013 # project names have no spaces
 for project in $(grep -l '<IsPackable>true' src/*/*.csproj | cut -d/ -f2); do
   echo "== package $project"
   dotnet build "src/$project" -c Release -v q -nologo

@@ -23,7 +23,7 @@ remove_network() {
   for name in "${namespaces[@]}"; do
     # Every process in the namespace was started by this script. A paused node cannot notice that its standard input was closed.
     pids="$(ip netns pids "$name")"
-    # shellcheck disable=SC2086
+    # shellcheck disable=SC2086 # one argument for each process
     [ -z "$pids" ] || kill -9 $pids 2>/dev/null
     ip netns delete "$name"
   done

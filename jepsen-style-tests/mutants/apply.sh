@@ -8,7 +8,7 @@
 cd "$(dirname "$0")/../.." || exit 1
 git diff --quiet -- src || { echo "unstaged changes in src would be saved as mutants: run 'git add src' first"; exit 1; }
 patches="$(cat jepsen-style-tests/mutants/patches/*.patch)"
-# shellcheck disable=SC2046
+# shellcheck disable=SC2046 # one argument for each file
 ls $(sed -n 's|^+++ b/||p' <<<"$patches") >/dev/null ||
   { echo "a patch in patches/ refers to a missing file: update the file name in the patch, or remove the file's hunks"; exit 1; }
 git apply --reject -C1 <<<"$patches" 2>/dev/null || find src -name '*.rej'

@@ -9,7 +9,7 @@ launch_database() { # launch_database postgres|mysql PORT
   [ "$(id -u)" -ne 0 ] || as=(setpriv --reuid "$user" --regid "$user" --init-groups) # neither server runs as root
   if [ "$user" = postgres ]; then
     local bin
-    bin="$(ls -d /usr/lib/postgresql/*/bin | tail -1)"
+    bin="$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -1)"
     [ -e "$data/PG_VERSION" ] || "${as[@]}" "$bin/initdb" -D "$data" -A trust -U shop >"$scratch/initdb.log" 2>&1
     "${as[@]}" "$bin/postgres" -D "$data" -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories= \
       >>"$scratch/postgres.log" 2>&1 &
@@ -70,6 +70,7 @@ server_round_robin = 1
 server_login_retry = 0.2
 END
   "${as[@]}" /usr/sbin/pgbouncer "$scratch/pgbouncer.ini" >"$scratch/pgbouncer.log" 2>&1 &
+  # shellcheck disable=SC2034 # read by the suites that start PgBouncer
   pgbouncer_pid=$!
   await 20 sql postgres "$1" "select 1" >"$scratch/sql.log" 2>&1
 }

@@ -1,16 +1,15 @@
 #!/usr/bin/env bash
-# Checks the code that is not C#: Prettier for all JavaScript and TypeScript, the TypeScript compiler for the dashboard, and Ruff
-# for all Python. With --fix, it first formats the code and applies Ruff's safe fixes.
+# Checks the code that is not C#: Prettier for all JavaScript and TypeScript, the TypeScript compiler for the dashboard, Ruff for
+# all Python, ShellCheck for the shell scripts, and actionlint for the workflows. With --fix, it first formats the code and
+# applies Ruff's safe fixes.
 #
-# Usage: lint.sh [--fix]. Needs node, npm, and either ruff or micromamba, which installs Ruff in out/tools.
+# Usage: lint.sh [--fix]. Needs git, node, npm, and either the last three tools or micromamba, which installs them in out/tools.
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../.." || exit 1
 case "$*" in "" | --fix) ;; *) echo "usage: lint.sh [--fix]" >&2 && exit 2 ;; esac
 . tests/scripts/suite.sh
-ruff_version=0.16.9
-ruff_prefix="$PWD/out/tools/ruff-$ruff_version"
 scripts='**/*.{js,cjs,mjs,ts}'
-export PATH="$PWD/clients/typescript/node_modules/.bin:$ruff_prefix/bin:$PATH" RUFF_NO_CACHE=true
+export PATH="$PWD/clients/typescript/node_modules/.bin:$PATH" RUFF_NO_CACHE=true
 
 on_failure() { head -n 60 "$scratch/output"; }
 
@@ -18,13 +17,26 @@ quietly() { "$@" >"$scratch/output" 2>&1; }
 
 quietly tests/scripts/node-tools.sh || abort "npm installs Prettier and TypeScript" "$scratch/output"
 
-# Versions of Ruff format differently, so another version on the PATH is used only if the pinned one cannot be installed.
-if [ "$(ruff --version 2>/dev/null)" != "ruff $ruff_version" ] && command -v micromamba >/dev/null; then
-  quietly micromamba create -y -q -p "$ruff_prefix" --override-channels -c conda-forge "ruff=$ruff_version" ||
-    abort "micromamba installs Ruff" "$scratch/output"
-  hash -r
-fi
-command -v ruff >/dev/null || abort "Ruff $ruff_version is on the PATH, or micromamba installs it"
+# Findings differ between versions, so another version on the PATH is used only if the pinned one cannot be installed.
+require_tool() { # require_tool NAME VERSION
+  local prefix="$PWD/out/tools/$1-$2"
+  PATH="$prefix/bin:$PATH"
+  if ! [[ $("$1" --version 2>/dev/null) =~ (^|[ v])"$2"($|[[:space:]]) ]] && command -v micromamba >/dev/null; then
+    quietly micromamba create -y -q -p "$prefix" --override-channels -c conda-forge "$1=$2" ||
+      abort "micromamba installs $1" "$scratch/output"
+  fi
+  command -v "$1" >/dev/null || abort "$1 $2 is on the PATH, or micromamba installs it"
+}
+
+# A file without a shebang is checked as part of the scripts that source it, because they share variables.
+check_shell_scripts() {
+  git ls-files '*.sh' .ci/run | xargs awk 'FNR == 1 && /^#!/ { print FILENAME }' |
+    xargs shellcheck --check-sourced --format gcc | sort -u
+}
+
+require_tool ruff 0.16.9
+require_tool shellcheck 0.11.0
+require_tool actionlint 1.7.12
 
 # The checks below report whatever these commands cannot fix.
 if [ "$*" = --fix ]; then
@@ -37,4 +49,6 @@ check "JavaScript and TypeScript are formatted (make format)" quietly prettier -
 check "the dashboard has no type errors" quietly tsc --project tests/integration/dashboard
 check "Python is formatted (make format)" quietly ruff format --check
 check "Python passes Ruff's rules" quietly ruff check
+check "the shell scripts pass ShellCheck" quietly check_shell_scripts
+check "the workflows pass actionlint" quietly actionlint
 finish

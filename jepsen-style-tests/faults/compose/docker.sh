@@ -40,7 +40,7 @@ build_base() {
 
 build_published() { # replaces the SDK image of the Dockerfile's build stage with an image of the published program
   mkdir -p "$scratch/published"
-  cp -r "$publish" "$scratch/published/out"
+  cp -r "${publish:?}" "$scratch/published/out"
   printf 'FROM %s\nCOPY out /out\n' "$RAFTQUEUE_BASE" >"$scratch/published/Dockerfile"
   docker build -q -t "$RAFTQUEUE_SDK" "$scratch/published" >"$scratch/published.log" 2>&1 ||
     abort "the published program is put into an image" "$scratch/published.log"

@@ -7,7 +7,7 @@
 # Options: --trials N (20), --waiting N (1000000), --faults N (20) for the checked run; 0 skips that part.
 # Also --seed N and --port N. In CI, the default is a short run. Ends with "N passed, N failed".
 set -uo pipefail
-cd "$(dirname "$0")"
+cd "$(dirname "$0")" || exit 1
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 [ $# -gt 0 ] || [ "${CI:-}" != true ] || set -- --trials 3 --waiting 0 --faults 10
 work="$(mktemp -d)"

@@ -3,7 +3,7 @@
 # retried, and a restart recovers every entry that was reported. Errors are injected by an LD_PRELOAD shim and, if strace is
 # installed and allowed to trace, into the system call itself. Needs gcc. Ends with "N passed, N failed".
 set -uo pipefail
-cd "$(dirname "$0")"
+cd "$(dirname "$0")" || exit 1
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -3,15 +3,14 @@
 # space is available again, and lose no confirmed job. Needs root to mount a tmpfs. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
-port="${RAFTQUEUE_FULL_DISK_PORT:-18561}"
+. tests/scripts/nodes.sh
 disk="$scratch/disk"
-dev_pid=""
 export RAFTQUEUE_TOKEN=0123456789abcdef
 
 curl() { command curl -H "Authorization: Bearer $RAFTQUEUE_TOKEN" "$@"; }
 
 clean_up() {
-  [ -z "$dev_pid" ] || stop_process "$dev_pid"
+  stop_dev
   ! mountpoint -q "$disk" || umount "$disk"
 }
 
@@ -37,13 +36,6 @@ start_nodes() {
     >>"$scratch/dev.log" 2>&1 &
   dev_pid=$!
   await 60 all_ready
-}
-
-stop_nodes() {
-  stop_process "$dev_pid"
-  local code=$?
-  dev_pid=""
-  return "$code"
 }
 
 publish "$scratch/bin"
@@ -92,7 +84,7 @@ token="$(grep -o '"token":"[^"]*"' "$scratch/reply" | cut -d'"' -f4)"
 post /v1/leases/release "{\"releases\":[{\"token\":\"$token\"}]}" >/dev/null
 check "the job can be released" grep -q '"status":"ok"' "$scratch/reply"
 
-check "all nodes shut down cleanly on the full disk" stop_nodes
+check "all nodes shut down cleanly on the full disk" stop_dev
 dd if=/dev/zero of="$disk/filler" bs=4k 2>/dev/null
 no_free_block() { [ "$(df --output=avail -B1 "$disk" | tail -1)" -eq 0 ]; }
 check "no block is free" no_free_block
@@ -104,7 +96,7 @@ check "new work is still rejected" [ "$(post /v1/queues/full/jobs '{"payload":1}
 mount -o remount,size=3g "$disk"
 works_again() { [ "$(post /v1/queues/full/jobs '{"payload":"room"}')" = 201 ]; }
 check "enqueues resume automatically when space is available" await 30 works_again
-check "all nodes shut down cleanly" stop_nodes
+check "all nodes shut down cleanly" stop_dev
 for node in 1 2 3; do
   check "the directory of node $node is intact" "$scratch/bin/raftqueue" check "$disk/node$node" >/dev/null 2>&1
 done

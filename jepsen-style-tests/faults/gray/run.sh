@@ -43,7 +43,6 @@ unset {http,all}_proxy {HTTP,ALL}_PROXY
 
 # `ip netns exec` creates a mount namespace, so only the harness and its children see these files.
 touch "$scratch/report"
-# shellcheck disable=SC2016
 ip netns exec "$net" sh -ec 'for file in resolv.conf nsswitch.conf; do mount --bind "$0/$file" "/etc/$file"; done; exec "$@"' \
   "$scratch" "$suite/bin/Release/net10.0/RaftQueue.Gray" "$scratch" "$net" "$@" >"$scratch/report" &
 harness=$!

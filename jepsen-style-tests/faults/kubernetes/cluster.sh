@@ -76,7 +76,6 @@ has_booted() { [ -e "$machine/started" ] || ! kill -0 "$unshare_pid" 2>/dev/null
 
 create_cluster() {
   mkdir -p "$scratch/work" && create_cgroups || return 1
-  # shellcheck disable=SC2016
   env -i PATH="$scratch/bin:$PATH" setsid sh -ec 'for cgroup in $0; do echo $$ >"$cgroup/cgroup.procs"; done
     exec unshare --pid --mount-proc --net --uts --ipc --cgroup --kill-child "$@"' \
     "${cgroups[*]}" jepsen-style-tests/faults/kubernetes/boot.sh "$machine" >"$scratch/boot.log" 2>&1 &

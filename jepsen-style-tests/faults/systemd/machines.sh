@@ -48,7 +48,6 @@ boot_machine() { # boot_machine NUMBER: creates the machine, or starts it again 
   mkdir -p "$scratch/machines/$host/etc" "$cgroups/$1" || return 1
   # Like Debian, a machine resolves its own name to a loopback address.
   sed "s/^10.0.0.$1 /127.0.1.1 /" "$scratch/hosts" >"$scratch/machines/$host/etc/hosts"
-  # shellcheck disable=SC2016
   setsid sh -c 'echo $$ >"$0/cgroup.procs" && exec unshare --pid --mount --net --uts --ipc --cgroup --kill-child "$@"' \
     "$cgroups/$1" jepsen-style-tests/faults/systemd/boot.sh "$scratch/machines/$host" "$host" >"$scratch/boot$1.log" 2>&1 &
   machines[$1]=$!

@@ -45,7 +45,7 @@ install_peers() {
 build_typescript() { "$1/tests/scripts/typescript-client.sh" "$2"; }
 
 build_dotnet() {
-  dotnet publish $here/dotnet -c Release -v q -nologo -o "$2/dotnet" --artifacts-path "$(mktemp -d -p "$scratch")" \
+  dotnet publish "$here/dotnet" -c Release -v q -nologo -o "$2/dotnet" --artifacts-path "$(mktemp -d -p "$scratch")" \
     -p:ClientProject="$1/src/RaftQueue.Client/RaftQueue.Client.csproj"
 }
 
@@ -64,7 +64,7 @@ build_clients() { # build_clients NAME SOURCE-DIRECTORY: builds the same program
   local target="$scratch/$1" settings=(Directory.{Build.props,Build.targets,Packages.props} global.json)
   build_cached typescript "$2" "$target" "$(checksum "$2" clients/typescript tests/scripts/typescript-client.sh)" &&
     build_cached dotnet "$2" "$target" \
-      "$(checksum "$2" src/RaftQueue.Client "${settings[@]}")-$(checksum . $here/dotnet "${settings[@]}")" &&
+      "$(checksum "$2" src/RaftQueue.Client "${settings[@]}")-$(checksum . "$here/dotnet" "${settings[@]}")" &&
     cp $here/node/*.mjs "$target" && cp -r "$2/clients/python/src" "$target/python"
 }
 
@@ -86,7 +86,7 @@ start_redis() { # start_redis APPENDFSYNC PORT
 }
 
 measure() {
-  "$cache/conda/bin/python" -B $here/driver.py --scratch "$scratch" --port "$port" "${options[@]}" &
+  "$cache/conda/bin/python" -B "$here/driver.py" --scratch "$scratch" --port "$port" "${options[@]}" &
   pids+=($!)
   wait $!
 }

@@ -66,7 +66,7 @@ start_rabbitmq() {
       abort "RabbitMQ's node $node starts" "$log"
     [ "$node" -gt 0 ] || continue
     for step in stop_app "join_cluster compare0@localhost" start_app; do
-      # shellcheck disable=SC2086
+      # shellcheck disable=SC2086 # split into arguments on purpose
       env "${settings[@]}" "$rabbitmq/rabbitmqctl" $step >>"$log" 2>&1 || abort "RabbitMQ's node $node joins" "$log"
     done
   done

@@ -8,7 +8,7 @@ jobs="${1:-1000000}"
 work="$(mktemp -d)"
 redis=""
 database=""
-postgres_bin="$(ls -d /usr/lib/postgresql/*/bin | tail -1)"
+postgres_bin="$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -1)"
 as_postgres() { if [ "$(id -u)" -eq 0 ]; then runuser -u postgres -- "$@"; else "$@"; fi; }
 stop() {
   [ -z "$redis" ] || kill "$redis" 2>/dev/null || true

@@ -15,7 +15,7 @@
 # --keep DIR saves the output, the nodes' logs and one sample of GET /v1/cluster per second (many/clusterN.jsonl), but no data.
 # In CI, the default is a short run. Ends with "N passed, N failed".
 set -uo pipefail
-cd "$(dirname "$0")"
+cd "$(dirname "$0")" || exit 1
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 [ $# -gt 0 ] || [ "${CI:-}" != true ] || set -- --jobs 200000 --few 200000 --budget 64 --rate 2000 --seconds 5 --same-second 50000
 keep=""

@@ -4,11 +4,12 @@
 cd "$(dirname "$0")/../../.." || exit 1
 case "$*" in "" | --native) ;; *) echo "usage: run.sh [--native]" >&2 && exit 2 ;; esac
 . tests/scripts/suite.sh
-port="${RAFTQUEUE_AOT_PORT:-18791}"
+. tests/scripts/nodes.sh
 running=()
 
 clean_up() {
   [ "${#running[@]}" -eq 0 ] || kill "${running[@]}" 2>/dev/null
+  stop_dev
   wait
 }
 
@@ -28,9 +29,7 @@ fi
 dotnet "${build[@]}" tests/integration/aot -c Release -v q -nologo -warnaserror -p:RunAnalyzers=true >"$scratch/build.log" 2>&1 ||
   abort "the worker builds without warnings" "$scratch/build.log"
 publish "$scratch/bin"
-"$scratch/bin/raftqueue" dev --nodes 1 --port "$port" --peer-port $((port + 1)) --data "$scratch/data" >"$scratch/dev.log" 2>&1 &
-running+=($!)
-await 120 grep -qs "node ready" "$scratch/dev.log" || abort "the node starts" "$scratch/dev.log"
+start_dev "$scratch/data" --nodes 1
 ConnectionStrings__queue="http://127.0.0.1:$port;RetryFor=00:02:00" "${worker[@]}" >"$scratch/worker.log" 2>&1 &
 running+=($!)
 

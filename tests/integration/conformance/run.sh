@@ -2,12 +2,11 @@
 # Runs the same scenarios against the .NET, Python and TypeScript clients on a three-node cluster. README.md describes them.
 #
 # Options, which can be repeated: --language NAME and --scenario NAME. --programs N and --seed N select the generated programs.
-# Uses 200 ports, starting at RAFTQUEUE_CONFORMANCE_PORT.
 # Needs node, npm and the Debian package python3-aiohttp. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 suite=tests/integration/conformance
-port="${RAFTQUEUE_CONFORMANCE_PORT:-19401}"
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$scratch/python"
 unset RAFTQUEUE_TOKEN_FILE
 driver=""

@@ -5,12 +5,9 @@
 # Needs the .NET SDK and curl. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
-port="${RAFTQUEUE_DOTNET_APPS_PORT:-18381}"
+. tests/scripts/nodes.sh
 rq="$scratch/bin/raftqueue"
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port"
-cluster=""
-
-clean_up() { [ -z "$cluster" ] || stop_process "$cluster"; }
 
 printed() { grep -qxF "$1" "$scratch/probes.log"; }
 
@@ -21,7 +18,8 @@ responds() { # responds STATUS METHOD PATH JSON
 }
 
 key_is_held_until_finished() {
-  local job='{"unique":{"key":"key","onConflict":"reject","until":"'"$(guide_setting TriggerConflict.Throw until)"'"}}'
+  local job
+  job='{"unique":{"key":"key","onConflict":"reject","until":"'"$(guide_setting TriggerConflict.Throw until)"'"}}'
   export -f responds
   responds 201 POST queues/unique/jobs "$job" &&
     JOB="$job" "$rq" work unique --once -- bash -c 'responds 409 POST queues/unique/jobs "$JOB"' &>>"$scratch/work.log" &&
@@ -38,9 +36,7 @@ failing_schedule_creates() { # failing_schedule_creates JOBS QUEUE MAX-ATTEMPTS:
 }
 
 publish "$scratch/bin"
-"$rq" dev --nodes 1 --port "$port" --data "$scratch/data" >"$scratch/dev.log" 2>&1 &
-cluster=$!
-await 60 "$rq" queues &>/dev/null || abort "the node starts" "$scratch/dev.log"
+start_dev "$scratch/data" --nodes 1
 
 check "the guide's unique key rejects a duplicate until the job has finished" key_is_held_until_finished
 attempts="$(guide_setting OverlapPolicy.Skip maxAttempts)"

@@ -6,7 +6,7 @@
 # Needs node, npm and the Debian packages python3-boto3, python3-celery and python3-pycurl. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
-port="${RAFTQUEUE_FRAMEWORKS_PORT:-18301}"
+. tests/scripts/nodes.sh
 suite="$PWD/tests/integration/frameworks"
 rq="$scratch/bin/raftqueue"
 export NODE="127.0.0.1:$port" RUNS="$scratch/celery.runs" RAFTQUEUE_SERVER="http://127.0.0.1:$port" FAKTORY_PORT="$((port + 10))"
@@ -18,6 +18,7 @@ running=()
 
 clean_up() {
   [ "${#running[@]}" -eq 0 ] || kill "${running[@]}" 2>/dev/null
+  stop_dev
   wait
 }
 
@@ -39,8 +40,7 @@ ran_some() { grep -q "one of a hundred" "$scratch/$1.runs"; }
 
 # Node 2 is the leader when this is called. The clients are connected to node 1.
 kill_leader() {
-  kill -0 "$celery_sends" && kill -0 "$nest_sends" && kill -0 "$faktory_sends" \
-    && kill -9 "$(grep "^node 2  process [0-9]*$" "$scratch/dev.log" | tail -1 | awk '{ print $4 }')"
+  kill -0 "$celery_sends" && kill -0 "$nest_sends" && kill -0 "$faktory_sends" && kill -9 "$(process_of 2)"
 }
 
 sdk() { # sdk NAME COMMAND…: counts one check for each line that the command prints
@@ -56,8 +56,7 @@ npm ci --prefix "$scratch/node" --no-audit --no-fund --ignore-scripts >"$scratch
 npm=$!
 publish "$scratch/bin"
 wait "$npm" || abort "npm installs its packages" "$scratch/npm.log"
-start dev "$rq" dev --port "$port" --faktory "$FAKTORY_PORT" --data "$scratch/data" --restart
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
+start_dev "$scratch/data" --faktory "$FAKTORY_PORT" --restart
 
 start celery "${python[@]}" -m celery -A tasks worker --concurrency 2 --loglevel info
 celery=$!

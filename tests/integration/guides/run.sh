@@ -7,10 +7,9 @@
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 . tests/scripts/databases.sh
-port="${RAFTQUEUE_GUIDES_PORT:-18601}"
 redis_port=$((port + 30))
-dev_pid=""
 redis_pid=""
 
 clean_up() {
@@ -18,7 +17,7 @@ clean_up() {
   for file in "$scratch"/files/*.pid; do [ ! -e "$file" ] || kill "$(cat "$file")"; done
   [ -z "$database_pid" ] || stop_process "$database_pid"
   [ -z "$redis_pid" ] || stop_process "$redis_pid"
-  [ -z "$dev_pid" ] || stop_process "$dev_pid"
+  stop_dev
 }
 
 on_failure() { sed 's/^/        /' "$scratch/output" | head -20; }
@@ -47,9 +46,7 @@ ln -s /usr/bin/python3 "$scratch/bin/python3" # only Debian's Python finds Debia
 mkdir "$scratch/files"
 export PATH="$scratch/bin:$PATH"
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port,http://127.0.0.1:$((port + 1)),http://127.0.0.1:$((port + 2))"
-raftqueue dev --port "$port" --faktory "$((port + 20))" --data "$scratch/data" >"$scratch/dev.log" 2>&1 &
-dev_pid=$!
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
+start_dev "$scratch/data" --faktory $((port + 20))
 start_database postgres $((port + 9)) || abort "PostgreSQL starts" "$scratch/postgres.log"
 export AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any # Celery requires credentials
 export RAFTQUEUE_DATABASE="postgres://shop@127.0.0.1:$((port + 9))/postgres"

@@ -10,10 +10,10 @@
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 many=500
 [ "${1:-}" != --jobs ] || many="$2"
 suite="$PWD/tests/integration/import"
-port="${RAFTQUEUE_IMPORT_PORT:-18901}"
 redis_port=$((port + 9))
 python="${RAFTQUEUE_IMPORT_PYTHON:-/usr/bin/python3}"
 rq="$scratch/bin/raftqueue"
@@ -23,6 +23,7 @@ running=()
 
 clean_up() {
   [ "${#running[@]}" -eq 0 ] || kill "${running[@]}" 2>/dev/null
+  stop_dev
   wait
 }
 
@@ -189,8 +190,7 @@ npm=$!
 publish "$scratch/bin"
 wait "$npm" || abort "npm installs BullMQ" "$scratch/npm.log"
 start redis redis-server --bind 127.0.0.1 --port "$redis_port" --databases 32 --save "" --dir "$scratch"
-start dev "$rq" dev --port "$port" --data "$scratch/data"
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
+start_dev "$scratch/data"
 
 nodes_omit_import_assemblies() { # the nodes must not load the assemblies that only the import needs
   local node nodes
@@ -215,8 +215,8 @@ done
 
 check "Sidekiq job classes run on RaftQueue" sidekiq_classes_run
 
-. "$suite/properties.sh"
-. "$suite/leftovers.sh"
+. tests/integration/import/properties.sh
+. tests/integration/import/leftovers.sh
 
 imports=()
 for source in "${sources[@]}"; do

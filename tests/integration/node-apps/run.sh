@@ -6,19 +6,21 @@
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 . tests/scripts/databases.sh
 suite="$PWD/tests/integration/node-apps"
-port="${RAFTQUEUE_NODE_APPS_PORT:-19541}"
 nodejs="$PWD/out/tools/nodejs-24"
 libraries="$PWD/out/tools/node-apps"
 app="$scratch/app"
-node_pid=""
 unset RAFTQUEUE_TOKEN_FILE
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN="admin-token-of-the-node-apps-suite"
 export DATABASE_URL="postgres://shop@127.0.0.1:$((port + 2))/postgres" REPOSITORY="$PWD"
 export PATH="$scratch/bin:$scratch/node_modules/.bin:$nodejs/bin:$PATH"
 
-clean_up() { for pid in $node_pid $database_pid; do stop_process "$pid"; done; }
+clean_up() {
+  stop_dev
+  [ -z "$database_pid" ] || stop_process "$database_pid"
+}
 
 quietly() { "$@" >"$scratch/output" 2>&1; }
 
@@ -35,14 +37,11 @@ quietly install_libraries || abort "npm installs the libraries" "$scratch/output
 ln -s "$libraries/node_modules" "$scratch"
 
 publish "$scratch/bin"
-raftqueue dev --nodes 1 --port "$port" --peer-port $((port + 1)) --data "$scratch/data" --token "$RAFTQUEUE_TOKEN" \
-  >"$scratch/node.log" 2>&1 &
-node_pid=$!
+start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKEN"
 
 quietly tests/scripts/typescript-client.sh "$app" || abort "the package builds" "$scratch/output"
 cp -r "$suite"/* tests/integration/typescript/support.mjs docs/guides/typescript/{middleware,types}.md "$app"
 start_database postgres $((port + 2)) || abort "PostgreSQL starts" "$scratch/postgres.log"
-await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
 
 quietly env -C "$app" node --test --test-concurrency=2 --test-timeout=240000 --test-reporter=spec "${@:-*.test.mjs}"
 status=$?

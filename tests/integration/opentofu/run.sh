@@ -6,14 +6,11 @@
 # installation between runs. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
-port="${RAFTQUEUE_OPENTOFU_PORT:-18351}"
+. tests/scripts/nodes.sh
 prefix="${RAFTQUEUE_OPENTOFU_PREFIX:-$scratch/conda}"
 provider_version=6.46.0
 rq="$scratch/bin/raftqueue"
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" TF_IN_AUTOMATION=1 TF_INPUT=0
-cluster=""
-
-clean_up() { [ -z "$cluster" ] || stop_process "$cluster"; }
 
 on_failure() { tail -n 30 "$scratch/tofu.log"; }
 
@@ -41,9 +38,7 @@ cp -rs "$prefix"/plugins/*/hashicorp/aws/"$provider_version" "$scratch/plugins/$
 tofu 1 init -plugin-dir="$scratch/plugins" || abort "OpenTofu finds the provider" "$scratch/tofu.log"
 
 publish "$scratch/bin"
-"$rq" dev --port "$port" --data "$scratch/data" >"$scratch/dev.log" 2>&1 &
-cluster=$!
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
+start_dev "$scratch/data"
 
 check "apply creates the queues" tofu 1 apply -auto-approve
 check "the visibility timeout is the queue's lease duration" has_setting '"leaseMs":600000'

@@ -10,6 +10,7 @@
 # Needs the Debian packages postgresql, pgbouncer, mariadb-server and kcat. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 . tests/scripts/databases.sh
 . tests/integration/outbox/kafka.sh
 seconds=0
@@ -25,13 +26,11 @@ while [ $# -gt 1 ]; do
   esac
   shift 2
 done
-port="${RAFTQUEUE_OUTBOX_PORT:-18801}"
 dbport=$((port + 9))
 poolport=$((port + 8))
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port,http://127.0.0.1:$((port + 1)),http://127.0.0.1:$((port + 2))"
 rq="$scratch/bin/raftqueue"
 shop=tests/integration/outbox/bin/Release/net10.0/RaftQueue.Orders
-dev_pid=""
 relay1=""
 relay2=""
 writer=""
@@ -72,7 +71,7 @@ start_relay2() {
 kill_leader() {
   local node
   node="$("$rq" cluster --json | grep -o '"leader":[0-9]*' | head -1 | cut -d: -f2)"
-  [ -z "$node" ] || kill -9 "$(grep "^node $node  process [0-9]*$" "$scratch/dev.log" | tail -1 | awk '{ print $4 }')" 2>/dev/null
+  [ -z "$node" ] || kill -9 "$(process_of "$node")" 2>/dev/null
 }
 
 age_lease() { # age_lease SECONDS: has the same effect on the relay lease as waiting that long
@@ -211,7 +210,7 @@ for kind in $kinds; do
     url="postgres://shop:s3cret@127.0.0.1:$dbport/postgres"
     connection="Host=127.0.0.1;Port=$poolport;Username=shop;Database=postgres;No Reset On Close=true"
   else
-    sleep=sleep
+    sleep="sleep"
     now="utc_timestamp(6)"
     url="mysql://shop:s3cret@127.0.0.1:$dbport/test"
     connection="Server=127.0.0.1;Port=$dbport;User ID=shop;Password=s3cret;Database=test"
@@ -222,9 +221,7 @@ for kind in $kinds; do
   check "the tables are created" sql "$kind" "$dbport" "$("$rq" relay --print-schema "$kind")"
   [ "$kind" = postgres ] ||
     check "the relay works with the test queue" capture timeout 60 "$shop" test-queue "$connection" "$RAFTQUEUE_SERVER"
-  "$rq" dev --port "$port" --data "$scratch/data-$kind" --restart >"$scratch/dev.log" 2>&1 &
-  dev_pid=$!
-  await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
+  start_dev "$scratch/data-$kind" --restart
   rm -f "$scratch"/{relay,forwarder}?.log "$scratch/stop"
   start_kafka || abort "the mock brokers start" "$scratch/brokers.log"
 

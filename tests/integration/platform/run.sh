@@ -5,9 +5,10 @@
 # Usage: run.sh. Needs micromamba, curl and openssl, and unpacks Debian's nginx. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 . tests/scripts/prometheus.sh # for unpack_package
 docs="$PWD/docs"
-port="${RAFTQUEUE_PLATFORM_PORT:-18840}" # HTTPS on each node's own address; the next ports are for peers, nginx and S3
+# Each node serves HTTPS on $port of its own address. The next ports are for peers, nginx and S3.
 nginx_url="https://queue.example.org:$((port + 2))"
 output="$scratch/output"
 pids=()

@@ -7,10 +7,10 @@
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 . tests/scripts/prometheus.sh
 here=tests/integration/prometheus
-port="${RAFTQUEUE_PROMETHEUS_PORT:-18760}" # Prometheus listens here, and node N on port + N and port + 10 + N
-prometheus_url="http://127.0.0.1:$port"
+prometheus_url="http://127.0.0.1:$port" # node N listens on port + N and port + 10 + N
 declare -A pids=()
 
 kill_process() { # kill_process NAME

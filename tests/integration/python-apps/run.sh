@@ -9,9 +9,9 @@
 # The tests find a node in RAFTQUEUE_SERVER, PostgreSQL in the PG… variables, and raftqueue, mypy and pyright on the PATH.
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 . tests/scripts/databases.sh
 suite=tests/integration/python-apps
-port="${RAFTQUEUE_PYTHON_APPS_PORT:-19551}"
 prefix="${RAFTQUEUE_PYTHON_APPS_PREFIX:-$scratch/conda}"
 packages=(
   python=3.14 aiohttp=3.13.5 django=6.0.3 fastapi=0.135.2 httpx=0.28.1 mypy=1.20.0 opentelemetry-sdk=1.44.0 psycopg=3.3.3
@@ -20,10 +20,9 @@ packages=(
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" PGHOST=127.0.0.1 PGPORT=$((port + 2)) PGUSER=shop PGDATABASE=postgres
 export PATH="$scratch/bin:$prefix/bin:$PATH" PYTHONPATH="$PWD/clients/python/src" PYTHONDONTWRITEBYTECODE=1
 unset RAFTQUEUE_TOKEN RAFTQUEUE_TOKEN_FILE
-node_pid=""
 
 clean_up() {
-  [ -z "$node_pid" ] || stop_process "$node_pid"
+  stop_dev
   [ -z "$database_pid" ] || stop_process "$database_pid"
 }
 
@@ -49,10 +48,8 @@ passes_on_lts() {
   abort "npm installs pyright" "$scratch/install.log"
 
 publish "$scratch/bin"
-raftqueue dev --nodes 1 --port "$port" --peer-port $((port + 1)) --data "$scratch/data" >"$scratch/node.log" 2>&1 &
-node_pid=$!
+start_dev "$scratch/data" --nodes 1
 start_database postgres "$PGPORT" || abort "PostgreSQL starts" "$scratch/postgres.log"
-await 120 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
 
 [ $# -gt 0 ] || check "Django 5.2" passes_on_lts
 [ $# -gt 0 ] || set -- "$suite"/test_*.py samples/{django,fastapi}

@@ -5,8 +5,8 @@
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 suite=tests/integration/python
-port="${RAFTQUEUE_PYTHON_PORT:-19451}"
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN=python-suite-admin-token-0123456789
 export PYTHONPATH="$PWD/clients/python/src:$PWD/$suite" PYTHONDONTWRITEBYTECODE=1
 unset RAFTQUEUE_TOKEN_FILE
@@ -14,6 +14,7 @@ declare -A running=()
 
 clean_up() {
   [ "${#running[@]}" -eq 0 ] || kill "${running[@]}" 2>/dev/null
+  stop_dev
   wait
 }
 
@@ -38,17 +39,11 @@ succeeds() { # succeeds NAME PATTERN: waits for the command, whose output must m
 
 publish "$scratch/bin"
 export PATH="$scratch/bin:$PATH"
-cat >"$scratch/node.json" <<JSON
-{ "RaftQueue": {
-    "ClusterId": "python", "NodeId": 1, "DataDirectory": "$scratch/data", "Shards": 4, "AdminToken": "$RAFTQUEUE_TOKEN",
-    "Http": "$RAFTQUEUE_SERVER", "Peer": "127.0.0.1:$((port + 1))",
-    "Members": [ { "Id": 1, "Peer": "127.0.0.1:$((port + 1))", "Http": "$RAFTQUEUE_SERVER" } ] } }
-JSON
-start node raftqueue serve --config "$scratch/node.json"
-await 120 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
+RaftQueue__Shards=4 start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKEN"
 
 # The tests mostly wait, and each uses its own queues, so the modules run concurrently.
-[ $# -gt 0 ] || set -- $(basename -s .py "$suite"/test_*.py)
+mapfile -t modules < <(basename -s .py "$suite"/test_*.py)
+[ $# -gt 0 ] || set -- "${modules[@]}"
 for module in "$@"; do start "$module" timeout 600 "${PYTHON:-/usr/bin/python3}" -m unittest "$module"; done
 for module in "$@"; do check "$module" succeeds "$module" '^Ran [1-9]'; done
 [ -z "${running[mypy]:-}" ] || check "mypy --strict" succeeds mypy '^Success'

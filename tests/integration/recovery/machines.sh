@@ -1,5 +1,4 @@
 # The building blocks of run.sh. A machine is a directory with its own /etc, /var and /root, and runs one node.
-port="${RAFTQUEUE_RECOVERY_PORT:-18701}"
 output="$scratch/output"
 
 url_of() { echo "http://127.0.0.1:$((port + $1))"; } # url_of ID
@@ -40,7 +39,7 @@ stop_nodes() { # stop_nodes SIGNAL ID…
 # The machines have neither systemd nor the user raftqueue. These functions replace the commands that need them.
 systemctl() {
   case "$*" in
-    "start raftqueue") start_node "$machine" ;;
+    "start raftqueue") start_node "${machine:?}" ;;
     "stop raftqueue") stop_nodes TERM "$machine" ;;
     *) false ;;
   esac

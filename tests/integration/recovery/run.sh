@@ -8,11 +8,11 @@
 # Usage: run.sh. Needs curl and python3. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 . tests/integration/recovery/machines.sh
 jobs_script="$PWD/tests/integration/recovery/jobs.py"
 load_pid=""
 backup_pid=""
-dev_pid=""
 
 clean_up() {
   local pid
@@ -185,7 +185,8 @@ names_remedy_without_leader() {
 }
 
 publish "$scratch/bin"
-export PATH="$scratch/bin:$PATH" RAFTQUEUE_SERVER="$(url_of 1),$(url_of 2),$(url_of 3)"
+RAFTQUEUE_SERVER="$(url_of 1),$(url_of 2),$(url_of 3)"
+export PATH="$scratch/bin:$PATH" RAFTQUEUE_SERVER
 touch "$scratch/expected" "$scratch/confirmed"
 for id in 1 2 3; do create_machine "$id"; done
 start_all

@@ -40,6 +40,7 @@ fails_with_another_chart_version() (
   unshare --mount bash -c "mount --bind '$scratch/Chart.yaml' $chart_file && is_refused \"is '0.0.1', but the program's version\""
 )
 
+# shellcheck disable=SC2010 # the names of artifacts have no special characters
 checksums_cover_every_file() { diff <(ls "$out" | grep -vx SHA256SUMS) <(cut -c 67- "$out/SHA256SUMS") >"$scratch/output"; }
 
 is_complete_package() { # is_complete_package FILE: has the metadata, and its RaftQueue dependencies are in the release
@@ -48,6 +49,7 @@ is_complete_package() { # is_complete_package FILE: has the metadata, and its Ra
   for element in description tags license readme copyright authors; do
     [ -n "$(nuspec_value "$unpacked" "$element")" ] || { echo "<$element> is missing" >"$scratch/output"; return 1; }
   done
+  # shellcheck disable=SC2013 # package names have no spaces
   for dependency in $(sed -n 's/.*<dependency id="\(RaftQueue[^"]*\)" version="\([^"]*\)".*/\1.\2/p' "$unpacked"/*.nuspec); do
     quietly ls "$out/$dependency.nupkg" || return 1
   done

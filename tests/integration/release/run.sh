@@ -23,7 +23,8 @@ requires_patched_json() {
 mkdir "$out" "$work"
 publish "$work/raftqueue-$version-$native_system"
 (set -e; pack RaftQueue; pack RaftQueue.Hangfire; archive "$native_system") >"$scratch/output" 2>&1
-[ $? -eq 0 ] || abort "the build is packaged" "$scratch/output" # `set -e` has no effect on the left of `||`
+# shellcheck disable=SC2181 # `set -e` has no effect on the left of `||`
+[ $? -eq 0 ] || abort "the build is packaged" "$scratch/output"
 check_archive
 check_tool
 check "no artifact contains Hangfire, which is licensed under the LGPL" nothing_contains_hangfire

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Runs the import sample in all three languages on a three-node cluster, while its workers and the leader are killed.
 #
-# Usage: run.sh [LANGUAGE…]. Uses 20 ports, starting at RAFTQUEUE_RESUME_PORT. Needs node, npm and the Debian package
-# python3-aiohttp. Ends with "N passed, N failed".
+# Usage: run.sh [LANGUAGE…]. Needs node, npm and the Debian package python3-aiohttp. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH="$scratch/python:$PWD/tests/integration/conformance/driver"
 unset RAFTQUEUE_TOKEN RAFTQUEUE_TOKEN_FILE
 [ $# -gt 0 ] || set -- dotnet python typescript
@@ -25,7 +25,7 @@ for language in "$@"; do
 done
 publish "$scratch/bin"
 
-/usr/bin/python3 tests/integration/resume/driver.py "$scratch" "${RAFTQUEUE_RESUME_PORT:-19701}" "$@" >"$scratch/report" &
+/usr/bin/python3 tests/integration/resume/driver.py "$scratch" "$port" "$@" >"$scratch/report" &
 driver=$!
 wait "$driver"
 code=$?

@@ -4,7 +4,7 @@
 # Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
-port="${RAFTQUEUE_SAMPLES_PORT:-18701}"
+. tests/scripts/nodes.sh
 node="http://127.0.0.1:$port"
 servers="$node,http://127.0.0.1:$((port + 1)),http://127.0.0.1:$((port + 2))"
 web="http://127.0.0.1:$((port + 3))"
@@ -104,7 +104,7 @@ orders_arrive() {
   done
   seq 200 | "$scratch/bin/raftqueue" enqueue payments - 2>"$scratch/output" || return 1
   (
-    for i in $(seq 12); do
+    for _ in $(seq 12); do
       for step in "payments parcels" "parcels shipments" "shipments delivered"; do
         timeout -s KILL "0.$((RANDOM % 9 + 1))" "$scratch/bin/raftqueue" work "${step% *}" --concurrency 8 \
           --lease-ms 500 -- samples/orders/step.sh "${step#* }" &

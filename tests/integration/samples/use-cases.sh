@@ -133,8 +133,7 @@ schedule_survives() {
   await 60 answers "$node/v1/queues/sales-reports" '.counts.leased == 0' || return 1
   stop_block "$victim" KILL && reports_continue && await 60 answers "$node/v1/cluster" '.shards[0].leader' || return 1
   leader="$(jq '.shards[0].leader' "$scratch/output")"
-  kill -KILL "$(sed -n "s/^node $leader  process \([0-9]*\)$/\1/p" "$scratch/dev.log" | tail -1)" &&
-    prints "(signal 9)" cat "$scratch/dev.log" && reports_continue
+  kill -KILL "$(process_of "$leader")" && prints "(signal 9)" cat "$scratch/dev.log" && reports_continue
 }
 
 # The jobs must be one second apart, without a gap. Only the instance that was killed may have written a report in vain.

@@ -5,21 +5,17 @@
 # Usage: run.sh [DIRECTORY [MAX-FILES]]. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/scripts/nodes.sh
 input="${1:-$(dirname "$(readlink -f "$(command -v dotnet)")")/sdk}"
 max_files="${2:-3000}"
-port="${RAFTQUEUE_TOUR_PORT:-18501}"
-dev_pid=""
 workers=()
 
 clean_up() {
   for worker in "${workers[@]}"; do stop_process "$worker"; done
-  [ -z "$dev_pid" ] || stop_process "$dev_pid"
+  stop_dev
 }
 
 rq="$scratch/bin/raftqueue"
-
-# `raftqueue dev` logs every process that it starts. Only the last process of a node is alive.
-process_of() { grep "^node $1  process [0-9]*$" "$scratch/dev.log" | tail -1 | awk '{ print $4 }'; }
 
 leader() { "$rq" cluster --json | grep -o '"leader":[0-9]*' | head -1 | cut -d: -f2; }
 
@@ -66,10 +62,8 @@ total="$(wc -l <"$scratch/files")"
 [ "$total" -ge 100 ] || abort "$input holds only $total files"
 echo "== $total files under $input"
 
-"$rq" dev --port "$port" --data "$scratch/data" --restart >"$scratch/dev.log" 2>&1 &
-dev_pid=$!
+start_dev "$scratch/data" --restart
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port,http://127.0.0.1:$((port + 1)),http://127.0.0.1:$((port + 2))"
-await 60 grep -qs "nodes ready" "$scratch/dev.log" || abort "three nodes start" "$scratch/dev.log"
 
 enqueue() {
   "$rq" enqueue files - --text --json <"$scratch/files" 2>"$scratch/enqueue.log" |
@@ -98,10 +92,6 @@ check "no job is ready" test "$(count ready)" -eq 0
 check "no job is leased" test "$(count leased)" -eq 0
 check "no job is scheduled" test "$(count scheduled)" -eq 0
 check "no job is dead" test "$(count dead)" -eq 0
-kill "$dev_pid"
-wait "$dev_pid"
-stopped=$?
-dev_pid=""
-check "the nodes stop on SIGTERM" test "$stopped" -eq 0
+check "the nodes stop on SIGTERM" stop_dev
 for node in 1 2 3; do check "node $node's directory is intact" is_intact "$node"; done
 finish

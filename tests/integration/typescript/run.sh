@@ -2,31 +2,21 @@
 # Builds the TypeScript client, checks its types and the examples in its documentation, and runs the *.test.mjs files against a
 # node that has two shards and requires a token.
 #
-# Usage: run.sh. Needs node, npm, curl and openssl. Ends with "N passed, N failed".
+# Usage: run.sh. Needs node, npm and openssl. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
-port="${RAFTQUEUE_TYPESCRIPT_PORT:-19511}"
+. tests/scripts/nodes.sh
 package="$PWD/clients/typescript"
 app="$scratch/app"
-node_pid=""
 unset RAFTQUEUE_TOKEN_FILE
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN="admin-token-of-the-typescript-suite"
-
-clean_up() { [ -z "$node_pid" ] || stop_process "$node_pid"; }
 
 on_failure() { tail -n 40 "$scratch/output"; }
 
 in_app() { env -C "$app" "$@" >"$scratch/output" 2>&1; }
 
 publish "$scratch/bin"
-cat >"$scratch/node.json" <<JSON
-{ "RaftQueue": {
-    "ClusterId": "typescript", "NodeId": 1, "DataDirectory": "$scratch/data", "Shards": 2, "AdminToken": "$RAFTQUEUE_TOKEN",
-    "Http": "$RAFTQUEUE_SERVER", "Peer": "127.0.0.1:$((port + 1))",
-    "Members": [ { "Id": 1, "Peer": "127.0.0.1:$((port + 1))", "Http": "$RAFTQUEUE_SERVER" } ] } }
-JSON
-"$scratch/bin/raftqueue" serve --config "$scratch/node.json" >"$scratch/node.log" 2>&1 &
-node_pid=$!
+RaftQueue__Shards=2 start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKEN"
 
 tests/scripts/typescript-client.sh "$app" >"$scratch/output" 2>&1 || abort "the package builds" "$scratch/output"
 cp tests/integration/typescript/*.{mjs,ts} "$app"
@@ -59,7 +49,6 @@ check "the package has the version of the program" has_the_version_of_the_progra
 check "the examples compile, and wrong payloads do not" examples_compile
 check "the import sample has no type errors" sample_has_no_type_errors
 check "the types have every field of the OpenAPI document" types_match_the_api
-await 60 curl -fso /dev/null "$RAFTQUEUE_SERVER/healthz/ready" || abort "the node starts" "$scratch/node.log"
 
 # The timeout also ends a file whose tests have passed, but whose process a timer or a socket keeps alive.
 in_app node --test --test-concurrency=4 --test-timeout=240000 --test-reporter=spec "$app"/*.test.mjs

@@ -1,4 +1,4 @@
-.PHONY: help build test soak lint format golden docs sim bench release
+.PHONY: help build test soak lint format golden docs site sim bench release
 SIM ?= --minutes 5
 SYSTEMS ?= linux-x64 linux-arm64 osx-arm64 win-x64
 RELEASE_DIRECTORY ?= out/release
@@ -33,6 +33,9 @@ golden: ## regenerates the golden files of the open cluster version: make golden
 
 docs: ## regenerates the HTTP API reference from src/RaftQueue.Server/OpenApi/v1.json
 	RAFTQUEUE_WRITE_DOCS=1 dotnet test -c Release tests/RaftQueue.Server.Tests --filter ThePagesAreCurrent
+
+site: ## builds the documentation site in out/site; needs Python
+	site/build.sh
 
 sim: ## injects random faults in virtual time; to replay one seed: make sim SIM="--seed 123"
 	dotnet run -c Release --project jepsen-style-tests/Simulation -- $(SIM)

@@ -87,6 +87,7 @@
         - href: http-api/cluster.md
         - href: http-api/monitoring.md
         - href: http-api/schemas.md
+    - href: workers.md
     - href: operations/configuration.md
     - href: consistency.md
     - href: timeouts.md

@@ -1,4 +1,5 @@
-using RaftQueue.Jobs.State;
+using DotNext.Buffers;
+using DotNext.Buffers.Binary;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Jobs.Statistics;
@@ -21,6 +22,8 @@ internal sealed class Series(long droppedUntilMs)
     /// <summary>How often the series was updated. The least used types are dropped first.</summary>
     public long Uses { get; set; }
 
+    public JobId LastFailed { get; set; }
+
     /// <summary>The counts that have not been appended yet, if any.</summary>
     public Tally? Open { get; set; }
 
@@ -31,6 +34,7 @@ internal sealed class Series(long droppedUntilMs)
     public static Series Read(BinaryReader reader)
     {
         var series = new Series(reader.ReadInt64()) { LastMs = reader.ReadInt64(), Uses = reader.ReadInt64() };
+        series.LastFailed = new JobId(reader.ReadUInt64(), new(reader.ReadUInt16()), reader.ReadInt64());
         series._bytes = reader.ReadBlob();
         series._length = series._bytes.Length;
         return series;
@@ -41,6 +45,9 @@ internal sealed class Series(long droppedUntilMs)
         writer.Write(DroppedUntilMs);
         writer.Write(LastMs);
         writer.Write(Uses);
+        writer.Write(LastFailed.Sequence);
+        writer.Write(LastFailed.Shard.Value);
+        writer.Write(LastFailed.Slot);
         writer.WriteBlob(Records.Span);
     }
 
@@ -49,12 +56,13 @@ internal sealed class Series(long droppedUntilMs)
     public void Append(long minuteMs, ReadOnlySpan<byte> encoded, Tally scratch)
     {
         minuteMs = Math.Max(minuteMs, LastMs);
-        int needed = VarInt.MaxBytes + encoded.Length;
+        int needed = Leb128<ulong>.MaxSizeInBytes + encoded.Length;
         if (needed > _bytes.Length - _length)
             Compact(minuteMs, Period.Day(minuteMs).FromMs, (2 * needed) + (_length / 8), scratch);
-        VarInt.Write(_bytes, ref _length, (ulong)((minuteMs - LastMs) / Period.MinuteMs));
-        encoded.CopyTo(_bytes.AsSpan(_length));
-        _length += encoded.Length;
+        var writer = new SpanWriter<byte>(_bytes.AsSpan(_length));
+        writer.WriteLeb128((ulong)((minuteMs - LastMs) / Period.MinuteMs));
+        writer.Write(encoded);
+        _length += writer.WrittenCount;
         LastMs = minuteMs;
     }
 
@@ -65,7 +73,7 @@ internal sealed class Series(long droppedUntilMs)
         if (_length <= maxBytes)
             return;
         var records = new Reader(Records.Span);
-        while (records.RemainingBytes + VarInt.MaxBytes > maxBytes && records.MoveNext())
+        while (records.RemainingBytes + Leb128<ulong>.MaxSizeInBytes > maxBytes && records.MoveNext())
             DroppedUntilMs = Math.Max(DroppedUntilMs, records.TimeMs + StepAt(records.TimeMs, nowMs) - 1);
         Compact(nowMs, records.TimeMs + 1, 0, scratch);
     }
@@ -77,7 +85,7 @@ internal sealed class Series(long droppedUntilMs)
     private void Compact(long nowMs, long fromMs, int spareBytes, Tally scratch)
     {
         long StepOf(long timeMs) => timeMs - (timeMs % StepAt(timeMs, nowMs));
-        using var output = new PooledBuffer(_length + VarInt.MaxBytes + Tally.MaxEncodedBytes);
+        using var output = new PooledBuffer(_length + Leb128<ulong>.MaxSizeInBytes + Tally.MaxEncodedBytes);
         var records = new Reader(Records.Span);
         LastMs = 0;
         bool hasRecord = records.MoveNext();
@@ -88,12 +96,9 @@ internal sealed class Series(long droppedUntilMs)
             long stepMs = StepOf(records.TimeMs);
             for (; hasRecord && StepOf(records.TimeMs) == stepMs; hasRecord = records.MoveNext())
                 scratch.AddEncoded(records.Encoded);
-            Span<byte> record = output.GetSpan(VarInt.MaxBytes + Tally.MaxEncodedBytes);
-            int length = 0;
-            VarInt.Write(record, ref length, (ulong)((stepMs - LastMs) / Period.MinuteMs));
-            scratch.Encode(record, ref length);
+            output.WriteLeb128((ulong)((stepMs - LastMs) / Period.MinuteMs));
+            output.Advance(scratch.Encode(output.GetSpan(Tally.MaxEncodedBytes)));
             scratch.Clear();
-            output.Advance(length);
             LastMs = stepMs;
         }
 
@@ -103,23 +108,21 @@ internal sealed class Series(long droppedUntilMs)
 
     public ref struct Reader(ReadOnlySpan<byte> records)
     {
-        private readonly ReadOnlySpan<byte> _records = records;
-        private int _offset;
+        private SpanReader<byte> _records = new(records);
 
         public long TimeMs { get; private set; }
 
         public ReadOnlySpan<byte> Encoded { get; private set; }
 
-        public readonly int RemainingBytes => _records.Length - _offset;
+        public readonly int RemainingBytes => _records.RemainingCount;
 
         public bool MoveNext()
         {
             if (RemainingBytes == 0)
                 return false;
-            TimeMs += (long)VarInt.Read(_records, ref _offset) * Period.MinuteMs;
+            TimeMs += (long)_records.ReadLeb128<ulong>() * Period.MinuteMs;
             // The encoding of a positive integer has no zero byte, so the first one ends the tally.
-            Encoded = _records.Slice(_offset, _records[_offset..].IndexOf((byte)0) + 1);
-            _offset += Encoded.Length;
+            Encoded = _records.Read(_records.RemainingSpan.IndexOf((byte)0) + 1);
             return true;
         }
     }

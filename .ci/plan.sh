@@ -1,5 +1,6 @@
-# Decides which suites run. Source it from the repository root, with `mode` set to "changes", "all" or "soak" and the array
-# `requested` set to the names that follow "soak". It sets `names`, `command_of`, `needs_of`, `selected` and `reason`.
+# shellcheck disable=SC2034 # .ci/run reads the variables
+# Decides which suites run. Source it from the repository root, with `mode` set to "changes", "all", "group" or "soak", and
+# the array `requested` set to the names that follow "soak". It sets `names`, `command_of`, `needs_of`, `selected` and `reason`.
 names=()
 declare -A command_of=() needs_of=() when_of=() selected=()
 
@@ -30,6 +31,22 @@ select_requested() {
     [[ -n $name && -v command_of[$name] ]] || { echo "unknown suite '$name'; the suites are: ${names[*]}" >&2 && exit 2; }
     selected[$name]=1
   done
+}
+
+select_group() {
+  local name own
+  reason="the group '$group'"
+  for name in "${names[@]}"; do
+    case "${when_of[$name]}:${command_of[$name]}" in
+      soak:*) continue ;;
+      always:*) own=tests ;;
+      *:jepsen-style-tests/faults/*) own=faults ;;
+      *:jepsen-style-tests/*) own=simulation ;;
+      *) own=integration ;;
+    esac
+    [ "$own" != "$group" ] || selected[$name]=1
+  done
+  [ "${#selected[@]}" -gt 0 ] || { echo "unknown group '$group'" >&2 && exit 2; }
 }
 
 # A fresh clone is level with its upstream branch, which says nothing about the commits that have been tested.
@@ -75,6 +92,8 @@ set -f # the table's patterns must also match files that were deleted
 set +f
 if [ "${#requested[@]}" -gt 0 ]; then
   select_requested
+elif [ "$mode" = group ]; then
+  select_group
 elif [ "$mode" = changes ]; then
   select_affected
 else

@@ -1,3 +1,4 @@
+# shellcheck disable=SC2086,SC2034 # the paths have no spaces, and .ci/run reads the variables
 # The suites, in the order in which they run, and the paths that can affect them. plan.sh sources this table.
 #
 #   suite NAME NEEDS COMMAND WHEN…
@@ -15,7 +16,8 @@ shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.js
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
-  tests/integration/{aspire,dotnet-apps,node-apps,opentofu,platform,python-apps} jepsen-style-tests/faults/memory
+  tests/integration/{aspire,dotnet-apps,node-apps,opentofu,platform,python-apps,resume,site,tour}
+  jepsen-style-tests/faults/memory .github site
 )
 
 core=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
@@ -25,6 +27,11 @@ deployment=(src/RaftQueue.{Transport,Server/Hosting} src/RaftQueue/{Commands,Ini
 integration=tests/integration
 faults=jepsen-style-tests/faults
 if [ "$mode" = soak ]; then short="" minutes="${SOAK_MINUTES:-60}"; else short=" --short" minutes=5; fi
+
+# These suites mostly wait, and build nothing in the tree. Except in a soak, they run in a second lane beside the suites from
+# `lane_starts_at` up to `lane_ends_at`. From there on, suites depend on timing and run alone.
+in_lane=(guides prometheus recovery import frameworks full-disk systemd kubernetes compose)
+lane_starts_at=dashboard lane_ends_at=conformance
 
 suite plan        -        .ci/test-plan.sh                  always
 suite format      -        check_format                      always
@@ -36,7 +43,6 @@ suite mutants     -        jepsen-style-tests/mutants/run.sh "${core[@]}" jepsen
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
                                                              tests/RaftQueue.TestKit*
 suite aot         program  $integration/aot/run.sh           "${client[@]}"
-suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
 suite guides      program  $integration/guides/run.sh        "${core[@]}" docs/README.md docs/guides
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \
@@ -47,17 +53,13 @@ suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{pro
                                                              docs/operations/{keda,runbooks}.md \
                                                              src/RaftQueue.Server/{Hosting,Observability} \
                                                              src/RaftQueue.Runtime/Apply/JobTimes.cs src/RaftQueue/{Commands,Help}
-suite python      program  $integration/python/run.sh        {clients,samples,samples/import}/python docs/README.md \
-                                                             docs/guides/python{.md,} "${http[@]}"
 suite readme      both     $integration/readme/run.sh        README.md src/RaftQueue/{Commands,Dev,Work} "${http[@]}"
 suite recovery    program  $integration/recovery/run.sh      "${core[@]}" docs/operations
 suite release     both     $integration/release/run.sh       packaging README.md LICENSE docs/operations/installing.md \
                                                              src/RaftQueue/{Commands,Dev,Work} src/RaftQueue.Server/Dashboard/lib
-suite resume      program  $integration/resume/run.sh        samples/import $integration/conformance/driver clients \
-                                                             "${client[@]}" "${http[@]}" src/RaftQueue.Jobs
 suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Bench,Commands,Work} \
                                                              docs/use-cases.md tests/benchmarks/durability.sh
-suite tour        program  $integration/tour/run.sh          "${core[@]}"
+suite smoke       program  $integration/smoke/run.py         "${deployment[@]}"
 suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \
                                                              samples/import/typescript docs/guides/typescript
 
@@ -69,12 +71,19 @@ suite compose     program  $faults/compose/run.sh            Dockerfile .dockeri
 suite failover    program  $faults/failover/run.sh           "${core[@]}"
 suite fsync-error -        $faults/fsync-error/run.sh        "${core[@]}"
 suite full-disk   program  $faults/full-disk/run.sh          "${core[@]}"
-suite gray        program  "$faults/gray/run.sh$short"       "${core[@]}" $integration/conformance/{dotnet,python,typescript}
 suite partition   program  $faults/partition/run.sh          "${core[@]}"
 suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{systemd,prometheus} "${deployment[@]}" \
                                                              docs/operations/three-machines.md
 suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"
 
+suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
+suite python      program  $integration/python/run.sh        {clients,samples,samples/import}/python docs/README.md \
+                                                             docs/guides/python{.md,} "${http[@]}"
+suite gray        program  "$faults/gray/run.sh$short"       "${core[@]}" $integration/conformance/{dotnet,python,typescript}
+
+suite resume            program $integration/resume/run.sh              soak
+suite tour              program $integration/tour/run.sh                soak
+suite site              -       $integration/site/run.sh                soak
 suite programs          program "$integration/conformance/run.sh --scenario generated_programs --programs 300" soak
 suite import-current    program $integration/import/current.sh          soak
 suite dotnet-apps       program $integration/dotnet-apps/run.sh         soak

@@ -32,6 +32,7 @@ selects() { # selects "PATH…" "SUITES THAT RUN" "SKIPPED SUITES"
   change $1 && plan && runs $2 && skips $3
 }
 
+# shellcheck disable=SC2120 # `check` passes the arguments
 plans_everything() { plan "$@" && diff "$scratch/all" <(grep -v '^==' "$output") >/dev/null; }
 
 selects_everything() { change "$@" && plans_everything; } # selects_everything PATH…
@@ -58,6 +59,12 @@ soak_runs_everything() { plan soak && runs tests dashboard memory && ! grep -qE 
 
 soak_runs_named_suites() { plan soak memory scale && runs memory scale && [ "$(grep -c ^run "$output")" -eq 2 ]; }
 
+groups_divide_all() {
+  local name
+  for name in tests simulation integration faults; do plan group "$name" && grep ^run "$output"; done | sort |
+    diff - <(grep ^run "$scratch/all" | sort)
+}
+
 rejects() { plan "$@"; [ $? -eq 2 ]; }
 
 # The benchmarks of competitors are run manually.
@@ -74,6 +81,7 @@ every_path_exists() (
   mode=all requested=()
   . .ci/plan.sh
   set -f
+  # shellcheck disable=SC2048 # each value is a list of patterns
   for pattern in "${shared[@]}" "${independent[@]}" ${when_of[*]}; do
     [[ $pattern == @(always|soak) || -n $(git ls-files -- "$pattern" "$pattern/*") ]] || echo "no file matches $pattern"
   done >"$output"
@@ -102,6 +110,8 @@ check "a checkout without an upstream branch runs everything" needs_upstream
 check "'all' runs every suite of CI" all_ignores_changes
 check "'soak' runs every suite in its long form" soak_runs_everything
 check "'soak' with names runs only those suites" soak_runs_named_suites
+check "every suite of CI is in exactly one group" groups_divide_all
+check "an unknown group is an error" rejects group missing
 check "an unknown suite is an error" rejects soak memory missing
 check "an unknown mode is an error" rejects memory
 check "every run.sh belongs to a suite" every_script_has_a_suite

@@ -1,4 +1,5 @@
 using RaftQueue.Jobs;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation.Tests;
 
@@ -7,6 +8,8 @@ namespace RaftQueue.Simulation.Tests;
 /// </summary>
 public sealed class LimitTests
 {
+    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, TestRuns.Times(3)).Select(seed => (ulong)seed)];
+
     [Fact]
     public void EveryCapacityLimitIsReached()
     {
@@ -78,9 +81,7 @@ public sealed class LimitTests
     /// phase of a run, which finishes all jobs) must therefore retry reads that are rejected.
     /// </summary>
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [MemberData(nameof(Seeds))]
     public void AbandonedReadsDoNotBlockTheDrain(ulong seed)
     {
         RunCase generated = RunCase.Draw(seed);

@@ -240,7 +240,7 @@ public sealed class Node : IAsyncDisposable
         return new ValueTask<ReadOutcome>(completion.Task.WaitAsync(cancellationToken));
     }
 
-    /// <summary>Runs <paramref name="read"/> on the apply loop, with the statistics of all shards and one shard's store.</summary>
+    /// <summary>Runs <paramref name="read"/> on the apply loop, with the node's statistics and a shard's store.</summary>
     public ValueTask<ReadOutcome> ReadStatisticsAsync(ShardId shard, Action<JobStatistics, JobStore> read) =>
         ReadAsync(shard, ReadConsistency.Stale, _parts.Apply.Statistics, (store, statistics, _) =>
         {

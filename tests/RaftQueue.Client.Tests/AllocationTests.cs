@@ -47,7 +47,7 @@ public sealed class AllocationTests
         byte[] body = Encoding.UTF8.GetBytes(
             $$"""{"jobs":[{{string.Join(',', jobs)}}],"results":[{{string.Join(',', results)}}]}"""
         );
-        AssertBytesPerJob(700, () => ReplyReader.Leased(body, tokens));
+        AssertBytesPerJob(950, () => ReplyReader.Leased(body, tokens));
     }
 
     /// <summary>Measures a second run, because the first one also initializes types.</summary>

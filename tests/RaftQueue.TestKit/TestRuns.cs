@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace RaftQueue.TestKit;
 
-/// <summary>Scales the number of random cases per test: few during development, many in .ci/run.</summary>
+/// <summary>Scales the number of random cases per test: half during development, all in CI, and more in a soak.</summary>
 public static class TestRuns
 {
-    private static readonly int s_factor = int.Parse(
-        Environment.GetEnvironmentVariable("RAFTQUEUE_TEST_FACTOR") ?? "1",
+    private static readonly double s_factor = double.Parse(
+        Environment.GetEnvironmentVariable("RAFTQUEUE_TEST_FACTOR") ?? "0.5",
         CultureInfo.InvariantCulture
     );
 
     /// <summary>Returns <paramref name="cases"/> multiplied by the environment variable RAFTQUEUE_TEST_FACTOR.</summary>
-    public static int Times(int cases) => cases * s_factor;
+    public static int Times(int cases) => (int)Math.Ceiling(cases * s_factor);
 }

@@ -104,7 +104,7 @@ public sealed class FaultTests
     public void ALeaderThatNoClientCanReachKeepsLeading()
     {
         var injected = new HashSet<FaultKind>();
-        for (ulong seed = 1; seed <= 2; seed++)
+        for (ulong seed = 1; seed <= (ulong)TestRuns.Times(2); seed++)
             Passes(RunWithFrequent(seed, FaultPattern.CutClients), injected);
         Assert.Contains(FaultKind.CutClients, injected);
         RunCase none = RunWithFrequent(3, FaultPattern.CutClients);

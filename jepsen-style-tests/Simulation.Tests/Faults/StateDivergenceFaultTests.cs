@@ -1,4 +1,5 @@
 using RaftQueue.Checkers;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Simulation.Tests;
 
@@ -53,7 +54,11 @@ public sealed class StateDivergenceFaultTests
     public void RunsWithOtherFaultsPassToo()
     {
         var tally = RunTally.Empty();
-        for (ulong seed = 1; seed <= 5; seed++)
+        for (
+            ulong seed = 1;
+            seed <= (ulong)TestRuns.Times(5) || (seed <= 5 && tally.NodesReplayed + tally.NodesOutvoted == 0);
+            seed++
+        )
         {
             SeedPlan plan = SeedPlan.Draw(new RandomStreams(seed)) with { CorruptsState = true };
             SeedOutcome outcome = SeedOutcome.Of(seed, () => new SeedRun(seed, plan));

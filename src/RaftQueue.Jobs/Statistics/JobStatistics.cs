@@ -107,7 +107,7 @@ public sealed class JobStatistics(int shards, long maxBytes = 28 << 20)
         return Open(found, found.Total);
     }
 
-    /// <summary>Returns a type's tally, which also counts for its queue. It is valid until the next call to this object.</summary>
+    /// <summary>Returns a type's tally, which also counts for its queue. It is valid until the next call.</summary>
     internal Tally TallyOf(byte[] queue, ReadOnlySpan<byte> type)
     {
         QueueStatistics found = QueueOf(queue);

@@ -1,6 +1,7 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Leases;
 
@@ -21,7 +22,7 @@ public sealed class FairnessTests : IDisposable
     {
         SetGroupConcurrency(concurrency);
         PlainJob JobOf(string customer) => isUnordered ? new() { UnorderedGroup = customer } : Of(customer);
-        for (int batch = 0; batch < backlog / 1_000; batch++)
+        for (int batch = 0; batch < TestRuns.Times(backlog / 1_000); batch++)
             _shard.Enqueue("q", [.. Enumerable.Repeat(JobOf("large"), 1_000)]);
         HashSet<JobId> waiting = [.. _shard.Enqueue("q", [.. Enumerable.Range(0, 100).Select(i => JobOf($"small-{i}"))])];
         for (int delivery = 0; delivery < 200; delivery++)

@@ -1,6 +1,7 @@
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Model;
 using RaftQueue.Jobs.Tests.Support;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 
@@ -164,7 +165,7 @@ public sealed class LeasePrefetchTests : IDisposable
     [Fact]
     public void PrefetchingInManyGroupsMatchesTheReferenceModel()
     {
-        for (int seed = 0; seed < 8; seed++)
+        for (int seed = 0; seed < TestRuns.Times(8); seed++)
             ModelRun.CheckPrefetchInGroups(seed);
     }
 

@@ -4,6 +4,7 @@ using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests;
 
@@ -291,7 +292,7 @@ public sealed class NamedLimitTests : IDisposable
     [Fact]
     public void ARequestGetsAJobWheneverItsLimitsHaveCapacity()
     {
-        for (int seed = 0; seed < 60; seed++)
+        for (int seed = 0; seed < TestRuns.Times(60); seed++)
             RunAtRandom(seed);
     }
 

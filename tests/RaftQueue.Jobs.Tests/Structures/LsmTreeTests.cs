@@ -1,6 +1,7 @@
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
@@ -17,7 +18,7 @@ public sealed class LsmTreeTests
             using PageStore pages = TestPages.Create();
             LsmTree tree = Open(pages);
             var model = new SortedSet<TreeEntry>(TreeOrder.Instance);
-            for (int step = 0; step < 60_000; step++)
+            for (int step = 0; step < TestRuns.Times(60_000); step++)
             {
                 int number = random.Below(range);
                 var entry = new TreeEntry(number / 3, number, number % 7);

@@ -3,6 +3,7 @@ using FsCheck.Fluent;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
@@ -31,7 +32,7 @@ public sealed class OrderedTreeTests
             using PageStore pages = TestPages.Create();
             OrderedTree tree = Open(pages);
             var model = new SortedSet<TreeEntry>(TreeOrder.Instance);
-            for (int step = 0; step < 100_000; step++)
+            for (int step = 0; step < TestRuns.Times(100_000); step++)
             {
                 TreeEntry entry = Entry(random.Below(range));
                 bool growing = step / 25_000 % 2 == 0;
@@ -115,7 +116,7 @@ public sealed class OrderedTreeTests
                     TreeValidator.Validate(pages);
                 return pages.AllocatedPages == 1;
             })
-            .Check(Config.QuickThrowOnFailure.WithMaxTest(40).WithEndSize(12));
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(40)).WithEndSize(12));
     }
 
     /// <summary>

@@ -62,7 +62,7 @@ public sealed class FuzzTests
     private static void Run(byte[][] seeds, BodyFormat format, ulong seed)
     {
         var random = new SplitMix64(seed);
-        for (int round = 0; round < Rounds; round++)
+        for (int round = 0; round < TestKit.TestRuns.Times(Rounds); round++)
         {
             byte[] body = Mutate(random, seeds);
             try

@@ -35,7 +35,7 @@ select_requested() {
 
 select_group() {
   local name own
-  reason="the group '$group'"
+  reason="the group '${group?}'"
   for name in "${names[@]}"; do
     case "${when_of[$name]}:${command_of[$name]}" in
       soak:*) continue ;;

@@ -67,11 +67,11 @@ groups_divide_all() {
 
 rejects() { plan "$@"; [ $? -eq 2 ]; }
 
-# The benchmarks of competitors are run manually.
+# The benchmarks of competitors are run manually, and the script in .github only starts a container.
 every_script_has_a_suite() {
   local script
   .ci/run --plan soak >"$scratch/soak" || return 1
-  for script in $(git ls-files '*/run.sh' ':!tests/benchmarks/competitors'); do
+  for script in $(git ls-files '*/run.sh' ':!tests/benchmarks/competitors' ':!.github'); do
     grep -qF " $script" "$scratch/soak" || echo "$script is not in .ci/suites.sh"
   done >"$output"
   [ ! -s "$output" ]

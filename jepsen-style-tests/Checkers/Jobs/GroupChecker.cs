@@ -30,12 +30,16 @@ public static class GroupChecker
             )
             .Distinct()
             .GroupBy(job => (job.Queue, job.Group), job => job.Job);
+        // Replayed responses count, because the original response may have been lost.
+        ILookup<JobId, (Operation Call, Grant Grant)> grants = record
+            .History.Grants.OrderBy(pair => (pair.Grant.Fence, pair.Call.Replayed))
+            .ToLookup(pair => pair.Grant.Job.Key());
         foreach (IGrouping<(string Queue, string Group), JobId> group in groups)
         {
             long maxConcurrency = concurrency.GetValueOrDefault(group.Key.Queue, 1);
             CheckConcurrency(record, group, maxConcurrency);
             if (maxConcurrency == 1)
-                CheckOrder(record, group);
+                CheckOrder(record, group, grants);
         }
     }
 
@@ -132,14 +136,18 @@ public static class GroupChecker
         !record.MayHaveBeenRevived(job, JobState.Dead, release.Index, lease.Index)
         && !record.MayHaveStartedOver(release, lease.Index);
 
-    private static void CheckOrder(RunRecord record, IGrouping<(string Queue, string Group), JobId> group)
+    private static void CheckOrder(
+        RunRecord record,
+        IGrouping<(string Queue, string Group), JobId> group,
+        ILookup<JobId, (Operation Call, Grant Grant)> grants
+    )
     {
         (Operation Call, Grant Grant) last = default; // the last lease among the jobs that became due earlier
         (Operation Call, Grant Grant) latest = default;
         // Skip jobs with dependencies, because no response reveals when such a job became due.
         var firsts = group
             .Where(job => !record.EnqueuesByJob[job].Any(pair => pair.Requested.DependsOn.Count > 0))
-            .Select(job => record.GrantsByJob[job].FirstOrDefault())
+            .Select(job => grants[job].FirstOrDefault())
             .Where(first => first is { Call.PullAheadMs: 0, Grant.Attempt: 1 });
         foreach ((Operation Call, Grant Grant) first in firsts.OrderBy(first => first.Grant.RunAtMs))
         {

@@ -1,7 +1,6 @@
 using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
-using RaftQueue.Jobs.Commands;
 
 namespace RaftQueue.Harness;
 

@@ -70,6 +70,24 @@ public sealed class GroupCheckerTests
         Expect(isReplaced, "before", history);
     }
 
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(25, false)]
+    public void P7AFirstLeaseCountsEvenIfOnlyAReplayedResponseReportedIt(long runAtMs, bool holds)
+    {
+        HistoryBuilder history = TwoGroupedJobs("g");
+        history.Lease(1, (30, 31), 3, 1, runAtMs: runAtMs).Replayed = true;
+        if (holds)
+        {
+            history.OnLease(OperationKind.Release, 1, (32, 33), 4, 1);
+            history.Lease(1, (50, 51), 5, 2, runAtMs: 45);
+        }
+
+        history.Ack(1, (52, 53), 6, holds ? 2 : 1);
+        history.Lease(2, (70, 71), 7, 3, runAtMs: 20);
+        Expect(holds, "before", history);
+    }
+
     private static HistoryBuilder TwoGroupedJobs(string secondGroup)
     {
         HistoryBuilder history = new();

@@ -17,7 +17,12 @@ function seriesOf({ name, colour, isBars }, hasPoints) {
   const paint = colourOf(colour);
   return isBars
     ? { label: name, fill: paint, width: 0, points: { show: false }, paths: window.uPlot.paths.bars({ size: [0.8] }) }
-    : { label: name, stroke: paint, width: 2, points: { show: false, filter: hasPoints ? isolated : null, size: 7, fill: paint } };
+    : {
+        label: name,
+        stroke: paint,
+        width: 2,
+        points: { show: false, filter: hasPoints ? isolated : null, size: 7, fill: paint },
+      };
 }
 
 function shade(plot, gaps = []) {

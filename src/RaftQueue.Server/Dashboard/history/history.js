@@ -50,7 +50,8 @@ const Gaps = ({ gaps }) => html`
 export function JobType({ address }) {
   const [queue, type] = [address.name, address.filter.get('type')];
   const deadLetters = useSample()?.queues.find((each) => each.name === queue)?.settings.deadLetterQueue;
-  const jobs = (title, filter) => html`<a class="button" href=${to('jobs', '', { queue, type, ...filter })}>${title}${!type && ' of any type'}</a>`;
+  const jobs = (title, filter) =>
+    html`<a class="button" href=${to('jobs', '', { queue, type, ...filter })}>${title}${!type && ' of any type'}</a>`;
   return html`
     <${Heading} title=${type || 'Jobs without a type'}>
       ${jobs('Dead jobs', { state: 'dead' })}

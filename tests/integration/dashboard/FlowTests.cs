@@ -20,7 +20,7 @@ public sealed partial class FlowTests(Chromium chromium, LocalCluster cluster) :
         await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
         {
             await page.SetViewportSizeAsync(width, 800);
-            await page.GetByRole(AriaRole.Link, new() { Name = "Dead" }).ClickAsync(); // click 1
+            await page.GetByRole(AriaRole.Link, new() { Name = "failed permanently" }).ClickAsync(); // click 1
             // The user opens a job that only died with its dependencies, which is the longest way to the cause.
             await page.GetByRole(AriaRole.Link, new() { Name = "JoinScenes #" }).ClickAsync(); // click 2
             await Expect(page.GetByRole(AriaRole.Definition).GetByRole(AriaRole.Link, new() { Name = "ConvertScene #" }).First)

@@ -16,7 +16,7 @@ public sealed partial class JobsTests(Chromium chromium, LocalCluster cluster) :
             await CreateDeadJobAsync("CardDeclined: the bank said no");
         await chromium.VisitAsync(cluster.Http(1), "overview", async page =>
         {
-            await page.GetByRole(AriaRole.Link, new() { Name = "Dead" }).ClickAsync();
+            await page.GetByRole(AriaRole.Link, new() { Name = "failed permanently" }).ClickAsync();
             ILocator jobs = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "CardDeclined" });
             await Expect(jobs).ToHaveCountAsync(3);
 

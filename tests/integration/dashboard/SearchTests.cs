@@ -158,7 +158,7 @@ public sealed class SearchTests(Chromium chromium, LocalCluster cluster) : IClas
             await row.GetByRole(AriaRole.Link, new() { Name = queue }).ClickAsync();
             await Expect(page.GetByText($"The named limit {limit} holds back 2 jobs.")).ToBeVisibleAsync();
             await Expect(page.GetByRole(AriaRole.Img, new() { Name = "Jobs over time" })).ToBeVisibleAsync();
-            await Expect(page.GetByText("Oldest ready job")).Not.ToContainTextAsync("–");
+            await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Wait time" })).Not.ToContainTextAsync("–");
             if (width == Phone)
                 await Chromium.AssertAccessibleAsync(page);
 

@@ -159,6 +159,7 @@ public sealed class SearchTests(Chromium chromium, LocalCluster cluster) : IClas
             await Expect(page.GetByText($"The named limit {limit} holds back 2 jobs.")).ToBeVisibleAsync();
             await Expect(page.GetByRole(AriaRole.Img, new() { Name = "Jobs over time" })).ToBeVisibleAsync();
             await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Wait time" })).Not.ToContainTextAsync("–");
+            await Expect(page.GetByText("longest wait")).ToBeVisibleAsync();
             if (width == Phone)
                 await Chromium.AssertAccessibleAsync(page);
 

@@ -52,10 +52,23 @@ public sealed class Chromium : IAsyncLifetime
             if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
                 errors.Enqueue(message.Text);
         };
+        var failedRequests = new ConcurrentQueue<string>();
+        page.RequestFailed += (_, request) => failedRequests.Enqueue($"{request.Failure} for {request.Url}");
         if (prepare is not null)
             await prepare(page);
-        await page.GotoAsync(new Uri(node, $"#/{view}").AbsoluteUri);
-        await visit(page);
+        try
+        {
+            await page.GotoAsync(new Uri(node, $"#/{view}").AbsoluteUri);
+            await visit(page);
+        }
+        catch (Exception failure) when (failure is PlaywrightException or TimeoutException)
+        {
+            // A script that fails to load or to run would otherwise appear only as a missing element.
+            if (errors.Concat(failedRequests).FirstOrDefault() is { } first)
+                throw new PlaywrightException($"The browser reported {first}. {failure.Message}", failure);
+            throw;
+        }
+
         Assert.Empty(errors);
     }
 

@@ -7,4 +7,5 @@ set -euo pipefail
 : "${1:?usage: run.sh COMMAND…}"
 cd "$(dirname "$0")/../.."
 docker build --tag raftqueue-ci --build-arg "SDK=$(sed -n 's/^ARG SDK=//p' Dockerfile)" .github/debian
-exec docker run --rm --init --privileged --cgroupns host --shm-size 2g --volume "$PWD:/repository" --env CI raftqueue-ci "$@"
+exec docker run --rm --init --privileged --cgroupns host --shm-size 2g --volume "$PWD:/repository" --env CI raftqueue-ci \
+  .github/debian/keep-logs.sh "$@"

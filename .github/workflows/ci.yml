@@ -22,6 +22,11 @@ jobs:
         with:
           persist-credentials: false
       - run: .github/debian/run.sh .ci/run group ${{ matrix.group }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.group }}
+          path: out/logs.tar.gz
 
   smoke:
     strategy:

@@ -14,3 +14,8 @@ jobs:
         with:
           persist-credentials: false
       - run: .github/debian/run.sh make soak
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: out/logs.tar.gz

@@ -1,9 +1,9 @@
-using System.Globalization;
+using System.CommandLine;
 
 namespace RaftQueue.Partition;
 
 /// <summary>The options given to run.sh, plus those that it adds.</summary>
-internal sealed record Options
+internal sealed class Options(ParseResult result)
 {
     private static readonly Dictionary<string, FaultKind> Kinds = new(StringComparer.Ordinal)
     {
@@ -15,36 +15,40 @@ internal sealed record Options
         ["pause"] = FaultKind.Pause,
     };
 
-    public int Seconds { get; private init; } = 60;
+    public int Seconds { get; } = Number(result, "--seconds", 5, 86_400) ?? 60;
 
-    public int Nodes { get; private init; } = 3;
+    public int Nodes { get; } = result.GetValue<int?>("--nodes") ?? 3;
 
     /// <summary>The number of shards. By default, processes have four. The Compose cluster always has one.</summary>
-    public int Shards { get; private init; }
+    public int Shards => result.GetValue<int?>("--shards") ?? (Compose.Length > 0 ? 1 : 4);
 
-    public IReadOnlyList<FaultKind> Faults { get; private init; } = [];
+    public IReadOnlyList<FaultKind> Faults =>
+        result.GetValue<string>("--faults") is { } names
+            ? [.. names.Split(',').Select(KindOf).Distinct()]
+            : [.. Kinds.Values.Where(kind => kind != FaultKind.Ring || Nodes == 5)];
 
     /// <summary>The seed for the faults and the client workload.</summary>
-    public int Seed { get; private init; } = Random.Shared.Next();
+    public int Seed { get; } = Number(result, "--seed", 0, int.MaxValue) ?? Random.Shared.Next();
 
     /// <summary>An explicit fault schedule, or null to generate one.</summary>
-    public Schedule? Schedule { get; private init; }
+    public Schedule? Schedule { get; } = result.GetValue<string>("--schedule") is { } text ? Schedule.Parse(text) : null;
 
     /// <summary>How many minutes to spend shrinking the schedule after a failure; null for the default.</summary>
-    public int? Shrink { get; private init; }
+    public int? Shrink { get; } = Number(result, "--shrink", 0, 10_000);
 
-    public string Report { get; private init; } = "";
+    public string Report =>
+        result.GetValue<FileInfo>("--report")?.FullName ?? Path.Combine(Path.GetTempPath(), $"raftqueue-partition-{Seed}.html");
 
     /// <summary>The name prefix of the network namespaces.</summary>
-    public string Network { get; private init; } = "";
+    public string Network { get; } = result.GetValue<string>("--network") ?? "";
 
     /// <summary>The Docker Compose command; empty if the nodes are plain processes.</summary>
-    public string Compose { get; private init; } = "";
+    public string Compose { get; } = result.GetValue<string>("--compose") ?? "";
 
-    public string Program { get; private init; } = "";
+    public string Program { get; } = result.GetValue<FileInfo>("--program")?.FullName ?? "";
 
     /// <summary>The directory for the nodes' data, settings and logs.</summary>
-    public string Directory { get; private init; } = "";
+    public string Directory { get; } = result.GetValue<DirectoryInfo>("--directory")?.FullName ?? "";
 
     public TimeSpan ShrinkTime => TimeSpan.FromMinutes(Shrink ?? (Schedule is null ? 10 : 0));
 
@@ -64,56 +68,34 @@ internal sealed record Options
     /// <exception cref="FormatException">The arguments are invalid.</exception>
     public static Options Parse(IReadOnlyList<string> arguments)
     {
-        var options = new Options();
-        for (int i = 0; i < arguments.Count; i += 2)
+        ParseResult parsed = new Command("partition")
         {
-            string value =
-                i + 1 < arguments.Count ? arguments[i + 1] : throw new FormatException($"{arguments[i]} requires a value.");
-            options = arguments[i] switch
-            {
-                "--seconds" => options with { Seconds = Number(arguments[i], value, 5, 86_400) },
-                "--nodes" => options with
-                {
-                    Nodes = value is "3" or "5"
-                        ? Number(arguments[i], value, 3, 5)
-                        : throw new FormatException("--nodes must be 3 or 5."),
-                },
-                "--shards" when value is "1" or "4" => options with { Shards = Number(arguments[i], value, 1, 4) },
-                "--shards" => throw new FormatException("--shards must be 1 or 4."),
-                "--faults" => options with { Faults = [.. value.Split(',').Select(KindOf).Distinct()] },
-                "--seed" => options with { Seed = Number(arguments[i], value, 0, int.MaxValue) },
-                "--schedule" => options with { Schedule = Schedule.Parse(value) },
-                "--shrink" => options with { Shrink = Number(arguments[i], value, 0, 10_000) },
-                "--report" => options with { Report = Path.GetFullPath(value) },
-                "--network" => options with { Network = value },
-                "--compose" => options with { Compose = value },
-                "--program" => options with { Program = Path.GetFullPath(value) },
-                "--directory" => options with { Directory = Path.GetFullPath(value) },
-                _ => throw new FormatException($"Unknown option {arguments[i]}."),
-            };
-        }
-
-        if (options.Shards == 0)
-            options = options with { Shards = options.Compose.Length > 0 ? 1 : 4 };
+            new Option<int?>("--seconds"),
+            new Option<int?>("--nodes").AcceptOnlyFromAmong("3", "5"),
+            new Option<int?>("--shards").AcceptOnlyFromAmong("1", "4"),
+            new Option<string>("--faults"),
+            new Option<int?>("--seed"),
+            new Option<string>("--schedule"),
+            new Option<int?>("--shrink"),
+            new Option<FileInfo>("--report"),
+            new Option<string>("--network"),
+            new Option<string>("--compose"),
+            new Option<FileInfo>("--program"),
+            new Option<DirectoryInfo>("--directory"),
+        }.Parse(arguments);
+        Options options = parsed.Errors is [var error, ..] ? throw new FormatException(error.Message) : new(parsed);
         if (options is { Shards: > 1, Compose.Length: > 0 })
             throw new FormatException("The Compose cluster has one shard.");
-        if (options.Faults.Count == 0)
-            options = options with { Faults = [.. Kinds.Values.Where(kind => kind != FaultKind.Ring || options.Nodes == 5)] };
         IEnumerable<FaultKind> requested = options.Faults.Concat(options.Schedule?.Faults.Select(fault => fault.Kind) ?? []);
         if (options.Nodes < 5 && requested.Contains(FaultKind.Ring))
             throw new FormatException("A ring requires --nodes 5.");
         if (options.Schedule?.Faults.FirstOrDefault(fault => fault.Node > options.Nodes) is { } invalid)
             throw new FormatException($"The fault targets a node that does not exist: {invalid}");
-        return options.Report.Length > 0
-            ? options
-            : options with
-            {
-                Report = Path.Combine(Path.GetTempPath(), $"raftqueue-partition-{options.Seed}.html"),
-            };
+        return options;
     }
 
-    private static int Number(string name, string value, int min, int max) =>
-        int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= min && number <= max
-            ? number
-            : throw new FormatException($"{name} must be a number from {min} to {max}, not '{value}'.");
+    private static int? Number(ParseResult result, string name, int min, int max) =>
+        result.GetValue<int?>(name) is var number && (number < min || number > max)
+            ? throw new FormatException($"{name} must be a number from {min} to {max}, not '{number}'.")
+            : number;
 }

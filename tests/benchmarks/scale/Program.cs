@@ -1,10 +1,12 @@
+using System.CommandLine;
 using RaftQueue.Harness;
 using RaftQueue.Scale;
 
-// Fills a three-process cluster with scheduled jobs and measures memory, latency, restart time and node replacement. Usage:
-//   RaftQueue.Scale RAFTQUEUE DIRECTORY [--jobs N] [--few N] [--budget MiB] [--rate N] [--seconds N]
-//     [--same-second N] [--port N] [--samples] [--purge] [--search]
-var options = new ScaleOptions(args);
+// Fills a three-process cluster with scheduled jobs and measures memory, latency, restart time and node replacement.
+ParseResult parsed = ScaleOptions.CreateCommand().Parse(args);
+if (parsed.Action is not null) // --help, or an error
+    return await parsed.InvokeAsync();
+var options = new ScaleOptions(parsed);
 var verdict = new Verdict();
 try
 {

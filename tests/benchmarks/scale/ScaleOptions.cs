@@ -1,62 +1,47 @@
-using System.Globalization;
+using System.CommandLine;
 
 namespace RaftQueue.Scale;
 
 /// <summary>The command-line options of a scale run.</summary>
-internal sealed class ScaleOptions
+internal sealed class ScaleOptions(ParseResult result)
 {
-    private readonly string[] _arguments;
+    public string Program => result.GetRequiredValue<FileInfo>("raftqueue").FullName;
 
-    public ScaleOptions(string[] arguments)
-    {
-        _arguments = arguments;
-        Program = Path.GetFullPath(arguments[0]);
-        Directory = Path.GetFullPath(arguments[1]);
-        Jobs = Number("--jobs", 1_000_000);
-        FewJobs = Math.Min(Jobs, Number("--few", 100_000));
-        PurgeOnly = Array.IndexOf(arguments, "--purge") >= 0;
-        SearchOnly = Array.IndexOf(arguments, "--search") >= 0;
-        BudgetMiB = Number("--budget", PurgeOnly ? 16 : 1024);
-        Rate = Number("--rate", 10_000);
-        Seconds = Number("--seconds", 60);
-        SameSecond = Number("--same-second", 1_000_000);
-        Port = (int)Number("--port", 8710);
-        Samples = Array.IndexOf(arguments, "--samples") >= 0;
-    }
-
-    public string Program { get; }
-
-    public string Directory { get; }
+    public string Directory => result.GetRequiredValue<DirectoryInfo>("directory").FullName;
 
     /// <summary>Gets the number of scheduled jobs in the large cluster.</summary>
-    public long Jobs { get; }
+    public long Jobs => result.GetValue<long?>("--jobs") ?? 1_000_000;
 
     /// <summary>Gets the number of scheduled jobs in the small baseline cluster.</summary>
-    public long FewJobs { get; }
+    public long FewJobs => Math.Min(Jobs, result.GetValue<long?>("--few") ?? 100_000);
 
     /// <summary>Gets whether only the latency of enqueues during a purge is measured.</summary>
-    public bool PurgeOnly { get; }
+    public bool PurgeOnly => result.GetValue<bool>("--purge");
 
     /// <summary>Gets whether only the latency of enqueues during a search is measured.</summary>
-    public bool SearchOnly { get; }
+    public bool SearchOnly => result.GetValue<bool>("--search");
 
-    public long BudgetMiB { get; }
+    public long BudgetMiB => result.GetValue<long?>("--budget") ?? (PurgeOnly ? 16 : 1024);
 
     /// <summary>Gets the target rate, in jobs per second, at which the benchmark leases and reschedules jobs.</summary>
-    public long Rate { get; }
+    public long Rate => result.GetValue<long?>("--rate") ?? 10_000;
 
-    public long Seconds { get; }
+    public long Seconds => result.GetValue<long?>("--seconds") ?? 60;
 
     /// <summary>Gets the number of jobs that become due at the same time.</summary>
-    public long SameSecond { get; }
+    public long SameSecond => result.GetValue<long?>("--same-second") ?? 1_000_000;
 
-    public int Port { get; }
+    public int Port => result.GetValue<int?>("--port") ?? 8710;
 
     /// <summary>Gets whether samples of each node's cluster status are saved next to its log.</summary>
-    public bool Samples { get; }
+    public bool Samples => result.GetValue<bool>("--samples");
 
-    private long Number(string name, long defaultValue) =>
-        Array.IndexOf(_arguments, name) is var at and >= 0
-            ? long.Parse(_arguments[at + 1], NumberStyles.AllowThousands, CultureInfo.InvariantCulture)
-            : defaultValue;
+    public static RootCommand CreateCommand() =>
+        [
+            new Argument<FileInfo>("raftqueue"),
+            new Argument<DirectoryInfo>("directory"),
+            .. "--jobs --few --budget --rate --seconds --same-second".Split(' ').Select(name => new Option<long?>(name)),
+            new Option<int?>("--port"),
+            .. "--samples --purge --search".Split(' ').Select(name => new Option<bool>(name)),
+        ];
 }

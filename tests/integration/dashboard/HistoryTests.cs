@@ -112,6 +112,33 @@ public sealed class HistoryTests : IAsyncLifetime
         });
     }
 
+    /// <summary>A node in this process cannot crash, so the test adds the gap to the node's response.</summary>
+    [Fact]
+    public async Task AGapIsNamedAndShaded()
+    {
+        const string ShadedHours = """
+            plot => {
+              const canvas = plot.parentElement.querySelector('canvas');
+              const { data } = canvas.getContext('2d').getImageData(plot.offsetLeft, plot.offsetTop + 3, plot.offsetWidth, 1);
+              const opaque = data.filter((value, index) => index % 4 === 3 && value > 0).length;
+              return Math.round((24 * opaque) / plot.offsetWidth);
+            }
+            """;
+        await PostAsync("queues/reports/jobs", new { type = "Export" });
+        using HttpClient http = Connect();
+        JsonNode stats = (await http.GetReplyAsync("/v1/stats?queue=reports&period=day")).Json;
+        stats["gaps"]!.AsArray().Add(new JsonObject { ["from"] = Start.AddHours(-8), ["to"] = Start.AddHours(-2) });
+        await VisitAsync("cluster", async page =>
+        {
+            await page.RouteAsync("**/v1/stats?*", route => route.FulfillAsync(new() { Json = stats }));
+            await page.GotoAsync($"{InProcessNode.Address}/#/queues/reports");
+            await Expect(page.GetByText("history is incomplete for")).ToContainTextAsync("07:00");
+            ILocator plot = page.GetByRole(AriaRole.Region, new() { Name = "Failures" }).Locator(".u-over");
+            await Run.UntilAsync("six hours are shaded", async () => await plot.EvaluateAsync<int>(ShadedHours) == 6);
+            await Chromium.SaveScreenshotsAsync(page, "gap");
+        });
+    }
+
     private static IEnumerable<(string, string)> Of(string queue, string types) => types.Split(' ').Select(type => (queue, type));
 
     private static async Task ExpectAtAsync(IPage page, string chart, int quarter, string pattern)

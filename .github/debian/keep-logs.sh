@@ -7,6 +7,7 @@ set -uo pipefail
 "$@" && exit
 code=$?
 mkdir -p out
-find "${TMPDIR:-/tmp}" -maxdepth 4 -name node_modules -prune -o -type f \( -name '*.log' -o -name 'raftqueue-*' \) -size -100M -print0 |
+find "${TMPDIR:-/tmp}" -maxdepth 5 -name node_modules -prune -o \
+  -type f \( -name '*.log' -o -name '*.trx' -o -name 'raftqueue-*' \) -size -100M -print0 |
   tar --create --gzip --file out/logs.tar.gz --null --files-from -
 exit "$code"

@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: .github/debian/run.sh .ci/run group ${{ matrix.group }}
+      - run: .github/debian/run.sh timeout 50m .ci/run group ${{ matrix.group }} # ends in time to upload the logs
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -13,7 +13,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: .github/debian/run.sh make soak
+      - run: .github/debian/run.sh timeout 345m make soak # ends in time to upload the logs
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

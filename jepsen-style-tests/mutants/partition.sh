@@ -13,7 +13,7 @@ run() { # run MUTANT OPTION…
 }
 
 detects() { # detects PROPERTY MUTANT SHARDS
-  run "$2" --shards "$3" \
+  TMPDIR="$scratch" run "$2" --shards "$3" \
     --schedule "after 1s cut leader for 4s; after 6s cut leader for 2s; after 4s cut leader for 2s" >"$scratch/run" 2>&1
   grep -m 1 "^FAILED: $1:" "$scratch/run" | cut -c 9-400
 }

@@ -50,6 +50,10 @@ public sealed class ScheduleTests
     public void SchedulesThatAreInvalidForThreeNodesAreRejected(string schedule) =>
         Assert.Throws<FormatException>(() => Options.Parse(["--schedule", schedule]));
 
+    [Fact]
+    public void AMutantBuildReplacesTheProgramThatTheScriptPasses() =>
+        Assert.Equal("mutant", Path.GetFileName(Options.Parse(["--program", "release", "--program", "mutant"]).Program));
+
     /// <summary>If a failure needs two of many faults, shrinking leaves exactly those two after a few runs.</summary>
     [Fact]
     public void ShrinkingKeepsOnlyTheFaultsThatTheFailureNeeds()

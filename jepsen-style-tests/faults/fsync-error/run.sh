@@ -6,7 +6,7 @@ set -uo pipefail
 cd "$(dirname "$0")" || exit 1
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"
-trap 'rm -rf "$work"' EXIT
+trap '[ $? -eq 1 ] || rm -rf "$work"' EXIT # the logs of a failed run are kept
 passed=0
 failed=0
 

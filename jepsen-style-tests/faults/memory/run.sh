@@ -9,7 +9,7 @@ set -uo pipefail
 cd "$(dirname "$0")" || exit 1
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"
-trap 'rm -rf "$work"' EXIT
+trap '[ $? -eq 1 ] || rm -rf "$work"' EXIT # the logs of a failed run are kept
 { dotnet build -c Release -v q -nologo RaftQueue.Memory.csproj && ../../../tests/scripts/publish.sh "$work/program"; } \
   >"$work/build" 2>&1 || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
 bin/Release/net10.0/RaftQueue.Memory "$work/program/raftqueue" "$work" "$@"

@@ -80,7 +80,7 @@ internal sealed class Options(ParseResult result)
             new Option<FileInfo>("--report"),
             new Option<string>("--network"),
             new Option<string>("--compose"),
-            new Option<FileInfo>("--program"),
+            new Option<FileInfo>("--program") { AllowMultipleArgumentsPerToken = true }, // The last value applies.
             new Option<DirectoryInfo>("--directory"),
         }.Parse(arguments);
         Options options = parsed.Errors is [var error, ..] ? throw new FormatException(error.Message) : new(parsed);

@@ -44,6 +44,7 @@ while [ $# -gt 0 ]; do
   case "$1" in
     --compose) with_compose=true ;;
     --nodes) nodes="${2:-}" ;;&
+    --nodes[=:]*) nodes="${1#--nodes?}" ;;&
     *) options+=("$1") ;;
   esac
   shift
@@ -60,11 +61,12 @@ if "$with_compose"; then
 fi
 
 clean_up() {
+  local status=$?
   trap '' INT TERM
   [ -z "$harness" ] || { kill -9 "$harness" && wait "$harness"; } 2>/dev/null
   remove_network
   if "$with_compose"; then remove_containers; fi
-  rm -rf "$work"
+  [ "$status" -eq 1 ] || rm -rf "$work" # the logs of a failed run are kept
 }
 trap clean_up EXIT
 trap 'exit 130' INT

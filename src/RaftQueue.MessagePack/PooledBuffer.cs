@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using DotNext.Buffers;
 
 namespace RaftQueue.MessagePack;
@@ -31,6 +32,7 @@ public sealed class PooledBuffer(int initialBytes = 4096, int maxBytes = PooledB
     public ReadOnlyMemory<byte> WrittenMemory => _writer.WrittenMemory;
 
     /// <summary>Returns whether another <paramref name="bytes"/> bytes fit within <see cref="MaxBytes"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool HasCapacityFor(int bytes) => bytes <= MaxBytes - Length;
 
     /// <summary>Ensures capacity for another <paramref name="bytes"/> bytes in one step, without intermediate arrays.</summary>
@@ -80,6 +82,7 @@ public sealed class PooledBuffer(int initialBytes = 4096, int maxBytes = PooledB
 
     public void Dispose() => _writer.Dispose();
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int WithinLimit(int bytes) => HasCapacityFor(bytes) ? bytes : throw CreateFullException(bytes);
 
     private InvalidOperationException CreateFullException(int wanted) =>

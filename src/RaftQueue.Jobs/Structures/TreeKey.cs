@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.Structures;
@@ -13,6 +14,7 @@ internal readonly struct TreeKey(ulong high, ulong middle, uint low)
     public readonly ulong Middle = middle;
     public readonly uint Low = low;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static TreeKey From(in TreeEntry entry)
     {
         Invariant.That((ulong)entry.Major <= TreeEntry.MaxMajor, "a tree entry's major key fits in 48 bits");

@@ -3,7 +3,7 @@
 # of a machine drifts by more than that, so both builds run at the same time, each on a new three-node cluster in every round.
 # Sharing the cores can hide part of a difference in throughput, so the nodes' CPU time per job is compared too.
 #
-# Usage: compare.sh COMMIT [ROUNDS], by default 20 rounds of about 10 seconds. RAFTQUEUE_PUBLISHED and RAFTQUEUE_EARLIER_PUBLISHED
+# Usage: compare.sh COMMIT [ROUNDS], by default 20 rounds of about 12 seconds. RAFTQUEUE_PUBLISHED and RAFTQUEUE_EARLIER_PUBLISHED
 # may name directories with prebuilt servers. Uses ports 26420 to 27432 on 127.0.0.1.
 cd "$(dirname "$0")/../../.." || exit 1
 commit="${1:?usage: compare.sh COMMIT [ROUNDS]}" rounds="${2:-20}"
@@ -38,6 +38,7 @@ publish "$scratch/current"
 first=earlier second=current
 for round in $(seq "$rounds"); do
   start "$first" && start "$second"
+  sleep 1.5 # a new cluster is still preparing its log segments
   for batch in 1 100; do
     cycle "$first" "$batch" >"$scratch/$first.result" &
     cycle "$second" "$batch" >"$scratch/$second.result" && wait $! || abort "both loads run" "$scratch/bench.log"

@@ -320,19 +320,19 @@ internal sealed class RunData(BlobStore blobs)
         (Log, ResumeState) = ReadBlobs(ref reader);
         if (AttemptCount == HasResumeFields)
         {
-            ResumeSequence = (long)reader.ReadLeb128<ulong>();
-            ForgivenAttempts = (uint)reader.ReadLeb128<ulong>();
-            FailureResets = (int)reader.ReadLeb128<ulong>();
+            ResumeSequence = (long)reader.ReadVarInt();
+            ForgivenAttempts = (uint)reader.ReadVarInt();
+            FailureResets = (int)reader.ReadVarInt();
             AttemptCount = reader.Read();
         }
 
         if ((bytes[0] & HasLeaseKey) != 0)
-            LeaseKey = (long)reader.ReadLeb128<ulong>();
+            LeaseKey = (long)reader.ReadVarInt();
         if ((bytes[0] & HasExpiry) != 0)
-            ExpiresAt = (long)reader.ReadLeb128<ulong>();
-        ulong finished = reader.ReadLeb128<ulong>();
-        int progress = (int)reader.ReadLeb128<ulong>();
-        int result = (int)reader.ReadLeb128<ulong>();
+            ExpiresAt = (long)reader.ReadVarInt();
+        ulong finished = reader.ReadVarInt();
+        int progress = (int)reader.ReadVarInt();
+        int result = (int)reader.ReadVarInt();
         long previous = 0;
         ByteRange worker = default;
         for (int i = 0; i < AttemptCount; i++)
@@ -340,15 +340,15 @@ internal sealed class RunData(BlobStore blobs)
             ref RunAttempt attempt = ref _attempts[i];
             byte outcome = reader.Read();
             attempt.Outcome = (AttemptOutcome)(outcome & ~HasRepeats);
-            attempt.Repeats = (outcome & HasRepeats) == 0 ? 0 : (uint)reader.ReadLeb128<ulong>();
-            attempt.Number = (uint)reader.ReadLeb128<ulong>();
-            attempt.StartedAt = previous += (long)reader.ReadLeb128<ulong>();
-            attempt.EndedAt = DecodeEnd(previous, reader.ReadLeb128<ulong>());
-            ulong length = reader.ReadLeb128<ulong>();
+            attempt.Repeats = (outcome & HasRepeats) == 0 ? 0 : (uint)reader.ReadVarInt();
+            attempt.Number = (uint)reader.ReadVarInt();
+            attempt.StartedAt = previous += (long)reader.ReadVarInt();
+            attempt.EndedAt = DecodeEnd(previous, reader.ReadVarInt());
+            ulong length = reader.ReadVarInt();
             if (length != SameWorker)
                 worker = Next(ref reader, (int)length - 1);
             attempt.Worker = worker;
-            int error = (int)reader.ReadLeb128<ulong>();
+            int error = (int)reader.ReadVarInt();
             attempt.Error = Next(ref reader, error);
         }
 
@@ -376,23 +376,23 @@ internal sealed class RunData(BlobStore blobs)
         {
             bytes[0] |= HasResumeFields;
             writer.WriteLittleEndian(ResumeState.Value);
-            writer.WriteLeb128((ulong)ResumeSequence);
-            writer.WriteLeb128(ForgivenAttempts);
-            writer.WriteLeb128((ulong)FailureResets);
+            writer.WriteVarInt((ulong)ResumeSequence);
+            writer.WriteVarInt(ForgivenAttempts);
+            writer.WriteVarInt((ulong)FailureResets);
             writer.Add((byte)AttemptCount);
         }
 
         if (LeaseKey != 0)
-            writer.WriteLeb128((ulong)LeaseKey);
+            writer.WriteVarInt((ulong)LeaseKey);
         if (ExpiresAt != 0)
         {
             bytes[0] |= HasExpiry;
-            writer.WriteLeb128((ulong)ExpiresAt);
+            writer.WriteVarInt((ulong)ExpiresAt);
         }
 
-        writer.WriteLeb128(EncodeEnd(StartedAt, FinishedAt));
-        writer.WriteLeb128((ulong)_progress.Length);
-        writer.WriteLeb128((ulong)_result.Length);
+        writer.WriteVarInt(EncodeEnd(StartedAt, FinishedAt));
+        writer.WriteVarInt((ulong)_progress.Length);
+        writer.WriteVarInt((ulong)_result.Length);
         long previous = 0;
         ReadOnlySpan<byte> worker = default;
         for (int i = 0; i < AttemptCount; i++)
@@ -401,15 +401,15 @@ internal sealed class RunData(BlobStore blobs)
             Invariant.That(attempt.StartedAt >= previous, "attempts are in chronological order");
             writer.Add((byte)((byte)attempt.Outcome | (attempt.Repeats == 0 ? 0 : HasRepeats)));
             if (attempt.Repeats != 0)
-                writer.WriteLeb128(attempt.Repeats);
-            writer.WriteLeb128(attempt.Number);
-            writer.WriteLeb128((ulong)(attempt.StartedAt - previous));
-            writer.WriteLeb128(EncodeEnd(attempt.StartedAt, attempt.Outcome == AttemptOutcome.Running ? 0 : attempt.EndedAt));
+                writer.WriteVarInt(attempt.Repeats);
+            writer.WriteVarInt(attempt.Number);
+            writer.WriteVarInt((ulong)(attempt.StartedAt - previous));
+            writer.WriteVarInt(EncodeEnd(attempt.StartedAt, attempt.Outcome == AttemptOutcome.Running ? 0 : attempt.EndedAt));
             bool isSameWorker = worker.SequenceEqual(Bytes(attempt.Worker));
-            writer.WriteLeb128(isSameWorker ? SameWorker : (ulong)attempt.Worker.Length + 1);
+            writer.WriteVarInt(isSameWorker ? SameWorker : (ulong)attempt.Worker.Length + 1);
             if (!isSameWorker)
                 writer.Write(Bytes(attempt.Worker));
-            writer.WriteLeb128((ulong)attempt.Error.Length);
+            writer.WriteVarInt((ulong)attempt.Error.Length);
             writer.Write(Bytes(attempt.Error));
             previous = attempt.StartedAt;
             worker = Bytes(attempt.Worker);

@@ -136,8 +136,20 @@ def parse_dependency(data: Json) -> Dependency:
 def job_fields(data: Json) -> dict[str, Any]:
     """Returns the constructor arguments of `Job`."""
     return {
-        **{name: data[name] for name in ("id", "queue", "state", "priority", "attempt", "failures", "runs")},
-        **{name: data.get(name) for name in ("type", "result", "progress", "error", "reason", "group", "parent")},
+        "id": data["id"],
+        "queue": data["queue"],
+        "state": data["state"],
+        "priority": data["priority"],
+        "attempt": data["attempt"],
+        "failures": data["failures"],
+        "runs": data["runs"],
+        "type": data.get("type"),
+        "result": data.get("result"),
+        "progress": data.get("progress"),
+        "error": data.get("error"),
+        "reason": data.get("reason"),
+        "group": data.get("group"),
+        "parent": data.get("parent"),
         "payload": base64.b64decode(data["payloadBase64"]) if "payloadBase64" in data else data.get("payload"),
         "content_type": data.get("contentType"),
         "max_attempts": data["maxAttempts"],

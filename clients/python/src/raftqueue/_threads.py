@@ -5,6 +5,7 @@ import contextvars
 import os
 import queue
 import threading
+from collections import deque
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, TypeVar
@@ -22,7 +23,7 @@ class DaemonExecutor(ThreadPoolExecutor):
     def __init__(self, max_threads: int = 32) -> None:
         super().__init__()
         self._calls: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
-        self._idle = threading.Semaphore(0)
+        self._idle: deque[None] = deque()  # One item per idle thread. A semaphore would take microseconds for each call.
         self._unstarted = threading.Semaphore(max_threads)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
@@ -40,7 +41,7 @@ class DaemonExecutor(ThreadPoolExecutor):
 
     def post(self, call: Callable[[], None]) -> None:
         """Like `submit`, but without the cost of a future. The call must not raise an exception."""
-        if not self._idle.acquire(blocking=False) and self._unstarted.acquire(blocking=False):
+        if not self._take_idle_thread() and self._unstarted.acquire(blocking=False):
             threading.Thread(target=self._work, name="raftqueue-pool", daemon=True).start()
         self._calls.put(call)
 
@@ -48,11 +49,18 @@ class DaemonExecutor(ThreadPoolExecutor):
         """Ends each thread after its current call, without waiting for it."""
         self._calls.put(None)
 
+    def _take_idle_thread(self) -> bool:
+        try:
+            self._idle.pop()
+        except IndexError:
+            return False
+        return True
+
     def _work(self) -> None:
         while call := self._calls.get():
             call()
             del call
-            self._idle.release()
+            self._idle.append(None)
         self._calls.put(None)
 
 

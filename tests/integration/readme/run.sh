@@ -33,7 +33,7 @@ requests_work() {
 }
 
 ci_runs_the_tests() {
-  commands_of "Run it" | tail -n +2 | tee "$output" | { read -r command && ! read -r && grep -qF "  $command " .ci/run; }
+  commands_of "Run it" | tail -n +2 | tee "$output" | { read -r command && ! read -r && grep -qF " $command --no-build " .ci/run; }
 }
 
 ci_runs_the_suites() {

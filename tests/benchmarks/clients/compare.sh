@@ -2,11 +2,12 @@
 # Compares the TypeScript client with BullMQ and the Python client with Celery, and prints one table.
 # README.md describes the rows. Fails if a job is not completed, or if a target is missed.
 #
-#   tests/benchmarks/clients/compare.sh [--earlier COMMIT] [--quick | --seconds N] [--only REGEX]
+#   tests/benchmarks/clients/compare.sh [--earlier COMMIT] [--quick | --seconds N] [--turns N] [--only REGEX]
 #
 #   --earlier COMMIT  also measures the server and the clients of this commit
 #   --quick           runs 100 jobs per row and contender, and does not check the targets
 #   --seconds N       sets the length of a run (default: 1)
+#   --turns N         makes each round the median of N runs in turn, for a machine whose speed varies (default: 1)
 #   --only REGEX      runs only the rows whose title contains a match
 #
 # RAFTQUEUE_PUBLISHED and RAFTQUEUE_EARLIER_PUBLISHED may name directories with prebuilt servers. Needs gcc, node, npm and
@@ -17,7 +18,7 @@ options=()
 while [ $# -gt 0 ]; do
   case "$1:${2:-}" in
     --earlier:?*) earlier="$2" && shift ;;
-    --only:?* | --seconds:?*) options+=("$1" "$2") && shift ;;
+    --only:?* | --seconds:?* | --turns:?*) options+=("$1" "$2") && shift ;;
     --quick:*) options+=("$1") ;;
     *) sed -n '2,/^earlier=/s/^# \{0,1\}//p' "$0" >&2 && exit 2 ;;
   esac

@@ -12,6 +12,7 @@ from pathlib import Path
 from contenders import Disk, Nodes, Redis, clients, peers
 from rows import ALWAYS, BOTH, EARLIER, EVERYSEC, OURS, ROWS
 
+ROUNDS = 3
 MIN_COUNT = 100
 LATENCY_SAMPLES_PER_SECOND = 60
 PACED_BYTES = 72_000_000  # A node starts a log segment and a checkpoint every 64 MiB.
@@ -38,7 +39,8 @@ class Measurement:
         self._load = load
         self._contender = contender
         self._rate = None
-        self.figures = defaultdict(list)  # By unit. Targets apply to the first unit.
+        self._turns = defaultdict(list)
+        self.figures = defaultdict(list)  # By unit, one for each round. Targets apply to the first unit.
 
     def _run(self, count):
         result = self._contender.run(self._load, count)
@@ -57,8 +59,14 @@ class Measurement:
 
     def add_quick_round(self):
         self._record(MIN_COUNT)
+        self.end_round()
 
-    def add_round(self, seconds):
+    def end_round(self):
+        for unit, values in self._turns.items():
+            self.figures[unit].append(statistics.median(values))
+        self._turns.clear()
+
+    def add_turn(self, seconds):
         if self._load.workload == "paced":
             count = PACED_BYTES // self._load.payload_bytes
         elif self._load.workload == "latency":
@@ -73,13 +81,13 @@ class Measurement:
     def _record(self, count):
         result = self._run(count)
         if self._load.workload == "paced":
-            self.figures["p99 ms"].append(1000 * statistics.quantiles(result["latencies"], n=100)[-1])
+            self._turns["p99 ms"].append(1000 * statistics.quantiles(result["latencies"], n=100)[-1])
         if self._load.is_latency:
-            self.figures["median ms"].append(1000 * statistics.median(result["latencies"]))
+            self._turns["median ms"].append(1000 * statistics.median(result["latencies"]))
         else:
-            self.figures["jobs/s"].append(self._rate)
+            self._turns["jobs/s"].append(self._rate)
         if "cpuSeconds" in result:
-            self.figures["client CPU, µs/job"].append(1e6 * result["cpuSeconds"] / count)
+            self._turns["client CPU, µs/job"].append(1e6 * result["cpuSeconds"] / count)
 
 
 def measure(row, columns, measurements, options):
@@ -98,8 +106,11 @@ def measure(row, columns, measurements, options):
         for measurement in pending:
             measurement.add_quick_round()
     else:
-        for measurement in pending * 3:
-            measurement.add_round(options.seconds if row.is_checked else options.seconds / 2)
+        for _ in range(ROUNDS):
+            for measurement in pending * options.turns:
+                measurement.add_turn(options.seconds if row.is_checked else options.seconds / 2)
+            for measurement in pending:
+                measurement.end_round()
     return cells
 
 
@@ -155,6 +166,7 @@ def main():
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--earlier")
     parser.add_argument("--only", default="")
+    parser.add_argument("--turns", type=int, default=1)
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--seconds", type=float, default=1)
     length.add_argument("--quick", action="store_true")
@@ -167,6 +179,8 @@ def main():
         parser.error(f"no row has a title that matches {options.only!r}")
     if options.seconds < 0.1:
         parser.error("--seconds must be at least 0.1")
+    if options.turns < 1 or (options.quick and options.turns > 1):
+        parser.error("--turns must be at least 1, and cannot be combined with --quick")
 
     scratch, port = options.scratch, options.port
     columns = {OURS: clients(Nodes(port, Disk(scratch / "current.sync")), scratch / "current")}

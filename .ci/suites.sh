@@ -30,15 +30,15 @@ if [ "$mode" = soak ]; then short="" minutes="${SOAK_MINUTES:-60}"; else short="
 
 # These suites mostly wait, and build nothing in the tree. Except in a soak, they run in a second lane beside the suites from
 # `lane_starts_at` up to `lane_ends_at`. From there on, suites depend on timing and run alone.
-in_lane=(guides prometheus recovery import frameworks full-disk systemd kubernetes compose)
+in_lane=(guides prometheus recovery import frameworks full-disk systemd kubernetes compose outbox)
 lane_starts_at=dashboard lane_ends_at=conformance
 
 suite plan        -        .ci/test-plan.sh                  always
 suite format      -        check_format                      always
 suite lint        -        tests/scripts/lint.sh             always
+suite mutants     -        jepsen-style-tests/mutants/run.sh "${core[@]}" jepsen-style-tests/Simulation
 suite tests       both     run_tests                         always
 suite long-tests  both     "run_tests --filter Category=Long" always
-suite mutants     -        jepsen-style-tests/mutants/run.sh "${core[@]}" jepsen-style-tests/Simulation
 
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
                                                              tests/RaftQueue.TestKit*

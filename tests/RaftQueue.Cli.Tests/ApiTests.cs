@@ -8,7 +8,8 @@ namespace RaftQueue.Cli.Tests;
 /// <summary>
 /// Tests the HTTP API of three real nodes: a change made through one node is visible on all, and all respond the same way.
 /// </summary>
-public sealed class ApiTests(SteadyCluster cluster) : IClassFixture<SteadyCluster>
+[Collection(OnSteadyCluster.Name)]
+public sealed class ApiTests(SteadyCluster cluster)
 {
     private static readonly HttpClient Client = new() { Timeout = Run.DefaultTimeout };
 

@@ -8,7 +8,8 @@ using RaftQueue.Extensions.Hosting;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>Tests a hosted .NET application with job handlers against three real nodes.</summary>
-public sealed class HostingTests(LocalCluster cluster) : IClassFixture<LocalCluster>
+[Collection(OnSteadyCluster.Name)]
+public sealed class HostingTests(SteadyCluster cluster)
 {
     public sealed record Mail(string To, int Fails = 0);
 

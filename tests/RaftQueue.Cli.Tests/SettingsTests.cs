@@ -3,7 +3,8 @@ using System.Text.Json;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>Checks that <c>queues set</c> and <c>schedules set</c> change only the specified settings.</summary>
-public sealed class SettingsTests(LocalCluster cluster) : IClassFixture<LocalCluster>
+[Collection(OnSteadyCluster.Name)]
+public sealed class SettingsTests(SteadyCluster cluster)
 {
     [Fact]
     public async Task OnlySpecifiedQueueSettingsChange()

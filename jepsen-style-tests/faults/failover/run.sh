@@ -12,6 +12,6 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 [ $# -gt 0 ] || [ "${CI:-}" != true ] || set -- --trials 3 --waiting 0 --faults 10
 work="$(mktemp -d)"
 trap '[ $? -eq 1 ] || rm -rf "$work"' EXIT # the logs of a failed run are kept
-{ dotnet build -c Release -v q -nologo RaftQueue.Failover.csproj && ../../../tests/scripts/publish.sh "$work/program"; } \
+{ ../../../tests/scripts/build.sh . && ../../../tests/scripts/publish.sh "$work/program"; } \
   >"$work/build" 2>&1 || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
 bin/Release/net10.0/RaftQueue.Failover "$work/program/raftqueue" "$work" "$@"

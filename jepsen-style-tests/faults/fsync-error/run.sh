@@ -40,9 +40,8 @@ check_after() { # check_after NAME DIRECTORY OUTPUT-OF-FAILED-RUN INITIAL-ENTRIE
   check "$1: reported entries are recovered" [ "$(recovered "$work/after" | grep . || echo -1)" -ge "${before:-$4}" ]
 }
 
-dotnet build -c Release -v q -nologo -o "$work/bin" RaftQueue.FsyncError.csproj >"$work/build" 2>&1 ||
-  { cat "$work/build"; failed=1; finish; }
-program="$work/bin/RaftQueue.FsyncError.dll"
+../../../tests/scripts/build.sh . >"$work/build" 2>&1 || { cat "$work/build"; failed=1; finish; }
+program="$PWD/bin/Release/net10.0/RaftQueue.FsyncError.dll"
 gcc -shared -fPIC -O1 -o "$work/failsync.so" failsync.c -ldl || { failed=1; finish; }
 
 dotnet "$program" "$work/control" 20 >"$work/out"

@@ -25,7 +25,7 @@ clean_up() { remove_network; }
 
 [ "$(id -u)" -eq 0 ] || abort "the suite runs as root"
 for project in "$suite" "$clients/dotnet"; do
-  dotnet build "$project" -c Release -v q -nologo >"$log" 2>&1 || abort "$project builds" "$log"
+  tests/scripts/build.sh "$project" >"$log" 2>&1 || abort "$project builds" "$log"
 done
 tests/scripts/typescript-client.sh "$scratch/typescript" >"$log" 2>&1 || abort "the TypeScript client builds" "$log"
 cp "$clients"/typescript/*.mjs "$scratch/typescript"

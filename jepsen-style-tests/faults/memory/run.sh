@@ -10,6 +10,6 @@ cd "$(dirname "$0")" || exit 1
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"
 trap '[ $? -eq 1 ] || rm -rf "$work"' EXIT # the logs of a failed run are kept
-{ dotnet build -c Release -v q -nologo RaftQueue.Memory.csproj && ../../../tests/scripts/publish.sh "$work/program"; } \
+{ ../../../tests/scripts/build.sh . && ../../../tests/scripts/publish.sh "$work/program"; } \
   >"$work/build" 2>&1 || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
 bin/Release/net10.0/RaftQueue.Memory "$work/program/raftqueue" "$work" "$@"

@@ -73,7 +73,7 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 echo "building"
-{ dotnet build -c Release -v q -nologo jepsen-style-tests/faults/partition && tests/scripts/publish.sh "$publish"; } \
+{ tests/scripts/build.sh jepsen-style-tests/faults/partition && tests/scripts/publish.sh "$publish"; } \
   >"$work/build" 2>&1 || abort "the suite and the program are built" "$work/build"
 if "$with_compose"; then
   [ "$nodes" = 3 ] || export COMPOSE_PROFILES=five

@@ -12,7 +12,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"
 trap '[ $? -eq 1 ] || rm -rf "$work"' EXIT # the logs of a failed run are kept
 {
-  dotnet build -c Release -v q -nologo RaftQueue.Upgrade.csproj && ../../../tests/scripts/publish.sh "$work/current"
+  ../../../tests/scripts/build.sh . && ../../../tests/scripts/publish.sh "$work/current"
 } >"$work/build" 2>&1 || { cat "$work/build"; echo "0 passed, 1 failed"; exit 1; }
 cat >"$work/next" <<EOF
 #!/bin/sh

@@ -8,3 +8,13 @@ public sealed class SteadyCluster : LocalCluster
 {
     public SteadyCluster() => Settings = new Dictionary<string, string> { ["RaftQueue__ElectionTimeoutMs"] = "10000" };
 }
+
+/// <summary>
+/// Shares one cluster among test classes, because starting its four processes takes longer than their tests. Each test must use
+/// its own queues, and leave the nodes running.
+/// </summary>
+[CollectionDefinition(Name)]
+public sealed class OnSteadyCluster : ICollectionFixture<SteadyCluster>
+{
+    public const string Name = "Steady cluster";
+}

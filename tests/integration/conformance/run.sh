@@ -14,7 +14,7 @@ driver=""
 clean_up() { [ -z "$driver" ] || stop_process "$driver"; }
 
 log="$scratch/build.log"
-dotnet build "$suite/dotnet" -c Release -v q -nologo >"$log" 2>&1 || abort "the .NET program builds" "$log"
+tests/scripts/build.sh "$suite/dotnet" >"$log" 2>&1 || abort "the .NET program builds" "$log"
 tests/scripts/typescript-client.sh "$scratch/typescript" >"$log" 2>&1 || abort "the TypeScript client builds" "$log"
 cp "$suite"/typescript/*.mjs "$scratch/typescript"
 cp -r clients/python/src "$scratch/python"

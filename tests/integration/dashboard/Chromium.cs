@@ -22,7 +22,7 @@ public sealed class Chromium : IAsyncLifetime
             new()
             {
                 ExecutablePath = Find(),
-                Args = ["--disable-background-networking", "--disable-quic", "--disable-component-update"],
+                Args = ["--disable-background-networking", "--disable-quic", "--disable-component-update", "--disable-gpu"],
             }
         );
     }
@@ -79,7 +79,11 @@ public sealed class Chromium : IAsyncLifetime
         {
             // Reduced motion disables transitions, so the contrast check sees the final colors.
             await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
-            AxeResult result = await page.RunAxe();
+            // Describing the elements that pass takes longer than checking them, and only the color rules depend on the scheme.
+            var options = new AxeRunOptions { ResultTypes = [ResultType.Violations] };
+            if (colours == ColorScheme.Dark)
+                options.RunOnly = RunOnlyOptions.Rules(["color-contrast", "link-in-text-block"]);
+            AxeResult result = await page.RunAxe(options);
             Assert.True(
                 result.Violations.Length == 0,
                 string.Join(

@@ -198,10 +198,8 @@ outage_is_logged_once() {
 }
 
 publish "$scratch/bin"
-dotnet build -c Release -v q -nologo tests/integration/outbox >"$scratch/build.log" 2>&1 ||
-  abort "the shop builds" "$scratch/build.log"
-dotnet build -c Release -v q -nologo src/RaftQueue.Kafka >"$scratch/build.log" 2>&1 ||
-  abort "the forwarder builds" "$scratch/build.log"
+tests/scripts/build.sh tests/integration/outbox >"$scratch/build.log" 2>&1 || abort "the shop builds" "$scratch/build.log"
+tests/scripts/build.sh src/RaftQueue.Kafka >"$scratch/build.log" 2>&1 || abort "the forwarder builds" "$scratch/build.log"
 for kind in $kinds; do
   echo "== $kind"
   if [ "$kind" = postgres ]; then

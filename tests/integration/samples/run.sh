@@ -61,7 +61,7 @@ thumbnail_is_made() {
 check "the Node.js endpoint returns a status URL, and its worker makes the thumbnail" thumbnail_is_made
 
 export_runs() {
-  dotnet build samples/aspnet -c Release -v q -nologo >"$scratch/output" || return 1
+  tests/scripts/build.sh samples/aspnet >"$scratch/output" || return 1
   start aspnet dotnet run --no-build -c Release --project samples/aspnet -- --urls "$web" --ConnectionStrings:queue "$servers"
   prints Healthy curl -fsS "$web/healthz" || return 1
   curl -fsS -D "$scratch/head" -o "$scratch/output" "$web/exports" -H 'Content-Type: application/json' -d '{"customer":7}' ||

@@ -1,0 +1,8 @@
+#!/usr/bin/env bash
+# Builds a project in the Release configuration, unless .ci/run has built it already and set RAFTQUEUE_BUILT. Even a build with
+# nothing to do takes seconds, and two builds at the same time would write to the same files.
+#
+# Usage: build.sh PROJECT-DIRECTORY
+set -euo pipefail
+[ -n "${RAFTQUEUE_BUILT:-}" ] || exec dotnet build "$1" -c Release -v q -nologo
+[ -d "$1/bin/Release" ] || { echo "$1 is not in the solution, so .ci/run has not built it" && exit 1; }

@@ -30,7 +30,7 @@ if [ "$mode" = soak ]; then short="" minutes="${SOAK_MINUTES:-60}"; else short="
 
 # These suites mostly wait, and build nothing in the tree. Except in a soak, they run in a second lane beside the suites from
 # `lane_starts_at` up to `lane_ends_at`. From there on, suites depend on timing and run alone.
-in_lane=(guides prometheus recovery import frameworks full-disk systemd kubernetes compose outbox)
+in_lane=(outbox guides prometheus recovery import frameworks full-disk systemd kubernetes compose)
 lane_starts_at=dashboard lane_ends_at=conformance
 
 suite plan        -        .ci/test-plan.sh                  always

@@ -10,7 +10,7 @@ RUN ln -s /usr/share/dotnet/dotnet /usr/local/bin/dotnet && \
     git config --system safe.directory /repository && \
     apt-get update && \
     apt-get install -y --no-install-recommends \
-      chromium docker.io jq libicu72 python3-pip python3-setuptools python3-wheel zip
+      chromium chromium-headless-shell docker.io jq libicu72 python3-pip python3-setuptools python3-wheel zip
 # The suites run container engines, whose storage cannot be on the container's own overlay file system.
 VOLUME /tmp /var/lib/docker
 WORKDIR /repository

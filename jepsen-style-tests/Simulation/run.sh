@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Injects random faults into whole clusters in virtual time. Always runs the seeds that once failed and, for each minute, five
-# fixed seeds and five runs that FsCheck generates (at most 50 of each), and four clusters whose disks and links stay slow.
+# Injects random faults into whole clusters in virtual time. Always runs the seeds that once failed, seeds 1 to 50, and 50 runs
+# that FsCheck generates, and four clusters per minute whose disks and links stay slow.
 # Then runs new seeds until the time budget is spent.
 # Prints each failure with the command that replays it.
 # Usage: run.sh [MINUTES], by default 10. Ends with "N passed, N failed".
@@ -18,11 +18,9 @@ abort() { # abort REASON
 # The first seed is a hash of the sources: every change gets new seeds, and testing the same sources again repeats them.
 first="$(find ../../src . ../Checkers ../../tests/RaftQueue.TestKit -name '*.cs' -not -path '*/obj/*' -not -path '*/bin/*' -print0 |
   LC_ALL=C sort -z | xargs -0 cat | sha256sum | cut -c1-12)"
-count=$((minutes < 10 ? 5 * minutes : 50))
 limit=$((minutes + 30))
 timeout --foreground "${limit}m" dotnet bin/Release/net10.0/RaftQueue.Simulation.dll \
-  --corpus seeds.txt --fixed "$count" --property "$count" --slow "$((4 * minutes))" --replay "$((16#$first))" \
-  --minutes "$minutes" --first "$((16#$first))"
+  --corpus seeds.txt --fixed 50 --property 50 --slow "$((4 * minutes))" --replay "$((16#$first))" --minutes "$minutes" --first "$((16#$first))"
 code=$?
 [ "$code" -ne 124 ] || abort "the simulation did not finish within $limit minutes"
 exit "$code"

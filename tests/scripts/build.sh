@@ -5,4 +5,6 @@
 # Usage: build.sh PROJECT-DIRECTORY
 set -euo pipefail
 [ -n "${RAFTQUEUE_BUILT:-}" ] || exec dotnet build "$1" -c Release -v q -nologo
-[ -d "$1/bin/Release" ] || { echo "$1 is not in the solution, so .ci/run has not built it" && exit 1; }
+project="$(basename "$1"/*.csproj)"
+grep -q "[\\/]$project\"" "$(dirname "$0")/../../RaftQueue.sln" ||
+  { echo "$project is not in the solution, so .ci/run has not built it" >&2 && exit 1; }

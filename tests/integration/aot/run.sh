@@ -23,6 +23,7 @@ if [ "$*" = --native ]; then
   jit=False
 else
   build=(build)
+  [ -z "${RAFTQUEUE_BUILT:-}" ] || build+=(--no-dependencies --no-incremental) # the tests' build analyzes the libraries
   worker=(dotnet tests/integration/aot/bin/Release/net10.0/AotWorker.dll)
   jit=True
 fi

@@ -6,8 +6,8 @@ using Microsoft.Playwright;
 namespace RaftQueue.Dashboard.Tests;
 
 /// <summary>
-/// Launches the locally installed Chromium, from the CHROMIUM environment variable or as <c>chromium</c> on the PATH. Nothing is
-/// downloaded.
+/// Launches the locally installed Chromium, from the CHROMIUM environment variable or the PATH. Its headless shell is preferred,
+/// because it is faster. Nothing is downloaded.
 /// </summary>
 public sealed class Chromium : IAsyncLifetime
 {
@@ -121,9 +121,9 @@ public sealed class Chromium : IAsyncLifetime
     {
         if (Environment.GetEnvironmentVariable("CHROMIUM") is { Length: > 0 } named)
             return named;
-        IEnumerable<string> candidates = (Environment.GetEnvironmentVariable("PATH") ?? "")
-            .Split(':')
-            .Select(directory => Path.Combine(directory, "chromium"));
+        string[] directories = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':');
+        string[] names = ["chromium-headless-shell", "chromium"];
+        IEnumerable<string> candidates = names.SelectMany(name => directories.Select(directory => Path.Combine(directory, name)));
         return candidates.FirstOrDefault(File.Exists)
             ?? throw new InvalidOperationException(
                 "chromium was not found on the PATH. Install it, or set the CHROMIUM environment variable to its path."

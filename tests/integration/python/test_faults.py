@@ -38,8 +38,12 @@ class ClientTests(Case):
         client = self.connect(frozen.url, request_timeout=1, retry_for=0)
         calls = (client.enqueue(self.queue, idempotency_key=str(number)) for number in range(100))
         errors = await asyncio.gather(*calls, return_exceptions=True)
-        self.assertIn("did not respond to earlier requests", str(errors[-1]))
-        self.assertIsInstance(errors[-1], raftqueue.RequestFailedError)
+        # The first 32 calls free their slots just as the others time out, so any 32 of those may be sent too.
+        unsent = [error for error in errors if not isinstance(error, raftqueue.OutcomeUnknownError)]
+        self.assertGreaterEqual(len(unsent), 100 - 2 * 32)
+        for error in unsent:
+            self.assertIsInstance(error, raftqueue.RequestFailedError)
+            self.assertIn("did not respond to earlier requests", str(error))
 
     async def test_calls_that_a_full_queue_holds_do_not_block_other_queues(self):
         proxy = await self.proxy(lambda request: "freeze" if "/full/" in request.path else None)

@@ -58,7 +58,7 @@ public sealed record WorkerOptions
 
     /// <summary>
     /// Called for each finished job, with the server's response. Must not throw, and should not block, because it may run on the
-    /// thread that leases jobs.
+    /// thread that leases jobs. The next job may already have started.
     /// </summary>
     public Action<RunningJob, JobOutcome, LeaseResult>? OnFinished { get; init; }
 

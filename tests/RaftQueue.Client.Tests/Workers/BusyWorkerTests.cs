@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace RaftQueue.Client.Tests;
 
 /// <summary>
@@ -11,15 +13,17 @@ public sealed class BusyWorkerTests
     public async Task OneRequestFinishesAJobAndLeasesTheNext()
     {
         var queue = new FakeQueue("1", "2", "3");
-        var steps = new List<string>();
+        var steps = new ConcurrentQueue<string>();
         await RunAsync(queue, steps);
         Assert.Equal(3, queue.Calls("ack").Count);
         Assert.DoesNotContain(queue.Servers.Requests, request => request.Path == "/v1/leases/ack");
         Assert.All(queue.Servers.Requests.Where(IsFinishing), request =>
             Assert.Contains("\"waitMs\":0", request.Body, StringComparison.Ordinal)
         );
-        // Each job must be reported as finished before the next one begins, just as if each ack were sent in its own request.
-        Assert.Equal(["begin 1", "Ok 1", "begin 2", "Ok 2", "begin 3", "Ok 3"], steps);
+        // The server must have each ack before the next job begins. OnFinished may run on the thread of the earlier handler.
+        ILookup<bool, string> byIsBegin = steps.ToLookup(step => step.StartsWith("begin", StringComparison.Ordinal));
+        Assert.Equal(["begin 1 after 0 acks", "begin 2 after 1 acks", "begin 3 after 2 acks"], byIsBegin[true]);
+        Assert.Equal(["Ok 1", "Ok 2", "Ok 3"], byIsBegin[false].Order(StringComparer.Ordinal));
     }
 
     /// <summary>
@@ -31,7 +35,7 @@ public sealed class BusyWorkerTests
     {
         var queue = new FakeQueue("1", "2");
         queue.Before = request => IsFinishing(request) ? FakeServers.Problem(503, "overloaded") : null;
-        await RunAsync(queue, []);
+        await RunAsync(queue, new());
         Assert.Equal(2, queue.Servers.Requests.Count(request => request.Path == "/v1/leases/ack"));
         Assert.Equal(2, queue.Servers.Requests.Count(IsFinishing));
     }
@@ -70,7 +74,7 @@ public sealed class BusyWorkerTests
         int lost = 0;
         queue.Before = request =>
             IsFinishing(request) && Interlocked.Increment(ref lost) == 1 ? throw new IOException("cut off") : null;
-        await RunAsync(queue, []);
+        await RunAsync(queue, new());
         FakeRequest[] requests = [.. queue.Servers.Requests.Where(IsFinishing).Take(2)];
         Assert.NotNull(requests[0].Key);
         Assert.Equal((requests[0].Key, requests[0].Body), (requests[1].Key, requests[1].Body));
@@ -106,18 +110,18 @@ public sealed class BusyWorkerTests
     private static bool IsFinishing(FakeRequest request) =>
         request.Path == "/v1/leases" && request.Body.Contains("\"finish\"", StringComparison.Ordinal);
 
-    private static async Task RunAsync(FakeQueue queue, List<string> steps)
+    private static async Task RunAsync(FakeQueue queue, ConcurrentQueue<string> steps)
     {
         using RaftQueueClient client = queue.Servers.Client();
         var options = new WorkerOptions
         {
             Queues = ["q"],
             StopWhenEmpty = true,
-            OnFinished = (run, _, result) => steps.Add($"{result.Status} {run.Job.Payload}"),
+            OnFinished = (run, _, result) => steps.Enqueue($"{result.Status} {run.Job.Payload}"),
         };
         await new Worker(client, options, (run, _) =>
         {
-            steps.Add($"begin {run.Job.Payload}");
+            steps.Enqueue($"begin {run.Job.Payload} after {queue.Calls("ack").Count} acks");
             return Task.FromResult(JobOutcome.Done());
         }).RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
     }

@@ -245,8 +245,8 @@ internal readonly record struct WorkerStep(IReadOnlyList<PendingOutcome> Outcome
 
 /// <summary>
 /// The outcome of a finished job, as a task that completes with the server's result, or with null if the outcome must be sent in
-/// a separate request. The task's continuations run synchronously, so that a worker that does not prefetch reports this job as
-/// finished before it starts the next one.
+/// a separate request. The task's continuations run synchronously, so that a worker that does not prefetch usually calls
+/// <see cref="WorkerOptions.OnFinished"/> for this job before it starts the next one.
 /// </summary>
 /// <param name="item">An <see cref="Ack"/>, a <see cref="Nack"/> or a <see cref="Reschedule"/>.</param>
 internal sealed class PendingOutcome(string token, object item) : TaskCompletionSource<LeaseResult?>

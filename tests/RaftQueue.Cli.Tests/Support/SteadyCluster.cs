@@ -10,8 +10,8 @@ public sealed class SteadyCluster : LocalCluster
 }
 
 /// <summary>
-/// Shares one cluster among test classes, because starting its four processes takes longer than their tests. Each test must use
-/// its own queues, and leave the nodes running.
+/// Shares one cluster among test classes, which saves starting four processes for each. Each test must use its own queues, and
+/// leave the nodes running.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class OnSteadyCluster : ICollectionFixture<SteadyCluster>

@@ -79,7 +79,7 @@ public sealed class Chromium : IAsyncLifetime
         {
             // Reduced motion disables transitions, so the contrast check sees the final colors.
             await page.EmulateMediaAsync(new() { ColorScheme = colours, ReducedMotion = ReducedMotion.Reduce });
-            // Describing the elements that pass takes longer than checking them, and only the color rules depend on the scheme.
+            // Only violations need details, and only the color rules depend on the scheme.
             var options = new AxeRunOptions { ResultTypes = [ResultType.Violations] };
             if (colours == ColorScheme.Dark)
                 options.RunOnly = RunOnlyOptions.Rules(["color-contrast", "link-in-text-block"]);

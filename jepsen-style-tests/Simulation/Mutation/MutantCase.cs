@@ -7,12 +7,18 @@ namespace RaftQueue.Simulation;
 /// The violation that counts as catching the mutant: the id of a checked property (P1 to P22), or part of the text of a server
 /// invariant. Null accepts any property or invariant.
 /// </param>
-/// <param name="Seeds">The maximum number of runs to try.</param>
+/// <param name="Seeds">The highest seed to try.</param>
 /// <param name="Shape">
 /// Builds the run for a seed, with biased fault rates or a scripted schedule. The checkers are the same as for any run.
 /// </param>
-internal sealed record MutantCase(Mutant Mutation, string? Expected, int Seeds, Func<ulong, RunCase> Shape)
+/// <param name="TryFirst">
+/// A seed that has caught the mutant before. It only saves time: if it no longer does, the other seeds are tried in order.
+/// </param>
+internal sealed record MutantCase(Mutant Mutation, string? Expected, int Seeds, Func<ulong, RunCase> Shape, int TryFirst = 1)
 {
+    public IEnumerable<RunCase> Runs =>
+        Enumerable.Range(1, Seeds).Prepend(TryFirst).Distinct().Select(seed => Shape((ulong)seed));
+
     /// <summary>Returns the finding that counts as catching the mutant, or null if there is none.</summary>
     public Finding? FindExpected(IEnumerable<Finding> findings) =>
         findings.FirstOrDefault(finding =>

@@ -9,14 +9,13 @@ namespace RaftQueue.Simulation;
 /// </summary>
 internal static class MutantCommand
 {
-    private const ulong FirstSeed = 1;
-
     public static int Run(IReadOnlyList<string> names, int workers)
     {
         bool all = names.Count == 0;
         List<MutantCase> cases = CasesOf(names);
-        IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers, FirstSeed).Run(Report);
+        // Shrinking uses one thread, so it runs first: in CI, other suites use the remaining cores only at the beginning.
         (int shrunk, int notShrunk) = all ? ShrinkProof.Run(Console.WriteLine) : (0, 0);
+        IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers).Run(Report);
         Console.WriteLine("\n  mutant                            caught by   after runs  all findings");
         foreach (MutantResult result in results)
         {
@@ -68,7 +67,7 @@ internal static class MutantCommand
             : result.Control is null ? "caught"
             : "ALSO FAILS WITHOUT THE MUTANT";
         string seen = result.Finding is { } finding
-            ? $"{finding.Headline} (all: {result.Properties})"
+            ? $"{finding.Headline} (seed {result.Seed}; all: {result.Properties})"
             : $"expected {result.Case.Expected}, found: {result.Properties}";
         Console.WriteLine(
             string.Create(

@@ -16,5 +16,8 @@ internal sealed record MutantResult(
     double Seconds
 )
 {
+    /// <summary>The seed of the run that caught the mutant.</summary>
+    public ulong? Seed { get; init; }
+
     public bool Caught => Finding is not null && Control is null;
 }

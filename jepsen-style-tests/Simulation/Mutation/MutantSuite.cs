@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using RaftQueue.Primitives;
 
@@ -7,12 +8,15 @@ namespace RaftQueue.Simulation;
 /// Activates each mutant and runs seeds until the checkers catch it. The catching run must pass without the mutant, which proves
 /// that the mutant was the cause. Each worker is a thread, and a mutant is active only on its own thread.
 /// </summary>
-internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, ulong firstSeed)
+internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers)
 {
     private const int MaxOthers = 5;
 
     private readonly Lock _gate = new();
     private readonly List<MutantResult> _results = [];
+
+    // Runs are deterministic, and one run often catches many mutants, so it is repeated without a mutant only once.
+    private readonly ConcurrentDictionary<string, RunVerdict> _controls = new(StringComparer.Ordinal);
     private int _next;
 
     public IReadOnlyList<MutantResult> Run(Action<MutantResult> report)
@@ -50,9 +54,8 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, 
     {
         var watch = Stopwatch.StartNew();
         List<string> others = [];
-        for (int i = 0; i < mutantCase.Seeds; i++)
+        foreach ((int i, RunCase run) in mutantCase.Runs.Index())
         {
-            RunCase run = mutantCase.Shape(firstSeed + (ulong)i);
             RunVerdict verdict = RunWith(mutantCase.Mutation, run);
             if (mutantCase.FindExpected(verdict.Findings) is not { } finding)
             {
@@ -61,12 +64,16 @@ internal sealed class MutantSuite(IReadOnlyList<MutantCase> cases, int workers, 
                 continue;
             }
 
-            RunVerdict control = RunWith(Mutant.None, run);
-            File.WriteAllText(CaseCommands.PathOf($"mutant-{mutantCase.Mutation}.json"), run.ToText());
+            string text = run.ToText();
+            RunVerdict control = _controls.GetOrAdd(text, _ => RunWith(Mutant.None, run));
+            File.WriteAllText(CaseCommands.PathOf($"mutant-{mutantCase.Mutation}.json"), text);
             if (control.Failed)
                 CaseCommands.Report(run, control, CaseCommands.PathOf($"alarm-{mutantCase.Mutation}.json"));
             string? alarm = control.Failed ? control.Headline : null;
-            return new MutantResult(mutantCase, finding, verdict.Properties, i + 1, alarm, watch.Elapsed.TotalSeconds);
+            return new MutantResult(mutantCase, finding, verdict.Properties, i + 1, alarm, watch.Elapsed.TotalSeconds)
+            {
+                Seed = run.Seed,
+            };
         }
 
         // No run produced the expected violation. Report the other violations, which help to explain why the mutant (a deliberate

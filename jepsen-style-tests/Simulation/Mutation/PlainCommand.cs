@@ -17,9 +17,9 @@ internal static class PlainCommand
         [
             .. MutantCommand
                 .CasesOf(names)
-                .Select(mutantCase => mutantCase with { Seeds = MaxSeeds, Shape = Shapes.Any, Expected = null }),
+                .Select(mutantCase => new MutantCase(mutantCase.Mutation, Expected: null, MaxSeeds, Shapes.Any)),
         ];
-        IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers, firstSeed: 1).Run(Report);
+        IReadOnlyList<MutantResult> results = new MutantSuite(cases, workers).Run(Report);
         Console.WriteLine("\n  mutant                            plain seeds  findings");
         foreach (MutantResult result in results)
         {

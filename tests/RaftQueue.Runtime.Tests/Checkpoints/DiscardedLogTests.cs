@@ -221,7 +221,7 @@ public sealed class DiscardedLogTests
         int recovered = 0;
         for (int at = 0; at < 400; at += 7)
         {
-            var cluster = new SimulatedCluster(3, shards, 96, options => options with { CheckpointLogMiB = 1 });
+            using var cluster = new SimulatedCluster(3, shards, 96, options => options with { CheckpointLogMiB = 1 });
             cluster.StartAll();
             Load(cluster, 12);
             SimulatedNode leader = cluster.AwaitLeader();

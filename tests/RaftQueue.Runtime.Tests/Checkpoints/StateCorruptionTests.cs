@@ -272,8 +272,9 @@ public sealed class StateCorruptionTests
         byte[] content = disk.ReadAll(Checkpoint);
         for (int offset = 8192; offset < content.Length; offset += 4096)
         {
-            // Each check reads the whole file, so skip the many pages that contain only payload, which a start does not read.
-            if (!content.AsSpan(offset + 1024, 3000).ContainsAnyExcept((byte)'x'))
+            // Each check reads the whole file, so skip the many blank slots and payload pages, which a start does not read.
+            ReadOnlySpan<byte> page = content.AsSpan(offset, 4096);
+            if (!page.ContainsAnyExcept((byte)0) || !page.Slice(1024, 3000).ContainsAnyExcept((byte)'x'))
                 continue;
             disk.FlipBit(Checkpoint, offset + 100, 3);
             CheckpointCheckReport report = CheckpointCheck.Check(disk, Checkpoint, _ => { });

@@ -432,7 +432,7 @@ public sealed partial class TransferTests
     {
         for (int at = 0; at < 60; at += 4)
         {
-            SimulatedCluster cluster = Loaded(58, jobs: 12);
+            using SimulatedCluster cluster = Loaded(58, jobs: 12);
             SimulatedNode victim = AFollower(cluster);
             cluster.Crash(victim, CrashMode.ProcessDeath);
             Load(cluster, 12);

@@ -33,16 +33,17 @@ if [ "$mode" = soak ]; then short="" minutes="${SOAK_MINUTES:-60}"; else short="
 in_lane=(outbox guides prometheus recovery import frameworks full-disk systemd kubernetes compose)
 lane_starts_at=dashboard lane_ends_at=conformance
 
+# The suites that compile come early, while the compiler server of the build is still running.
 suite plan        -        .ci/test-plan.sh                  always
 suite format      -        check_format                      always
 suite lint        -        tests/scripts/lint.sh             always
 suite mutants     -        jepsen-style-tests/mutants/run.sh "${core[@]}" jepsen-style-tests/Simulation
+suite aot         program  $integration/aot/run.sh           "${client[@]}"
 suite tests       both     run_tests                         always
 suite long-tests  both     "run_tests --filter Category=Long" always
 
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
                                                              tests/RaftQueue.TestKit*
-suite aot         program  $integration/aot/run.sh           "${client[@]}"
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
 suite guides      program  $integration/guides/run.sh        "${core[@]}" docs/README.md docs/guides
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \

@@ -3,15 +3,14 @@
 # If RAFTQUEUE_MYSQLD is the path of MySQL's server, that runs instead of MariaDB.
 database_pid=""
 pgbouncer_pid=""
+postgres_bin="$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -1)" # the psql on the PATH is a slow Perl wrapper
 
 launch_database() { # launch_database postgres|mysql PORT
   local user="$1" data="$scratch/$1" as=()
   [ "$(id -u)" -ne 0 ] || as=(setpriv --reuid "$user" --regid "$user" --init-groups) # neither server runs as root
   if [ "$user" = postgres ]; then
-    local bin
-    bin="$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -1)"
-    [ -e "$data/PG_VERSION" ] || "${as[@]}" "$bin/initdb" -D "$data" -A trust -U shop >"$scratch/initdb.log" 2>&1
-    "${as[@]}" "$bin/postgres" -D "$data" -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories= \
+    [ -e "$data/PG_VERSION" ] || "${as[@]}" "$postgres_bin/initdb" -D "$data" -A trust -U shop >"$scratch/initdb.log" 2>&1
+    "${as[@]}" "$postgres_bin/postgres" -D "$data" -p "$2" -c listen_addresses=127.0.0.1 -c unix_socket_directories= \
       >>"$scratch/postgres.log" 2>&1 &
   elif [ -n "${RAFTQUEUE_MYSQLD:-}" ]; then
     echo "create database if not exists test;" >"$scratch/init.sql"
@@ -30,7 +29,7 @@ launch_database() { # launch_database postgres|mysql PORT
 
 sql() { # sql postgres|mysql PORT [STATEMENTS]: without STATEMENTS, executes each line of standard input as it arrives
   if [ "$1" = postgres ]; then
-    psql -qAt -v ON_ERROR_STOP=1 "postgres://shop@127.0.0.1:$2/postgres" ${3:+-c "$3"}
+    "$postgres_bin/psql" -qAt -v ON_ERROR_STOP=1 "postgres://shop@127.0.0.1:$2/postgres" ${3:+-c "$3"}
   else
     mariadb --no-defaults -N -h 127.0.0.1 -P "$2" -u root -D test ${3:+-e "$3"}
   fi

@@ -33,7 +33,7 @@ if [ "$mode" = soak ]; then short="" minutes="${SOAK_MINUTES:-60}"; else short="
 in_lane=(outbox guides prometheus recovery import frameworks full-disk systemd kubernetes compose)
 lane_starts_at=dashboard lane_ends_at=conformance
 
-# The suites that compile come early, while the compiler server of the build is still running.
+# The mutants and aot suites compile code, so they come early, while the compiler server of the build is still running.
 suite plan        -        .ci/test-plan.sh                  always
 suite format      -        check_format                      always
 suite lint        -        tests/scripts/lint.sh             always

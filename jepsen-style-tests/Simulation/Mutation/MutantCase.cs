@@ -7,7 +7,7 @@ namespace RaftQueue.Simulation;
 /// The violation that counts as catching the mutant: the id of a checked property (P1 to P22), or part of the text of a server
 /// invariant. Null accepts any property or invariant.
 /// </param>
-/// <param name="Seeds">The highest seed to try.</param>
+/// <param name="Seeds">The number of seeds to try, starting at 1.</param>
 /// <param name="Shape">
 /// Builds the run for a seed, with biased fault rates or a scripted schedule. The checkers are the same as for any run.
 /// </param>

@@ -56,7 +56,7 @@ internal static class ShrinkProof
             return false;
         }
 
-        string path = CaseCommands.PathOf($"mutant-{mutant}.json");
+        string path = CaseCommands.PathOf($"shrunk-mutant-{mutant}.json");
         CaseCommands.Report(failure.Smallest, failure.Verdict, path);
         RunVerdict again = MutantSuite.RunWith(mutant, RunCase.Parse(File.ReadAllText(path)));
         RunVerdict control = MutantSuite.RunWith(Mutant.None, RunCase.Parse(File.ReadAllText(path)));

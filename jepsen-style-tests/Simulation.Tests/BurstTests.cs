@@ -4,6 +4,7 @@ namespace RaftQueue.Simulation.Tests;
 public sealed class BurstTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void EveryKindOfCallEncountersATimerBacklog()
     {
         SeedPlan plan = SeedPlan.Draw(new RandomStreams(Seed)) with

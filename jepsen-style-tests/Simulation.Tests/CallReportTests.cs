@@ -82,6 +82,7 @@ public sealed class CallReportTests
     /// determinism.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void AFailureReportShowsEventsAroundItsCallWithoutChangingTheHash()
     {
         RunCase run = RunCase.Draw(5);

@@ -4,6 +4,7 @@ using System.Globalization;
 namespace RaftQueue.Simulation.Tests;
 
 /// <summary>Tests the exit codes and output of the simulator executable.</summary>
+[Trait("Category", "Long")]
 public sealed class CommandLineTests : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();

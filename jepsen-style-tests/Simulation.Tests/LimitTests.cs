@@ -11,6 +11,7 @@ public sealed class LimitTests
     public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, TestRuns.Times(3)).Select(seed => (ulong)seed)];
 
     [Fact]
+    [Trait("Category", "Long")]
     public void EveryCapacityLimitIsReached()
     {
         var rejections = new HashSet<string>();
@@ -82,6 +83,7 @@ public sealed class LimitTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "Long")]
     public void AbandonedReadsDoNotBlockTheDrain(ulong seed)
     {
         RunCase generated = RunCase.Draw(seed);

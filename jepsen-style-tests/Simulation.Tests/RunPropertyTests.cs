@@ -17,6 +17,7 @@ public sealed class RunPropertyTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void RunsOfEveryKindAreGenerated()
     {
         List<RunCase> generated = [.. Generate(Runs)];

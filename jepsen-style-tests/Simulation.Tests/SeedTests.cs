@@ -12,7 +12,18 @@ public sealed class SeedTests(ITestOutputHelper output)
     /// </summary>
     private const ulong Seeds = 16;
 
+    [Theory]
+    [InlineData(Seeds + 1)]
+    [InlineData(Seeds + 2)]
+    [InlineData(Seeds + 3)]
+    public void ASeedViolatesNoProperty(ulong seed)
+    {
+        SeedOutcome outcome = SeedOutcome.Of(seed, () => new SeedRun(seed));
+        Assert.True(outcome.Passed, outcome.Failure);
+    }
+
     [Fact]
+    [Trait("Category", "Long")]
     public void SeededFaultsViolateNoProperty()
     {
         var watch = Stopwatch.StartNew();

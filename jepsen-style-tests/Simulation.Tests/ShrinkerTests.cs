@@ -18,6 +18,7 @@ public sealed class ShrinkerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ARunParsedFromTextHasTheSameHash()
     {
         RunCase run = Short(5);

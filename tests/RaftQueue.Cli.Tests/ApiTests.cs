@@ -9,6 +9,7 @@ namespace RaftQueue.Cli.Tests;
 /// Tests the HTTP API of three real nodes: a change made through one node is visible on all, and all respond the same way.
 /// </summary>
 [Collection(OnSteadyCluster.Name)]
+[Trait("Category", "Long")]
 public sealed class ApiTests(SteadyCluster cluster)
 {
     private static readonly HttpClient Client = new() { Timeout = Run.DefaultTimeout };

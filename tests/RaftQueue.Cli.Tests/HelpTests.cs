@@ -47,6 +47,7 @@ public sealed partial class HelpTests
     [InlineData("job change", "<ID> [<PAYLOAD>] [options]")]
     [InlineData("jobs retry", "[<QUEUE>] [options]")]
     [InlineData("limits cancel-holders", "<NAME> [options]")]
+    [Trait("Category", "Long")]
     public async Task UsageHasEachArgumentOnce(string command, string rest) =>
         Assert.Contains(
             $"Usage:\n  raftqueue {command} {rest}\n",
@@ -55,6 +56,7 @@ public sealed partial class HelpTests
         );
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TheHelpPageOfWorkShowsWhereTheCommandGoes()
     {
         string page = (await Run.ToEndAsync("help", "work")).Ok();
@@ -68,6 +70,7 @@ public sealed partial class HelpTests
     [InlineData("unknown command or option '--sate' for 'raftqueue jobs'. Did you mean '--state'?", "jobs q --sate dead")]
     [InlineData("unknown option --onec.", "work q --onec")]
     [InlineData("unknown command or option 'nonsense' for 'raftqueue'.", "nonsense")]
+    [Trait("Category", "Long")]
     public async Task AMisspelledWordIsReportedWithASuggestion(string expected, string arguments)
     {
         Run.Result result = await Run.ToEndAsync(arguments.Split(' '));
@@ -76,6 +79,7 @@ public sealed partial class HelpTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task WithoutACommandTheHelpPageIsShown()
     {
         Run.Result result = await Run.ToEndAsync();

@@ -9,6 +9,7 @@ namespace RaftQueue.Cli.Tests;
 
 /// <summary>Tests a hosted .NET application with job handlers against three real nodes.</summary>
 [Collection(OnSteadyCluster.Name)]
+[Trait("Category", "Long")]
 public sealed class HostingTests(SteadyCluster cluster)
 {
     public sealed record Mail(string To, int Fails = 0);

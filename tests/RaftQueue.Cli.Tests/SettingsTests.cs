@@ -4,6 +4,7 @@ namespace RaftQueue.Cli.Tests;
 
 /// <summary>Checks that <c>queues set</c> and <c>schedules set</c> change only the specified settings.</summary>
 [Collection(OnSteadyCluster.Name)]
+[Trait("Category", "Long")]
 public sealed class SettingsTests(SteadyCluster cluster)
 {
     [Fact]
@@ -59,7 +60,6 @@ public sealed class SettingsTests(SteadyCluster cluster)
         Assert.Equal(2, (await cluster.CommandAsync(["queues", "set", .. arguments.Split(' ')])).Code);
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task QueuesShowWhatHoldsTheirJobsBack()
     {
         (await cluster.CommandAsync("queues", "set", "full", "--max-jobs", "1")).Ok();
@@ -89,7 +89,6 @@ public sealed class SettingsTests(SteadyCluster cluster)
     }
 
     [Fact]
-    [Trait("Category", "Long")]
     public async Task OnlySpecifiedScheduleSettingsChange()
     {
         Assert.Equal(2, (await cluster.CommandAsync("schedules", "set", "report", "--every", "1h")).Code);

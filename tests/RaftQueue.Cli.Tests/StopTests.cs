@@ -4,6 +4,7 @@ using System.Text;
 
 namespace RaftQueue.Cli.Tests;
 
+[Trait("Category", "Long")]
 public sealed class StopTests : IDisposable
 {
     private readonly Scratch _scratch = new();

@@ -5,6 +5,7 @@ using System.Text;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>Tests <c>raftqueue backup -</c> with a real node's backup, which a fake server can damage or interrupt.</summary>
+[Trait("Category", "Long")]
 public sealed class StreamedBackupTests(SecuredNode node) : IClassFixture<SecuredNode>, IAsyncLifetime
 {
     private readonly Scratch _scratch = new();

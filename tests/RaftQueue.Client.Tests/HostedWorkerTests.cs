@@ -100,6 +100,7 @@ public sealed class HostedWorkerTests
     [Theory]
     [InlineData(401, "unauthorized")]
     [InlineData(403, "forbidden")]
+    [Trait("Category", "Long")]
     public async Task ARejectedLeaseRequestIsRetriedAndTheHostKeepsRunning(int status, string code)
     {
         int rejections = 0;

@@ -222,6 +222,7 @@ public sealed class RetryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public async Task CallbacksReportAMissingResponseAndTheRecovery(bool waits)
     {
         int recoveries = 0;

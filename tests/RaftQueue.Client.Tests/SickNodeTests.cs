@@ -8,6 +8,7 @@ public sealed class SickNodeTests
     private const string Enqueued = """{"id":"a1","state":"ready"}""";
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TheRetryPeriodStartsWithTheFirstFailure()
     {
         var retryFor = TimeSpan.FromSeconds(2);
@@ -84,6 +85,7 @@ public sealed class SickNodeTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnEventStreamLeavesAnUnreadyServerButATokenCreationStays()
     {
         string? sick = null;

@@ -34,6 +34,7 @@ public sealed class ClientTests(Cluster cluster)
     [Theory]
     [InlineData(2 << 20)]
     [InlineData(9 << 20)]
+    [Trait("Category", "Long")]
     public async Task TheErrorForLargeArgumentsNamesTheRemedies(int length)
     {
         await using App app = await App.StartAsync(cluster.Options);

@@ -13,6 +13,7 @@ public sealed class ContinuationTests(Cluster cluster)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public async Task ABulkRetryOrRedriveRunsTheChainInOrder(bool isRedrive)
     {
         await using App app = await App.StartAsync(cluster.Options, _even, _odd);
@@ -54,6 +55,7 @@ public sealed class ContinuationTests(Cluster cluster)
     [Theory]
     [InlineData(TokenRole.Enqueue)]
     [InlineData(TokenRole.Read)]
+    [Trait("Category", "Long")]
     public async Task AWorkerThatMayNotReadTheParentWaitsForItsSuccess(TokenRole role)
     {
         await using App app = await App.StartAsync(cluster.Options, _even);

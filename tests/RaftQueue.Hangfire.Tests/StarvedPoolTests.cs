@@ -8,6 +8,7 @@ namespace RaftQueue.Hangfire.Tests;
 /// connect, negotiate TLS and fail over.
 /// </summary>
 [Collection(HangfireCollection.Name)]
+[Trait("Category", "Long")]
 public sealed class StarvedPoolTests(Cluster cluster) : IDisposable
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(90);

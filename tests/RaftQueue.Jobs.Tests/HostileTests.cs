@@ -12,6 +12,7 @@ public sealed class HostileTests
     private const ulong Seed = 20240607;
 
     [Fact]
+    [Trait("Category", "Long")]
     public void GarbageBodiesAreInvalidCommandsAndChangeNoJob()
     {
         using var shard = new Shard();

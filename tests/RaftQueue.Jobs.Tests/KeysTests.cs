@@ -189,6 +189,7 @@ public sealed class KeysTests
     /// succeeding although it uses far more keys than the table can hold.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void ABusyWorkerNeverExhaustsTheKeyTable()
     {
         const int MaxKeys = 100;

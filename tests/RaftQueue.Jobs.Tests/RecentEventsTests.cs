@@ -72,6 +72,7 @@ public sealed class RecentEventsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void DiscardedEventsAreReportedAsAGap()
     {
         JobId[] ids =

@@ -279,6 +279,7 @@ public sealed class ScheduleTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void OneSchedulePerCustomerScales()
     {
         const int Customers = 20_000;

@@ -39,6 +39,7 @@ public sealed class BackgroundWorkTests : IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
+    [Trait("Category", "Long")]
     public void ARequestInAnyShardWaitsForFewPagesOfAPurge(int shard)
     {
         BeginPurge();

@@ -50,6 +50,7 @@ public sealed class EntryBuilderTests
     /// including a restarted one, must have the same state.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void LongCommandsThroughFollowersAreTheSameOnAllNodes()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 21, options => options with { WalSegmentBytes = 8 * BodyBytes });

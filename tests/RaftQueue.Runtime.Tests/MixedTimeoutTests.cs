@@ -41,6 +41,7 @@ public sealed class MixedTimeoutTests : IDisposable
     [InlineData(false, 1)]
     [InlineData(false, 2)]
     [InlineData(false, 3)]
+    [Trait("Category", "Long")]
     public void EveryStepOfARollingChangeIsStable(bool toSlow, int leader)
     {
         Start(slowNodes: toSlow ? 0 : 3, leader);

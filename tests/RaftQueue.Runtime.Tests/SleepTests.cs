@@ -13,6 +13,7 @@ public sealed class SleepTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Long")]
     public void ClusterTimeAdvancesAfterAllNodesWereSuspended(int nodes)
     {
         using SimulatedCluster cluster = StartCluster(nodes, out SimulatedNode leader);
@@ -38,6 +39,7 @@ public sealed class SleepTests
     /// leader must ignore that reading, or a delayed job could run early.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void AClockSampleFromBeforeASuspendIsIgnored()
     {
         using SimulatedCluster cluster = StartCluster(3, out SimulatedNode leader);

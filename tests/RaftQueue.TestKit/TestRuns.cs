@@ -2,11 +2,11 @@ using System.Globalization;
 
 namespace RaftQueue.TestKit;
 
-/// <summary>Scales the number of random cases per test: half during development, all in CI, and more in a soak.</summary>
+/// <summary>Scales the number of random cases per test: a tenth during development, all in CI, and more in a soak.</summary>
 public static class TestRuns
 {
     private static readonly double s_factor = double.Parse(
-        Environment.GetEnvironmentVariable("RAFTQUEUE_TEST_FACTOR") ?? "0.5",
+        Environment.GetEnvironmentVariable("RAFTQUEUE_TEST_FACTOR") ?? "0.1",
         CultureInfo.InvariantCulture
     );
 

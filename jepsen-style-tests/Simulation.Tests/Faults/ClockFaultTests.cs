@@ -58,6 +58,7 @@ public sealed class ClockFaultTests
     /// accurately enough.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void DriftingClocksCauseNoLeaderChange()
     {
         using var cluster = new SimulatedCluster(5, 1, seed: 51);
@@ -103,6 +104,7 @@ public sealed class ClockFaultTests
     /// sample only while the clock is set back must not report a failure to converge.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void FollowingAClockThatJumpsBackAndForthIsNoViolation()
     {
         List<FaultEvent> faults = [new(5_000, FaultKind.RemoveMember, FaultTarget.LeaderOf(0), FaultTarget.Node(2))];

@@ -78,6 +78,7 @@ public sealed class FaultTests
     /// break whole devices. The test also checks that enough operations really failed.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void ErrorsOfRareOperationsAndBrokenDevicesLoseNothing()
     {
         var injected = new HashSet<FaultKind>();
@@ -101,6 +102,7 @@ public sealed class FaultTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ALeaderThatNoClientCanReachKeepsLeading()
     {
         var injected = new HashSet<FaultKind>();

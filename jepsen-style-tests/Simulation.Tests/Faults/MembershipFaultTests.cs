@@ -105,6 +105,7 @@ public sealed class MembershipFaultTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void RunsWithFrequentMembershipChangesPass()
     {
         int removed = 0;

@@ -51,6 +51,7 @@ public sealed class StateDivergenceFaultTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void RunsWithOtherFaultsPassToo()
     {
         var tally = RunTally.Empty();

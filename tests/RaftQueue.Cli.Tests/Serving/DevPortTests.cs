@@ -13,6 +13,7 @@ public sealed class DevPortTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [Trait("Category", "Long")]
     public async Task JobsSurviveAndTheClusterReportsItsNewAddresses(int nodes)
     {
         int first = Scratch.FreePorts(2 * nodes);

@@ -8,6 +8,7 @@ using System.Text.Json.Nodes;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>Tests what a service manager, a load balancer and a log collector observe of a node's process.</summary>
+[Trait("Category", "Long")]
 public sealed class PlatformTests : IDisposable
 {
     private const string Token = "0123456789abcdef";

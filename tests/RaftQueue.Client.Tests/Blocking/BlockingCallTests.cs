@@ -37,6 +37,7 @@ public sealed class BlockingCallTests : IDisposable
     [InlineData("HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\n{")]
     [InlineData("SSH-2.0\r\n\r\n")]
     [InlineData("HTTP/1.1 502 Bad Gateway\r\n\r\n<html>")]
+    [Trait("Category", "Long")]
     public void ABrokenResponseIsRetried(string response)
     {
         using RaftQueueClient client = Serve(request => request <= 40 ? (response, true) : (Plain, false));
@@ -84,6 +85,7 @@ public sealed class BlockingCallTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public async Task ARetryAfterATimeoutUsesANewConnection(bool isBlocking)
     {
         using var bothArrived = new Barrier(2);

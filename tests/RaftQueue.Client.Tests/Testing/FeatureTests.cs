@@ -111,6 +111,7 @@ public sealed class FeatureTests : QueueFixture
         Assert.Equal(HealthStatus.Healthy, (await Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TheStateSurvivesCheckpointsAndLargePayloads()
     {
         string payload = new('x', 500_000);

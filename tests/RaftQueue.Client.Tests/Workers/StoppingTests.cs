@@ -46,6 +46,7 @@ public sealed class StoppingTests : IDisposable
     /// The worker must stop promptly even though no node responds and the client is configured to retry for a day.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ADeadClusterDoesNotHoldUpTheStop()
     {
         var queue = new FakeQueue();
@@ -77,6 +78,7 @@ public sealed class StoppingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ADeadClusterDoesNotHoldUpAnAbort()
     {
         var queue = new FakeQueue("1");

@@ -8,6 +8,7 @@ public sealed class StuckAndSuspectTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AHandlerThatIgnoresALostLeaseIsStuckUntilItEnds()
     {
         var queue = new FakeQueue("1");

@@ -94,6 +94,7 @@ public sealed class WorkerTests
     /// The leases in this test are long enough to need no renewal, so the worker sends an extend request only to report progress.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ProgressIsSentSoonAndOnce()
     {
         const int Day = 86_400_000;
@@ -171,6 +172,7 @@ public sealed class WorkerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ALeaseIsGivenUpIfNoNodeRespondsLongAfterItExpired()
     {
         var queue = new FakeQueue("1") { RemainingMs = 100 };
@@ -284,6 +286,7 @@ public sealed class WorkerTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task SurvivesATemporaryClusterOutage()
     {
         var queue = new FakeQueue("1", "2");

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftQueue.Consensus.Tests.Support;
+using RaftQueue.TestKit;
 using Xunit.Abstractions;
 
 namespace RaftQueue.Consensus.Tests;
@@ -25,7 +26,7 @@ public sealed class RandomClusterTests(ITestOutputHelper output)
         }
 
         string? count = Environment.GetEnvironmentVariable("RAFTQUEUE_SEEDS");
-        int seeds = count is null ? DefaultSeeds : int.Parse(count, CultureInfo.InvariantCulture);
+        int seeds = count is null ? TestRuns.Times(DefaultSeeds) : int.Parse(count, CultureInfo.InvariantCulture);
         var totals = new Totals();
         for (int seed = 1; seed <= seeds; seed++)
             RunReplayable((ulong)seed, nodes, totals);

@@ -1,11 +1,12 @@
 using FsCheck;
 using FsCheck.Fluent;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.MessagePack.Tests;
 
 public sealed class FuzzTests
 {
-    private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(5_000);
+    private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(5_000));
 
     [Fact]
     public void RandomBytesNeverThrowMoveBackOrAllocate()

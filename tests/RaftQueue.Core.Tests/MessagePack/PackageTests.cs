@@ -1,6 +1,7 @@
 using System.Buffers;
 using FsCheck;
 using FsCheck.Fluent;
+using RaftQueue.TestKit;
 using Package = MessagePack;
 
 namespace RaftQueue.MessagePack.Tests;
@@ -8,7 +9,7 @@ namespace RaftQueue.MessagePack.Tests;
 /// <summary>Checks this writer and reader against the third-party MessagePack package.</summary>
 public sealed class PackageTests
 {
-    private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(1_000);
+    private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(1_000));
 
     [Fact]
     public void ThePackageReadsThisWritersOutput() =>

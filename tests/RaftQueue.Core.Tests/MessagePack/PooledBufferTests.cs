@@ -131,6 +131,7 @@ public sealed class PooledBufferTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void GrowingBeyondThePoolPreservesTheContent()
     {
         using var buffer = new PooledBuffer();

@@ -182,6 +182,7 @@ public sealed class BoundedStepTests
     [Theory]
     [InlineData(0)]
     [InlineData(40)]
+    [Trait("Category", "Long")]
     public void ChangesOfAnAbortedCheckpointAreMergedBackIncrementally(int residentPages)
     {
         var world = new CheckpointWorld(64, residentPages: residentPages, stepPages: 2);

@@ -30,6 +30,7 @@ public sealed class EvictionTests
     /// Per-page metadata counts against the memory budget, so fewer pages may stay resident as the state grows.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void AGrowingStateReleasesPageMemory()
     {
         const int ChunkPages = 512;

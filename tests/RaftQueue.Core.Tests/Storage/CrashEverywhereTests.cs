@@ -26,6 +26,7 @@ public sealed class CrashEverywhereTests
     [InlineData(CrashMode.PowerLoss, CrashMode.ProcessDeath, true)]
     [InlineData(CrashMode.ProcessDeath, CrashMode.PowerLoss, false)]
     [InlineData(CrashMode.PowerLoss, CrashMode.PowerLoss, false)]
+    [Trait("Category", "Long")]
     public void ReportedWritesSurviveACrashAtAnyOperation(CrashMode first, CrashMode second, bool syncBeforeReply)
     {
         long operations = CountOperations(syncBeforeReply);
@@ -47,6 +48,7 @@ public sealed class CrashEverywhereTests
     [InlineData(CrashMode.ProcessDeath, CrashMode.PowerLoss)]
     [InlineData(CrashMode.PowerLoss, CrashMode.PowerLoss)]
     [InlineData(CrashMode.PowerLoss, CrashMode.ProcessDeath)]
+    [Trait("Category", "Long")]
     public void RecoverySurvivesACrashAtAnyOperation(CrashMode first, CrashMode second)
     {
         long operations = CountOperations(syncBeforeReply: true);
@@ -123,6 +125,7 @@ public sealed class CrashEverywhereTests
     /// replaces it with the copy.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void TwoConsecutiveCrashesDuringStartupLoseNothing()
     {
         for (int first = 1; first <= StartOperations; first++)

@@ -12,6 +12,7 @@ public sealed class EntrySlotsTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Long")]
     public void MatchesAListUnderRandomTruncation(int seed)
     {
         var random = new Random(seed);

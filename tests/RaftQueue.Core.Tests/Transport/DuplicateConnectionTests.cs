@@ -23,6 +23,7 @@ public sealed class DuplicateConnectionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TheHigherIdRejectsTheLowerIdWhileItsOwnDialIsInProgress()
     {
         using var listener = new RawListener();
@@ -224,6 +225,7 @@ public sealed class DuplicateConnectionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AllNodesReconnectAfterRandomPeerChurn()
     {
         int seed = Environment.GetEnvironmentVariable("RAFTQUEUE_SEED") is { Length: > 0 } text

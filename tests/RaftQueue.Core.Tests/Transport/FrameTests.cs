@@ -10,6 +10,7 @@ public sealed class FrameTests
     private static readonly Incarnation s_target = new(2);
 
     [Fact]
+    [Trait("Category", "Long")]
     public void MessagesSurviveArbitraryStreamFragmentation()
     {
         Gen<(int[] Sizes, int Seed)> cases =

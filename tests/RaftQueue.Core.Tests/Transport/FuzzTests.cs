@@ -1,6 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using RaftQueue.Primitives;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Transport.Tests;
 
@@ -9,7 +10,7 @@ public sealed class FuzzTests
 {
     private const int AllowedPerByte = 64;
     private const int AllowedAlways = 512 * 1024;
-    private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(2_000);
+    private static readonly Config s_config = Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(2_000));
 
     private static readonly Gen<byte[]> s_garbage = Gen.Sized(size => Gen.ArrayOf(ArbMap.Default.GeneratorFor<byte>(), size * 4));
 

@@ -114,6 +114,7 @@ public sealed class HostileConnectionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ADialerSurvivesMalformedResponses()
     {
         using var listener = new RawListener();
@@ -217,6 +218,7 @@ public sealed class HostileConnectionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task SmallMessagesToASlowPeerArriveIntactAndInOrder()
     {
         await using var one = new TestNode(1);

@@ -22,6 +22,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task MessagesOfAllSizesArriveInOrderAndAStopIsOrderly()
     {
         await using TestNode one = Node(1, Of(_authority));

@@ -5,6 +5,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Transport.Tests;
 
 /// <summary>Checks that lookups, handshakes and transfers succeed even if they always take longer than their timeouts.</summary>
+[Trait("Category", "Long")]
 public sealed class SlowPeerTests
 {
     private const int TimeoutMs = 200;

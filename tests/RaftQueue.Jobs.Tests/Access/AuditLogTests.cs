@@ -58,6 +58,7 @@ public sealed class AuditLogTests
 
     /// <summary>Slots are reused and sources tie, so the order of slots or of a dictionary must not matter.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void AReopenedLogEvictsTheSameEntriesAsTheModel()
     {
         using var running = new Replica(checkReads: false);

@@ -18,6 +18,7 @@ public sealed class TokenShareTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
+    [Trait("Category", "Long")]
     public void RunningOperationsAreSharedAlsoAfterTheirQueuesWereDeleted()
     {
         Assert.Equal(51, DeleteQueues(_teamA, "a"));

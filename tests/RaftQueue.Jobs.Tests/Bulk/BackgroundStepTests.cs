@@ -17,6 +17,7 @@ public sealed class BackgroundStepTests : IDisposable
     [InlineData("redrive")]
     [InlineData("move")]
     [InlineData("delete queue")]
+    [Trait("Category", "Long")]
     public void ARequestDoesNoWorkForAnOperation(string operation)
     {
         _shard.EnqueueMany("q", Jobs, new PlainJob { IsDead = true });

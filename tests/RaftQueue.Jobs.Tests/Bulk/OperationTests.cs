@@ -211,6 +211,7 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AScanInspectsABoundedNumberOfJobsPerEntry()
     {
         for (int i = 0; i < 4; i++)

@@ -56,6 +56,7 @@ public sealed class OutboxTests : IDisposable
     [Theory]
     [InlineData(CommandType.FollowUps)]
     [InlineData(CommandType.DeadLetter)]
+    [Trait("Category", "Long")]
     public void NewDeadLettersDoNotEvictTheReceiptOfAnUnconfirmedMessage(CommandType type)
     {
         const int Batches = 3;

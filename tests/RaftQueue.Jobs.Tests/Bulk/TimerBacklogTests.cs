@@ -49,6 +49,7 @@ public sealed class TimerBacklogTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ARetryDoesNotOvertakeTheDueJobsOfItsOwnQueue()
     {
         JobId retry = _shard.Enqueue("large", new PlainJob())[0];

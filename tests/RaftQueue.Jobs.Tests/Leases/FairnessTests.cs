@@ -18,6 +18,7 @@ public sealed class FairnessTests : IDisposable
     [InlineData(1_000, false, 5_000)]
     [InlineData(JobLimits.MaxGroupConcurrency, false, 100_000)]
     [InlineData(1, true, 5_000)]
+    [Trait("Category", "Long")]
     public void BehindALargeBacklogEveryOtherCustomerGetsAJobWithin200Deliveries(int concurrency, bool isUnordered, int backlog)
     {
         SetGroupConcurrency(concurrency);
@@ -167,6 +168,7 @@ public sealed class FairnessTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void APurgeFindsEveryJobWhileLeasesMoveTheGroupsJobsForward()
     {
         SetGroupConcurrency(JobLimits.MaxGroupConcurrency);

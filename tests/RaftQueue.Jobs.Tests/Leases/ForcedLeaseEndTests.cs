@@ -81,6 +81,7 @@ public sealed class ForcedLeaseEndTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ADeletionEndsTheRemainingLeasesBeforeItRemovesTheBacklog()
     {
         const int Leases = 2 * JobLimits.LeasesEndedByDeletion;

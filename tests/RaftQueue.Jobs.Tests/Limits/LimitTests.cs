@@ -130,6 +130,7 @@ public sealed class LimitTests : IDisposable
     [InlineData(60, 6_000, 60)]
     [InlineData(100, 60_000, 30)]
     [InlineData(1_000, 1_000, null)]
+    [Trait("Category", "Long")]
     public void EveryWindowStaysWithinTheRateAndNearlyReachesIt(int permits, int perMs, int? burst)
     {
         const int Windows = 12;
@@ -206,6 +207,7 @@ public sealed class LimitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void RepeatedRateChangesGrantNoExtraPermits()
     {
         var random = new SplitMix64(5);

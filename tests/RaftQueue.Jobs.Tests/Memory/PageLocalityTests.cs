@@ -34,6 +34,7 @@ public sealed class PageLocalityTests : IDisposable
     [Theory]
     [InlineData(1L << 32, 10, 100)]
     [InlineData(0, 120, 250)]
+    [Trait("Category", "Long")]
     public void LeasingManyJobsReadsFewPages(long horizonMs, int minPages, int maxPages)
     {
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { HorizonMs = horizonMs, PagesPerDistrict = 8 }));

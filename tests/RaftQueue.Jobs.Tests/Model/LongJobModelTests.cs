@@ -50,6 +50,7 @@ public sealed class LongJobModelTests
 
     /// <summary>The seeds are fixed, so that the test can require that every combination was reached.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void LongJobsMatchTheReferenceModelInCombinationWithTheOtherFeatures()
     {
         var coverage = new ModelCoverage();

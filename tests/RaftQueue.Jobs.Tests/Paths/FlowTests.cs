@@ -115,6 +115,7 @@ public sealed class FlowTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void TheSearchOfADenseFlowStopsAtTheLimitOfLinks()
     {
         JobId[] parts = [.. Enumerable.Range(0, 170).Select(_ => _shards.Enqueue(First, new PlainJob()))];

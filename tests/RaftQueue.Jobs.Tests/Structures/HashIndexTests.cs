@@ -3,6 +3,7 @@ using FsCheck.Fluent;
 using RaftQueue.Jobs.Structures;
 using RaftQueue.Pages;
 using RaftQueue.Primitives;
+using RaftQueue.TestKit;
 
 namespace RaftQueue.Jobs.Tests.Structures;
 
@@ -22,6 +23,7 @@ public sealed class HashIndexTests
     [InlineData(1, 1_000_000, 0)] // The hashes are small numbers.
     [InlineData(2, 2_000, 0)] // Each hash has many values.
     [InlineData(3, 500_000, 32)] // The hashes differ only in their upper half.
+    [Trait("Category", "Long")]
     public void BehavesLikeAMultiMap(ulong seed, int range, int shift) => Replay.Run(seed, random =>
         {
             using PageStore pages = TestPages.Create();
@@ -105,7 +107,7 @@ public sealed class HashIndexTests
                     index.Remove((ulong)key, key);
                 return pages.AllocatedPages == 1;
             })
-            .Check(Config.QuickThrowOnFailure.WithMaxTest(40).WithEndSize(12));
+            .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(40)).WithEndSize(12));
     }
 
     [Fact]

@@ -282,6 +282,7 @@ public sealed class CheckpointPaceTests
     /// much log to replay after a crash.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void TheNextPositionWaitsForAVoterThatWritesMoreSlowly()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 102, options =>

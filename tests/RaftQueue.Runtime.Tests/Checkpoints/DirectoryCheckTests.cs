@@ -33,6 +33,7 @@ public sealed class DirectoryCheckTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AGapBetweenCheckpointAndLogIsReported()
     {
         FakeDisk disk = Stopped();

@@ -15,6 +15,7 @@ public sealed class LogBoundTests
     private const int PayloadBytes = 200_000;
 
     [Fact]
+    [Trait("Category", "Long")]
     public void WithoutCheckpointsNewWorkIsRejectedButExistingWorkFinishes()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 35, options =>

@@ -100,6 +100,7 @@ public sealed class PageRepairTests
 
     /// <summary>The background scrub finds corruption in pages that no request reads.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void CorruptionOfUnreadPagesIsFoundAndRepaired()
     {
         SimulatedCluster cluster = Loaded(86);
@@ -153,6 +154,7 @@ public sealed class PageRepairTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void EntriesHeldOnlyByNodesWithoutCheckpointsAreNotLost(bool isGone)
     {
         SimulatedCluster cluster = Loaded(85);

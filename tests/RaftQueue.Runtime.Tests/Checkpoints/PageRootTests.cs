@@ -150,6 +150,7 @@ public sealed class PageRootTests
     [InlineData(208)]
     [InlineData(209)]
     [InlineData(210)]
+    [Trait("Category", "Long")]
     public void ALeaderThatSkippedTheDisputedPositionBreaksTheTie(ulong seed)
     {
         SimulatedCluster cluster = Started(seed);

@@ -44,6 +44,7 @@ public sealed class StateCorruptionTests
     /// logs are intact but cannot rebuild the state, because the entries before the checkpoints have been discarded.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void TwoCorruptedNodesRecoverFromTheThird()
     {
         SimulatedCluster cluster = WithCheckpoints(seed: 65);
@@ -73,6 +74,7 @@ public sealed class StateCorruptionTests
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
     [InlineData(CrashMode.PowerLoss)]
+    [Trait("Category", "Long")]
     public void EntriesHeldOnlyByTwoCorruptedNodesAreNotLost(CrashMode mode)
     {
         SimulatedCluster cluster = WithCheckpoints(seed: 66);

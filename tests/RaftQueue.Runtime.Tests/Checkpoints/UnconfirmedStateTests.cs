@@ -20,6 +20,7 @@ public sealed class UnconfirmedStateTests
     // running again but cannot break the tie: it needs a checkpoint to catch up, and the other two do not serve theirs.
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void ReplayingTheLogResolvesTheDisagreement(bool thirdIsBack)
     {
         SimulatedCluster cluster = Started(seed: thirdIsBack ? 401UL : 402UL);
@@ -113,6 +114,7 @@ public sealed class UnconfirmedStateTests
     [Theory]
     [InlineData(CrashMode.ProcessDeath)]
     [InlineData(CrashMode.PowerLoss)]
+    [Trait("Category", "Long")]
     public void AnUnconfirmedNodeEventuallyRollsBackDespiteRepeatedRestarts(CrashMode mode)
     {
         SimulatedCluster cluster = Started(seed: 408);

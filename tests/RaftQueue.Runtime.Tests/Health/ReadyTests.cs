@@ -15,6 +15,7 @@ public sealed class ReadyTests
     [Theory]
     [InlineData(5)] // Catches up through the log.
     [InlineData(300)] // Catches up through a peer's checkpoint.
+    [Trait("Category", "Long")]
     public void AReadyNodeHasAppliedTheLeadersCommitIndex(int jobs)
     {
         var cluster = new SimulatedCluster(3, 1, 308, options => options with { CheckpointLogMiB = 1 });

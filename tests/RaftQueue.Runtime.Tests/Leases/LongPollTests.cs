@@ -409,6 +409,7 @@ public sealed class LongPollTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AWaitOutlivesTheWindowOfRequestNumbers()
     {
         var cluster = new SimulatedCluster(1, 1, seed: 37);

@@ -95,6 +95,7 @@ public sealed class ManyQueuesTests
     /// in a later pass.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void TheLastOfManyWaitersGetsAJobThatEntersItsPullAheadWindow()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 403);

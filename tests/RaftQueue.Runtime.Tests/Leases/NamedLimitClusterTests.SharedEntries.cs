@@ -32,6 +32,7 @@ public sealed partial class NamedLimitClusterTests
 
     [Theory]
     [MemberData(nameof(Competitors))]
+    [Trait("Category", "Long")]
     public void TwoQueuesThatShareOnePermitBothGetIt(int shard, int maxJobs, bool isQueueWide)
     {
         SetLimit(Api, new Limit(1, null, IsClusterWide: true));
@@ -45,6 +46,7 @@ public sealed partial class NamedLimitClusterTests
     [Theory]
     [InlineData(1)]
     [InlineData(10)]
+    [Trait("Category", "Long")]
     public void TheThirdQueueOfALimitIsNotStarved(int maxJobs)
     {
         SetLimit(Api, new Limit(1, null, IsClusterWide: true));

@@ -112,6 +112,7 @@ public sealed partial class NamedLimitClusterTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ClusterPermitsAreNeitherExceededNorLostWhenLeadersChange()
     {
         SetLimit(Api, new Limit(4, new RateLimit(500, 1000, 50), IsClusterWide: true));
@@ -225,6 +226,7 @@ public sealed partial class NamedLimitClusterTests : IDisposable
     [InlineData(2_000, new[] { 1 })]
     [InlineData(200, new[] { 0, 1, 2 })]
     [InlineData(2_000, new[] { 0, 1, 2 })]
+    [Trait("Category", "Long")]
     public void BorrowedPermitsAreUsedWhenCommitsAreSlow(int syncMs, int[] shards)
     {
         SetLimit(Api, new Limit(1, null, IsClusterWide: true));

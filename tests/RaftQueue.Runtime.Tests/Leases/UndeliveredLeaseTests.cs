@@ -21,6 +21,7 @@ public sealed class UndeliveredLeaseTests
     [InlineData(Loop.Apply, false)]
     [InlineData(Loop.Log, true)]
     [InlineData(Loop.Log, false)]
+    [Trait("Category", "Long")]
     public void AWorkerAtALeaderWithAStalledDiskReceivesTheFirstAttempt(string stalledLoop, bool hasKey)
     {
         using SimulatedCluster cluster = Started(out SimulatedNode stalled, out SimulatedNode other);

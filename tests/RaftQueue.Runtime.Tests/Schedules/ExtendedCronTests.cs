@@ -34,6 +34,7 @@ public sealed class ExtendedCronTests
 
     /// <summary>Hangfire passes its expressions to the parser of Cronos, which RaftQueue gives only normalized ones.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void BothDayFieldsMeanWhatTheyMeanInHangfire()
     {
         string[] times = ["0 0", "0/25 9", "45-15/7 3", "50-10,30 22-2", "0 22-6/3", "7/20 5/6", "? 4", "0 ?/7"];

@@ -40,6 +40,7 @@ public sealed class ScheduleTests
     [InlineData(MissedChoice.All)]
     [InlineData(MissedChoice.One)]
     [InlineData(MissedChoice.Skip)]
+    [Trait("Category", "Long")]
     public void AnOutageBeyondThePrecomputedTimesFollowsTheMissedPolicy(MissedChoice missed)
     {
         Put(new PlainSchedule { Cron = "* * * * *", Missed = missed });

@@ -10,6 +10,7 @@ public sealed class AuditFloodTests
     private const int Requests = 150;
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task EveryRequestOfAFloodIsCountedInAFewEntries()
     {
         await using var cluster = new SecuredCluster();

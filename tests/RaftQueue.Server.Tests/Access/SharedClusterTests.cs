@@ -22,6 +22,7 @@ public sealed partial class SharedClusterTests
     private const int MaxIdempotencyKeys = 500;
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task OneTeamCannotStopAnother()
     {
         await AssertOthersWorkAsync();

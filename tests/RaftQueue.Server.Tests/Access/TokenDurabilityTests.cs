@@ -68,6 +68,7 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
     [Theory]
     [InlineData("ok", 2)]
     [InlineData("unauthorized", 0, "--without-tokens")]
+    [Trait("Category", "Long")]
     public async Task ARestoreIsRecordedAndCanLeaveOutTheTokens(string outcome, int secrets, params string[] options)
     {
         await _cluster.InitializeAsync();

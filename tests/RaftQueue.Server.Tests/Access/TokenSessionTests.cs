@@ -83,6 +83,7 @@ public sealed class TokenSessionTests(SecuredCluster cluster) : IClassFixture<Se
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task NeitherABackupNorTheLogContainsACredential()
     {
         ApiClient client = await _admin.CreateTokenAsync("in-the-backup", "admin");

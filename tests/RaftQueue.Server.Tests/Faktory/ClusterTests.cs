@@ -6,6 +6,7 @@ namespace RaftQueue.Faktory.Tests;
 public sealed class ClusterTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AJobCanBeFinishedOnAnyNodeAndAfterARestart()
     {
         await using ThreeNodes nodes = await ThreeNodes.StartAsync();

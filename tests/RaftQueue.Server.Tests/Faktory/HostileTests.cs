@@ -31,6 +31,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ASilentClientOrAnOversizedHelloIsDisconnected()
     {
         using FaktoryClient silent = await FaktoryClient.DialAsync(node.Address);
@@ -114,6 +115,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnIncompleteLineHasNoEffect()
     {
         using (FaktoryClient client = await node.ConnectAsync())
@@ -125,6 +127,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnIncompleteLongLineReleasesItsCapacity()
     {
         for (int i = 0; i < 60; i++)
@@ -169,6 +172,7 @@ public sealed class HostileTests(FaktoryNode node) : IClassFixture<FaktoryNode>,
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AThousandConnectionsAreServed()
     {
         var clients = new List<FaktoryClient>();

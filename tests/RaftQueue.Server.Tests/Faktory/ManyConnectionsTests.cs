@@ -5,6 +5,7 @@ namespace RaftQueue.Faktory.Tests;
 public sealed class ManyConnectionsTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AtTheConnectionLimitAckIsAcceptedButFetchIsRejected()
     {
         var node = new FaktoryNode(new() { ["RaftQueue:HttpLimits:MaxConnections"] = "2" });

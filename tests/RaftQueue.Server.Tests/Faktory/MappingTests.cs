@@ -29,6 +29,7 @@ public sealed class MappingTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task QueueLimitsApplyToJobsPushedEarlier()
     {
         using FaktoryClient client = await node.ConnectAsync("w1");

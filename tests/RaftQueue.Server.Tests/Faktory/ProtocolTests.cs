@@ -34,6 +34,7 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task WithoutAJobFetchWaitsAndFindsNothing()
     {
         using FaktoryClient worker = await node.ConnectAsync("w1");
@@ -133,6 +134,7 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task QueuesArePausedResumedAndEmptied()
     {
         using FaktoryClient client = await node.ConnectAsync("w1");

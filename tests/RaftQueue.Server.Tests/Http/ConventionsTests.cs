@@ -182,6 +182,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("127.0.0.1", "https://evil.example", 403)]
     [InlineData("10.0.0.1", "https://queue.example", 403)]
     [InlineData("", "https://queue.example", 403)]
+    [Trait("Category", "Long")]
     public async Task TheForwardedHostOfATrustedProxyIsHonored(string trusted, string origin, int status)
     {
         var proxied = new TestNode(
@@ -222,6 +223,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("evil.example", 403)]
     [InlineData("internal.example", 403)]
     [InlineData("127.0.0.1.evil.example", 403)]
+    [Trait("Category", "Long")]
     public async Task WithoutATokenOnlyKnownHostNamesAreAccepted(string host, int status)
     {
         var named = new TestNode(
@@ -339,6 +341,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnOversizedBodyIsRejectedByContentLengthOrWhileStreaming()
     {
         byte[] large = new byte[(8 << 20) + 1];
@@ -377,6 +380,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnOversizedContentLengthIsRejectedImmediately()
     {
         using RawConnection connection = await RawConnection.OpenAsync(node.Host.Address);

@@ -66,6 +66,7 @@ public sealed class DeadReasonsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task JobsOfRareReasonsAreCountedTogether()
     {
         string[] words = [.. Enumerable.Range(0, 120).Select(i => $"{(char)('a' + (i / 26))}{(char)('a' + (i % 26))}")];

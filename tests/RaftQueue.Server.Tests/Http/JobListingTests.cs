@@ -193,6 +193,7 @@ public sealed class JobListingTests(TestNode node) : IClassFixture<TestNode>
     [Theory]
     [InlineData("oldest")]
     [InlineData("newest")]
+    [Trait("Category", "Long")]
     public async Task AListingOfAnyLengthCanBePagedToItsEnd(string order)
     {
         const int Jobs = 66_000;

@@ -32,6 +32,7 @@ public sealed class LeaseEndTests(SecuredCluster cluster) : IClassFixture<Secure
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AReleasedJobExpiresUnlessItsHandlerHadStarted()
     {
         string queue = cluster.NewQueue();

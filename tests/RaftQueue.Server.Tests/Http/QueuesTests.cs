@@ -133,6 +133,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
     /// requested.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task QueuesWithLargeSettingsAreSplitAcrossPages()
     {
         string settings =

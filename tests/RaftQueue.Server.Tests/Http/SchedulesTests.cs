@@ -43,6 +43,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ChangingOnlyTheDayMatchReplacesTheTimesThatTheLeaderComputed()
     {
         const string Fields = """ "cron":"0 12 1-7 * 1","timeZone":"W. Europe Standard Time","queue":"mondays" """;
@@ -68,6 +69,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AScheduleFiresAndItsJobsCarryTheScheduledTime()
     {
         DateTimeOffset before = DateTimeOffset.UtcNow;

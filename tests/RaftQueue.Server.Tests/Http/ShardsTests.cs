@@ -203,6 +203,7 @@ public sealed class ShardsTests : IAsyncLifetime
     /// race needs real threads: the simulator runs continuations inline.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task JobsThatBecomeReadyInSeveralShardsAtOnceAllReachAWaitingWorker()
     {
         string[] queues = [.. Enumerable.Range(0, 24).Select(i => QueueOf(i % 2, $"race{i}"))];

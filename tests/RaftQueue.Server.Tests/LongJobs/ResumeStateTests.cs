@@ -47,6 +47,7 @@ public sealed class ResumeStateTests
     [InlineData("{'resumeState':null}", false)]
     [InlineData("{'payload':2}", false)]
     [InlineData("{'priority':2}", true)]
+    [Trait("Category", "Long")]
     public Task APatchClearsTheStateOnRequestOrWithANewPayload(string patch, bool isKept) => LongJobNode.RunAsync(1, node =>
         {
             string id = node.Enqueue("$a");

@@ -62,6 +62,7 @@ public sealed class ProgressTests
         });
 
     [Theory, MemberData(nameof(Shards))]
+    [Trait("Category", "Long")]
     public Task TheFailuresAreResetAThousandTimesAndOnlyTheDeathHasFollowUps(int shards) => LongJobNode.RunAsync(shards, node =>
         {
             string id = node.Enqueue(Queue, "'maxAttempts':2");

@@ -18,6 +18,7 @@ public sealed class RetryingTests
     [InlineData(1, true)]
     [InlineData(4, false)]
     [InlineData(4, true)]
+    [Trait("Category", "Long")]
     public Task ParentsThatAreCancelledAndRetriedInBulkWaitForTheirChildren(int shards, bool isWait) =>
         LongJobNode.RunAsync(shards, node =>
         {

@@ -185,6 +185,7 @@ public sealed class QuotaTests(QuotaTests.FourShards cluster) : IClassFixture<Qu
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ARunIsPostponedUntilAnotherShardFreesTheQuota()
     {
         (string hog, string queue) = (QueueIn(0, "late"), QueueIn(1, "late"));

@@ -15,6 +15,7 @@ public sealed class RemoteDependentTests(ITestOutputHelper output)
     [InlineData(1_000, 1_000, false)]
     [InlineData(200, 1, false)]
     [InlineData(50, 1, true)]
+    [Trait("Category", "Long")]
     public Task AShardStoresAResultOnceForAllItsDependents(int dependents, int batchSize, bool succeedsFirst) =>
         Task.Run(() =>
         {

@@ -31,6 +31,7 @@ public sealed class CeleryTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ACountdownRunsOnceAndAtItsTime()
     {
         var due = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 3);

@@ -192,6 +192,7 @@ public sealed class JsonProtocolTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TheVisibilityTimeoutCanBeExtendedAndReset()
     {
         await _http.SendTextAsync("hidden", "m");

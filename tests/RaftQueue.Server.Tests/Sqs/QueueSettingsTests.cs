@@ -66,6 +66,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task MessagesInADeadLetterQueueCanBeReceivedRepeatedly()
     {
         await _http.CreateQueueAsync("seen-dead");
@@ -146,6 +147,7 @@ public sealed class QueueSettingsTests(TestNode node) : IClassFixture<TestNode>
     /// Application test suites purge a queue between tests and do not expect messages from an earlier test to reappear.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AMessageInFlightDuringAPurgeIsNotRedelivered()
     {
         await _http.SendTextAsync("between", "old");

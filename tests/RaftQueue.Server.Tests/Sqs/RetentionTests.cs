@@ -66,6 +66,7 @@ public sealed class RetentionTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("dead", 0)]
     [InlineData("cancelled", 0)]
     [InlineData("cancelled", 2)]
+    [Trait("Category", "Long")]
     public async Task AnOperatorsRetryRestartsThePeriod(string state, int earlierReceives)
     {
         const int periodMs = 700;

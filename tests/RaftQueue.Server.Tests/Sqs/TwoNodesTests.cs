@@ -9,6 +9,7 @@ public sealed class TwoNodesTests
     /// Behind a load balancer, the next request may reach a node that has not yet applied the creation of the queue.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ANewQueueIsImmediatelyUsableOnAllNodes()
     {
         await using var nodes = new PairOfNodes();

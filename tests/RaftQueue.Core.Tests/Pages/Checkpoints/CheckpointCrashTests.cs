@@ -10,6 +10,7 @@ public sealed class CheckpointCrashTests
     [Theory]
     [InlineData(0)]
     [InlineData(16)]
+    [Trait("Category", "Long")]
     public void ACrashAtAnyOperationLeavesAnIntactCheckpoint(int residentPages)
     {
         long operations = RunScript(1, null, out _, residentPages);
@@ -42,6 +43,7 @@ public sealed class CheckpointCrashTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ACrashDuringAnInstallLeavesTheOldOrTheNewCheckpoint()
     {
         CheckpointWorld sender = Sender();

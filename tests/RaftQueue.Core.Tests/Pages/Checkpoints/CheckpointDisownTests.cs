@@ -14,11 +14,13 @@ public sealed class CheckpointDisownTests
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Long")]
     public void ACrashWhileWritingALocalCheckpointIsSafe(int checkpoints) => CrashAtEveryOperation(checkpoints, WriteOwn);
 
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Long")]
     public void ACrashWhileInstallingAPeersCheckpointIsSafe(int checkpoints) => CrashAtEveryOperation(checkpoints, Install);
 
     /// <summary>

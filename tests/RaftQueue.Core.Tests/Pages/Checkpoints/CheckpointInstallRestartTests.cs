@@ -198,6 +198,7 @@ public sealed class CheckpointInstallRestartTests
     /// third attempt must complete.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void ACrashAtAnyOperationOfTheSecondRunIsSafe()
     {
         CheckpointWorld sender = Sender(120);

@@ -106,6 +106,7 @@ public sealed class CheckpointRepairTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void CorruptionOfAnySlotIsRepairedIncludingTheTable()
     {
         (CheckpointWorld sender, CheckpointWorld counted) = Twins(3);

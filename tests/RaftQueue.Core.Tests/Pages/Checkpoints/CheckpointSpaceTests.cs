@@ -8,6 +8,7 @@ public sealed class CheckpointSpaceTests
     [Theory]
     [InlineData(0)]
     [InlineData(32)]
+    [Trait("Category", "Long")]
     public void AThousandCheckpointsOfChurnTakeBoundedSpace(int residentPages)
     {
         var world = new CheckpointWorld(21, residentPages: residentPages);
@@ -81,6 +82,7 @@ public sealed class CheckpointSpaceTests
     [Theory]
     [InlineData(0)]
     [InlineData(16)]
+    [Trait("Category", "Long")]
     public void ACrashDuringCompactionLeavesAnIntactCheckpoint(int residentPages)
     {
         for (long at = 1; at < 400; at++)

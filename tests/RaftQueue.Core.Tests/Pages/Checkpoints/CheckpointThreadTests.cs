@@ -10,6 +10,7 @@ public sealed class CheckpointThreadTests
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
+    [Trait("Category", "Long")]
     public void ACheckpointIsTheStateAtItsFreezeWhateverIsAppliedMeanwhile(int residentPages)
     {
         const int Rounds = 60;

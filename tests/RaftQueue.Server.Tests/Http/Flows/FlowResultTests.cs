@@ -72,6 +72,7 @@ public sealed class FlowResultTests(TwoShardNode node) : IClassFixture<TwoShardN
     }
 
     [Theory, MemberData(nameof(Shards))]
+    [Trait("Category", "Long")]
     public async Task FailuresMissingResultsAndOmittedResultsLookDifferent(int shard)
     {
         const int LargeResults = 9;

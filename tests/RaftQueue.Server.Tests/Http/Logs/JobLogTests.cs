@@ -168,6 +168,7 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ABackupContainsTheLogs()
     {
         await using var own = new SecuredCluster();

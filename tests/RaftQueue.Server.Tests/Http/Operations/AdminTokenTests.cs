@@ -132,6 +132,7 @@ public sealed class AdminTokenTests(AdminTokenTests.LockedNode locked) : IClassF
         Assert.Equal(isValid ? 200 : 401, await GetStatusAsync("GET", "/v1/queues", header));
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnUnauthenticatedRequestIsRejectedBeforeItsBodyArrives()
     {
         using RawConnection connection = await RawConnection.OpenAsync(locked.Node.Host.Address);

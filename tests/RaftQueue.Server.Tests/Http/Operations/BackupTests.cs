@@ -7,6 +7,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class BackupTests(TestNode node) : IClassFixture<TestNode>
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ABackupContainsEarlierAcknowledgedWrites()
     {
         await node.Http.PostAsync("/v1/queues/saved/jobs", """{"payload":"to be found in the backup"}""");

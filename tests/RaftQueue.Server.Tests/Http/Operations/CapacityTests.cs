@@ -23,6 +23,7 @@ public sealed class CapacityTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AFullStateIsReportedOnceAndPostponesASchedule()
     {
         await StartAsync(("MaxStateMiB", "16"));

@@ -104,6 +104,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
     /// connections and lock out other clients.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task UnauthenticatedConnectionsCannotLockOutOtherClients()
     {
         const string Token = "0123456789abcdef";

@@ -73,6 +73,7 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task OnlyABackupThatWasSentIsReported()
     {
         const string Series = "raftqueue_backup_completed_timestamp_seconds{}";

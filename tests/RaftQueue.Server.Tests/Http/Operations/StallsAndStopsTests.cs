@@ -6,6 +6,7 @@ namespace RaftQueue.Server.Tests.Http;
 public sealed class StallsAndStopsTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AStalledBodyTimesOut()
     {
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:BodyGraceMs"] = "1100" });
@@ -25,6 +26,7 @@ public sealed class StallsAndStopsTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task StalledHeadersTimeOut()
     {
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:HttpLimits:HeadersTimeoutMs"] = "1100" });

@@ -127,6 +127,7 @@ public sealed class StatusTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ThroughputIncludesTheJobsOfDeletedQueues()
     {
         await node.Http.PostAsync("/v1/queues/gone/jobs", """{"jobs":[{},{},{},{},{},{},{}]}""");

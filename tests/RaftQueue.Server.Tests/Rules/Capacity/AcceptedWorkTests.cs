@@ -27,6 +27,7 @@ public sealed class AcceptedWorkTests
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
+    [Trait("Category", "Long")]
     public void ParentsFinishAlthoughTheirChildrenExceedTheQuota(int shards)
     {
         using var node = new SmallNode(shards);
@@ -138,6 +139,7 @@ public sealed class AcceptedWorkTests
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
+    [Trait("Category", "Long")]
     public void ALowDiskDefersOnlyGrowthBeyondTwiceTheQuota(int shards)
     {
         using var node = new SmallNode(shards, maxStateMiB: 1_024);

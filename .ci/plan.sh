@@ -1,5 +1,5 @@
 # shellcheck disable=SC2034 # .ci/run reads the variables
-# Decides which suites run. Source it from the repository root, with `mode` set to "changes", "all", "group" or "soak", and
+# Decides which suites run. Source it from the repository root, with `mode` set to "changes", "core", "all" or "soak", and
 # the array `requested` set to the names that follow "soak". It sets `names`, `command_of`, `needs_of`, `selected` and `reason`.
 names=()
 declare -A command_of=() needs_of=() when_of=() selected=()
@@ -33,20 +33,10 @@ select_requested() {
   done
 }
 
-select_group() {
-  local name own
-  reason="the group '${group?}'"
-  for name in "${names[@]}"; do
-    case "${when_of[$name]}:${command_of[$name]}" in
-      soak:*) continue ;;
-      always:*) own=tests ;;
-      *:jepsen-style-tests/faults/*) own=faults ;;
-      *:jepsen-style-tests/*) own=simulation ;;
-      *) own=integration ;;
-    esac
-    [ "$own" != "$group" ] || selected[$name]=1
-  done
-  [ "${#selected[@]}" -gt 0 ] || { echo "unknown group '$group'" >&2 && exit 2; }
+select_core() {
+  local name
+  reason="the core suites"
+  for name in "${names[@]}"; do [[ ${when_of[$name]} != always && " ${core[*]} " != *" $name "* ]] || selected[$name]=1; done
 }
 
 # A fresh clone is level with its upstream branch, which says nothing about the commits that have been tested.
@@ -61,7 +51,7 @@ find_base() {
 
 select_affected() {
   local base changes path name known
-  base="$(find_base)" || { select_all "there is no commit to compare with (see CI_BASE)"; return; }
+  base="$(find_base)" || { select_all "CI_BASE is not a commit"; return; }
   changes="$(git diff --name-only --no-renames "$base" -- && git ls-files --others --exclude-standard)" ||
     { select_all "Git cannot list the changes"; return; }
   reason="the suites that the changes since ${base:0:8} can affect"
@@ -87,13 +77,14 @@ print_plan() {
   done
 }
 
+if [[ $mode == changes && -z ${CI_BASE:-} ]] && ! find_base >/dev/null; then mode=core; fi
 set -f # the table's patterns must also match files that were deleted
 . .ci/suites.sh
 set +f
 if [ "${#requested[@]}" -gt 0 ]; then
   select_requested
-elif [ "$mode" = group ]; then
-  select_group
+elif [ "$mode" = core ]; then
+  select_core
 elif [ "$mode" = changes ]; then
   select_affected
 else

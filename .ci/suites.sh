@@ -10,23 +10,30 @@
 # A path is a file or a folder, and * matches any text. A change to a path that appears nowhere in this file, such as
 # Directory.Build.props or tests/scripts, runs every suite except those marked "soak".
 
+# The core consists of these suites and those marked "always".
+core=(readme simulation failover partition conformance)
+
 # These are shared by all suites, although they are inside folders that the table names.
 shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.json)
 # These affect only the suites marked "always" or "soak", unless the table also names them.
 independent=(
-  {CHANGELOG,CONTRIBUTING,SECURITY}.md {tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
+  {CHANGELOG,CONTRIBUTING,SECURITY}.md {src,tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
   tests/integration/{aspire,dotnet-apps,node-apps,opentofu,platform,python-apps,resume,site,tour}
   jepsen-style-tests/faults/memory .github site
 )
 
-core=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
+node=(src/RaftQueue* tests/RaftQueue.TestKit* jepsen-style-tests/{Checkers,Harness})
 http=(src/RaftQueue.Server/{Contracts,Endpoints,Http} src/RaftQueue.{JobService,Runtime/Leases})
 client=(src/RaftQueue.{Client,Extensions.Hosting})
 deployment=(src/RaftQueue.{Transport,Server/Hosting} src/RaftQueue/{Commands,Init})
 integration=tests/integration
 faults=jepsen-style-tests/faults
-if [ "$mode" = soak ]; then short="" minutes="${SOAK_MINUTES:-60}"; else short=" --short" minutes=5; fi
+case "$mode" in
+  core) short=" --short" minutes=1 ;;
+  soak) short="" minutes="${SOAK_MINUTES:-60}" ;;
+  *) short=" --short" minutes=5 ;;
+esac
 
 # These suites mostly wait, and build nothing in the tree. Except in a soak, they run in a second lane beside the suites from
 # `lane_starts_at` up to `lane_ends_at`. From there on, suites depend on timing and run alone.
@@ -37,7 +44,7 @@ lane_starts_at=dashboard lane_ends_at=conformance
 suite plan        -        .ci/test-plan.sh                  always
 suite format      -        check_format                      always
 suite lint        -        tests/scripts/lint.sh             always
-suite mutants     -        jepsen-style-tests/mutants/run.sh "${core[@]}" jepsen-style-tests/Simulation
+suite mutants     -        jepsen-style-tests/mutants/run.sh "${node[@]}" jepsen-style-tests/Simulation
 suite aot         program  $integration/aot/run.sh           "${client[@]}"
 suite tests       both     run_tests                         always
 suite long-tests  both     "run_tests --filter Category=Long" always
@@ -45,7 +52,7 @@ suite long-tests  both     "run_tests --filter Category=Long" always
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
                                                              tests/RaftQueue.TestKit*
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
-suite guides      program  $integration/guides/run.sh        "${core[@]}" docs/README.md docs/guides
+suite guides      program  $integration/guides/run.sh        "${node[@]}" docs/README.md docs/guides
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \
                                                              docs/guides/migrating-*
 suite outbox      program  $integration/outbox/run.sh        src/RaftQueue.{Outbox*,Testing} src/RaftQueue/{,Commands/}Relay* \
@@ -54,8 +61,9 @@ suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{pro
                                                              docs/operations/{keda,runbooks}.md \
                                                              src/RaftQueue.Server/{Hosting,Observability} \
                                                              src/RaftQueue.Runtime/Apply/JobTimes.cs src/RaftQueue/{Commands,Help}
-suite readme      both     $integration/readme/run.sh        README.md src/RaftQueue/{Commands,Dev,Work} "${http[@]}"
-suite recovery    program  $integration/recovery/run.sh      "${core[@]}" docs/operations
+suite readme      both     $integration/readme/run.sh        README.md src/RaftQueue/{Commands,Dev,Work} "${http[@]}" \
+                                                             samples/hello "${client[@]}"
+suite recovery    program  $integration/recovery/run.sh      "${node[@]}" docs/operations
 suite release     both     $integration/release/run.sh       packaging README.md LICENSE docs/operations/installing.md \
                                                              src/RaftQueue/{Commands,Dev,Work} src/RaftQueue.Server/Dashboard/lib
 suite samples     program  $integration/samples/run.sh       samples clients "${client[@]}" src/RaftQueue/{Bench,Commands,Work} \
@@ -64,15 +72,15 @@ suite smoke       program  $integration/smoke/run.py         "${deployment[@]}"
 suite typescript  program  $integration/typescript/run.sh    clients/typescript docs/{README,guides/typescript}.md "${http[@]}" \
                                                              samples/import/typescript docs/guides/typescript
 
-suite upgrade     program  $faults/upgrade/run.sh            "${core[@]}"
-suite simulation  -        "jepsen-style-tests/Simulation/run.sh $minutes" "${core[@]}"
+suite upgrade     program  $faults/upgrade/run.sh            "${node[@]}"
+suite simulation  -        "jepsen-style-tests/Simulation/run.sh $minutes" "${node[@]}"
 suite compose     program  $faults/compose/run.sh            Dockerfile .dockerignore docker-compose.cluster.yml \
                                                              cluster-config/compose "${deployment[@]}" README.md \
                                                              docs/operations/docker-compose.md
-suite failover    program  $faults/failover/run.sh           "${core[@]}"
-suite fsync-error -        $faults/fsync-error/run.sh        "${core[@]}"
-suite full-disk   program  $faults/full-disk/run.sh          "${core[@]}"
-suite partition   program  $faults/partition/run.sh          "${core[@]}"
+suite failover    program  $faults/failover/run.sh           "${node[@]}"
+suite fsync-error -        $faults/fsync-error/run.sh        "${node[@]}"
+suite full-disk   program  $faults/full-disk/run.sh          "${node[@]}"
+suite partition   program  $faults/partition/run.sh          "${node[@]}"
 suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{systemd,prometheus} "${deployment[@]}" \
                                                              docs/operations/three-machines.md
 suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"
@@ -80,7 +88,7 @@ suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm
 suite conformance program  $integration/conformance/run.sh   clients "${client[@]}" "${http[@]}"
 suite python      program  $integration/python/run.sh        {clients,samples,samples/import}/python docs/README.md \
                                                              docs/guides/python{.md,} "${http[@]}"
-suite gray        program  "$faults/gray/run.sh$short"       "${core[@]}" $integration/conformance/{dotnet,python,typescript}
+suite gray        program  "$faults/gray/run.sh$short"       "${node[@]}" $integration/conformance/{dotnet,python,typescript}
 
 suite resume            program $integration/resume/run.sh              soak
 suite tour              program $integration/tour/run.sh                soak

@@ -37,6 +37,15 @@ plans_everything() { plan "$@" && diff "$scratch/all" <(grep -v '^==' "$output")
 
 selects_everything() { change "$@" && plans_everything; } # selects_everything PATH…
 
+plans_core() {
+  plan "$@" && grep -q 'Simulation/run.sh 1$' "$output" && [ "$(awk '/^run/ { print $2 }' "$output" | xargs)" = \
+    "plan format lint tests long-tests readme simulation failover partition conformance" ]
+}
+
+fresh_clone_runs_core() { change && plans_core; }
+
+core_ignores_changes() { change Directory.Build.props && plans_core core; }
+
 counts_uncommitted_files() {
   change && write "$clone/clients/python/new.py" && write "$clone/src/RaftQueue.Import/Old.cs" &&
     CI_BASE=HEAD plan && runs python import && skips outbox
@@ -50,7 +59,7 @@ counts_both_names_of_a_moved_file() {
 ignores_invalid_base() { change docs/new.md && CI_BASE=missing plans_everything; }
 
 needs_upstream() {
-  change docs/new.md && git -C "$clone" checkout --quiet --detach && plans_everything && git -C "$clone" checkout --quiet -
+  change docs/new.md && git -C "$clone" checkout --quiet --detach && plans_core && git -C "$clone" checkout --quiet -
 }
 
 all_ignores_changes() { change docs/new.md && plan all && runs tests dashboard kubernetes && skips memory; }
@@ -58,12 +67,6 @@ all_ignores_changes() { change docs/new.md && plan all && runs tests dashboard k
 soak_runs_everything() { plan soak && runs tests dashboard memory && ! grep -qE '^skip|--short' "$output"; }
 
 soak_runs_named_suites() { plan soak memory scale && runs memory scale && [ "$(grep -c ^run "$output")" -eq 2 ]; }
-
-groups_divide_all() {
-  local name
-  for name in tests simulation integration faults; do plan group "$name" && grep ^run "$output"; done | sort |
-    diff - <(grep ^run "$scratch/all" | sort)
-}
 
 rejects() { plan "$@"; [ $? -eq 2 ]; }
 
@@ -93,7 +96,7 @@ git init --quiet "$scratch/origin" && cp -r .ci "$scratch/origin" && write "$scr
   abort "a repository is created" "$output"
 grep -v '^==' "$output" >"$scratch/all"
 
-check "a change to the state machine runs only the core suites" selects src/RaftQueue.Jobs/Job.cs \
+check "a change to the state machine runs only the suites of the node" selects src/RaftQueue.Jobs/Job.cs \
   "format lint tests long-tests mutants simulation failover partition upgrade" "dashboard import outbox compose kubernetes memory"
 check "a change to a document runs no fault suite" selects docs/glossary.md "format lint tests" "simulation partition guides"
 check "a change to a suite runs that suite" selects tests/integration/outbox/Order.cs outbox "import partition"
@@ -104,14 +107,14 @@ for path in src/RaftQueue.Server/OpenApi/v1.json src/RaftQueue.Jobs/RaftQueue.Jo
   tests/scripts/suite.sh unknown/file docs-unknown; do
   check "a change to $path runs everything" selects_everything docs/new.md "$path"
 done
-check "a fresh clone runs everything" selects_everything
+check "a fresh clone runs the core" fresh_clone_runs_core
 check "an invalid CI_BASE runs everything" ignores_invalid_base
-check "a checkout without an upstream branch runs everything" needs_upstream
+check "a checkout without an upstream branch runs the core" needs_upstream
 check "'all' runs every suite of CI" all_ignores_changes
 check "'soak' runs every suite in its long form" soak_runs_everything
 check "'soak' with names runs only those suites" soak_runs_named_suites
-check "every suite of CI is in exactly one group" groups_divide_all
-check "an unknown group is an error" rejects group missing
+check "'core' runs the core, whatever has changed" core_ignores_changes
+check "a change to the README's worker runs the README suite" selects samples/hello/Program.cs readme partition
 check "an unknown suite is an error" rejects soak memory missing
 check "an unknown mode is an error" rejects memory
 check "every run.sh belongs to a suite" every_script_has_a_suite

@@ -4,6 +4,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      suites:
+        description: The argument of .ci/run
+        type: string
+        required: true
 permissions:
   contents: read
 concurrency:
@@ -11,21 +16,17 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 jobs:
   suites:
-    strategy:
-      fail-fast: false
-      matrix:
-        group: [tests, simulation, integration, faults]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: .github/debian/run.sh timeout 50m .ci/run group ${{ matrix.group }} # ends in time to upload the logs
+      - run: .github/debian/run.sh timeout 105m .ci/run ${{ inputs.suites || 'core' }} # ends in time to upload the logs
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ matrix.group }}
+          name: logs
           path: out/logs.tar.gz
 
   smoke:

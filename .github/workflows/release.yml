@@ -10,6 +10,8 @@ defaults:
 jobs:
   ci:
     uses: ./.github/workflows/ci.yml
+    with:
+      suites: all
 
   audit:
     uses: ./.github/workflows/audit.yml

@@ -1,4 +1,4 @@
-name: Soak
+name: Nightly
 on:
   schedule:
     - cron: "23 1 * * *"
@@ -6,16 +6,20 @@ on:
 permissions:
   contents: read
 jobs:
-  soak:
+  suites:
+    strategy:
+      fail-fast: false
+      matrix:
+        suites: [all, soak]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: .github/debian/run.sh timeout 345m make soak # ends in time to upload the logs
+      - run: .github/debian/run.sh timeout 345m .ci/run ${{ matrix.suites }} # ends in time to upload the logs
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs
+          name: logs-${{ matrix.suites }}
           path: out/logs.tar.gz

@@ -99,7 +99,10 @@
   items:
     - href: ../CONTRIBUTING.md
     - href: ../SECURITY.md
+    - href: ../src/README.md
     - href: architecture.md
+    - href: development.md
+    - href: releasing.md
     - href: formats.md
     - href: decisions/README.md
       items:

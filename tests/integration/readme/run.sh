@@ -8,11 +8,13 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/markdown.sh
 output="$scratch/output"
-sections=("Run it" "Call the HTTP API" "Run it with Docker Compose" "Run the partition and failover suites")
+sections=("Run it" "Enqueue and handle a job" "Call the HTTP API" "Run it with Docker Compose" "Run the partition and failover suites")
 
 on_failure() { tail -30 "$output" | sed 's/^/        /'; }
 
 commands_of() { shell_blocks README.md "$1" | sed 's/  *# .*//'; } # commands_of HEADING
+
+quoted_after() { grep -oP "$1 \`\K[^\`]+" README.md; } # quoted_after TEXT: prints the code span that follows the text
 
 has_data_directory=false
 [ ! -d .raftqueue ] || has_data_directory=true
@@ -21,15 +23,23 @@ mkdir -p .raftqueue
 
 # The PID namespace ends every process that the commands leave behind. A reader may paste the requests more than once.
 requests_work() {
-  local requests
+  local requests worker greeting
+  worker="$(quoted_after "second terminal with")" && greeting="$(quoted_after "it prints")" || return 1
   requests="$(shell_blocks README.md "Call the HTTP API" | with_expectations)" || return 1
   unshare --mount --net --pid --fork --kill-child --mount-proc timeout 900 bash -eo pipefail -c "
     ip link set lo up
     mount -t tmpfs none .raftqueue
     $(commands_of "Run it" | head -1) &
     until curl -fs http://127.0.0.1:8001/healthz/ready; do kill -0 \$!; sleep 0.2; done
+    $worker > >(tee $scratch/worker) &
+    until grep -sqxF '$greeting' $scratch/worker; do kill -0 \$!; sleep 0.2; done
+    until curl -fs http://127.0.0.1:8001/v1/jobs?state=succeeded | jq -e '.jobs | length == 1'; do sleep 0.2; done
     $requests
     $requests" >"$output" 2>&1 </dev/null
+}
+
+shows_the_sample() {
+  awk '/^```/ { inside = ($0 == "```csharp"); next } inside' README.md | diff - samples/hello/Program.cs >"$output"
 }
 
 ci_runs_the_tests() {
@@ -52,7 +62,8 @@ has_no_other_commands() {
 
 is_short() { wc -l <README.md >"$output" && [ "$(cat "$output")" -le 130 ]; }
 
-check "the cluster starts, and the requests and the worker print what the README says" requests_work
+check "the README's C# program is the sample that its command runs" shows_the_sample
+check "the cluster starts, and the C# program and the commands print what the README says" requests_work
 check "CI runs the README's test command" ci_runs_the_tests
 check "CI runs the README's suites" ci_runs_the_suites
 check "every section with commands is tested" has_no_other_commands

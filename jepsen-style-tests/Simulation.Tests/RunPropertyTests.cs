@@ -56,6 +56,7 @@ public sealed class RunPropertyTests
 
     /// <summary>A run must stay within the fault model that the guarantees cover, or its failures would be meaningless.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void EveryRunStaysWithinTheFaultModel()
     {
         foreach (RunCase run in Generate(Runs))

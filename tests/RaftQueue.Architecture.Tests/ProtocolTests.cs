@@ -28,6 +28,7 @@ public sealed class ProtocolTests
     [InlineData("RaftQueue.Sqs")]
     [InlineData("RaftQueue.Faktory")]
     [InlineData("RaftQueue.Server")]
+    [Trait("Category", "Long")]
     public void ProtocolCodeNamesNoCommandAndNoNode(string project)
     {
         string[] files = [.. Repository.CSharpFiles($"src/{project}").Where(file => !IsHostCode(file))];

@@ -55,6 +55,7 @@ public sealed class SizeTests
         );
 
     [Fact]
+    [Trait("Category", "Long")]
     public void MethodsAreShort() =>
         Assert.Empty(
             Repository

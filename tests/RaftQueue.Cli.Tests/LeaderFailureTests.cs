@@ -1,8 +1,9 @@
+using System.Collections.Concurrent;
 using RaftQueue.Client;
 
 namespace RaftQueue.Cli.Tests;
 
-/// <summary>The end-to-end test of a plain <c>dotnet test</c>: three node processes, a producer and a worker.</summary>
+/// <summary>The end-to-end test of a plain <c>dotnet test</c>: three node processes, ten producers and a worker.</summary>
 public sealed class LeaderFailureTests : IAsyncLifetime
 {
     private const string Queue = "squares";
@@ -10,8 +11,8 @@ public sealed class LeaderFailureTests : IAsyncLifetime
     private const int JobsBeforeKill = 200;
 
     private readonly LocalCluster _cluster = new() { Restarts = false };
-    private readonly TaskCompletionSource _isWorking = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _isKilled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConcurrentQueue<string> _acknowledged = new();
+    private int _leader;
     private int _started;
 
     public Task InitializeAsync() => _cluster.InitializeAsync();
@@ -19,32 +20,26 @@ public sealed class LeaderFailureTests : IAsyncLifetime
     public Task DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
-    public async Task EveryJobGetsItsResultAlthoughTheLeaderIsKilledUnderAWorker()
+    public async Task EveryJobGetsOneResultAlthoughTheLeaderIsKilledUnderAWorker()
     {
+        _leader = await _cluster.LeaderAsync();
         Uri[] servers = [.. Enumerable.Range(1, 3).Select(_cluster.Http)];
         using var client = new RaftQueueClient(new RaftQueueClientOptions { Servers = servers, RetryFor = Run.DefaultTimeout });
-        await EnqueueAsync(client, first: 0);
-
         using var stop = new CancellationTokenSource();
         var options = new WorkerOptions
         {
             Queues = [Queue],
             Concurrency = 10,
-            Lease = TimeSpan.FromSeconds(10),
+            OnFinished = RecordAck,
         };
-        Task working = new Worker(client, options, SquareAsync).RunAsync(stop.Token, stop.Token);
-        int leader;
+        Task working = new Worker(client, options, SquareAsync).RunAsync(stop.Token);
         try
         {
-            await _isWorking.Task.WaitAsync(Run.DefaultTimeout);
-            leader = await _cluster.LeaderAsync();
-            Run.Signal(_cluster.ProcessOf(leader), Run.SigKill);
-            _isKilled.SetResult();
-
-            await EnqueueAsync(client, first: Jobs / 2);
-            await Run.UntilAsync("all jobs have succeeded", async () =>
-                (await client.GetQueueAsync(Queue))!.Counts.Succeeded >= Jobs
+            var producers = new ParallelOptions { MaxDegreeOfParallelism = 10 };
+            await Parallel.ForAsync(0, Jobs, producers, async (number, cancellationToken) =>
+                await client.EnqueueAsync(Queue, number, cancellationToken: cancellationToken)
             );
+            await Run.UntilAsync("the worker has acknowledged all jobs", () => Task.FromResult(_acknowledged.Count >= Jobs));
         }
         finally
         {
@@ -52,27 +47,30 @@ public sealed class LeaderFailureTests : IAsyncLifetime
             await working;
         }
 
-        Assert.NotEqual(leader, await _cluster.LeaderAsync());
+        Assert.NotEqual(_leader, await _cluster.LeaderAsync());
         List<Job> jobs = await client.ListJobsAsync(new JobFilter { Queue = Queue }).ToListAsync();
         Assert.Equal(
             Enumerable.Range(0, Jobs).Select(number => (number, (int?)(number * number))),
-            jobs.Select(job => (job.Payload!.Value.To<int>(), job.Result?.To<int>())).Order()
+            jobs.Select(job => (NumberOf(job), job.Result?.To<int>())).Order()
         );
+        // A job whose confirmed ack was lost would have been acknowledged twice.
+        Assert.Equal(jobs.Select(job => job.Id).Order(), _acknowledged.Order());
     }
 
-    private static Task EnqueueAsync(RaftQueueClient client, int first) =>
-        Task.WhenAll(Enumerable.Range(first, Jobs / 2).Select(number => client.EnqueueAsync(Queue, number)));
+    private static int NumberOf(Job job) => job.Payload!.Value.To<int>();
 
-    /// <summary>Pauses midway, so that the leader dies with succeeded, leased and ready jobs on any machine.</summary>
-    private async Task<JobOutcome> SquareAsync(RunningJob running, CancellationToken cancellationToken)
+    /// <summary>The handler kills the leader itself, so that this happens under load on a machine of any speed.</summary>
+    private Task<JobOutcome> SquareAsync(RunningJob running, CancellationToken cancellationToken)
     {
-        if (Interlocked.Increment(ref _started) > JobsBeforeKill)
-        {
-            _isWorking.TrySetResult();
-            await _isKilled.Task.WaitAsync(cancellationToken);
-        }
+        if (Interlocked.Increment(ref _started) == JobsBeforeKill)
+            Run.Signal(_cluster.ProcessOf(_leader), Run.SigKill);
+        int number = NumberOf(running.Job);
+        return Task.FromResult(JobOutcome.Done(JsonText.From(number * number)));
+    }
 
-        int number = running.Job.Payload!.Value.To<int>();
-        return JobOutcome.Done(JsonText.From(number * number));
+    private void RecordAck(RunningJob running, JobOutcome outcome, LeaseResult result)
+    {
+        if (outcome.IsSuccess && result.Status == LeaseStatus.Ok)
+            _acknowledged.Enqueue(running.Job.Id);
     }
 }

@@ -314,6 +314,7 @@ public sealed class RetryTests
     /// the outcome as unknown.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AConnectionThatTakesTooLongIsDefinite()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);

@@ -31,6 +31,7 @@ public sealed class ContinuationTests(Cluster cluster)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task RemovingOnlyTheFailedJobDeletesTheStepsAndRunsTheCleanup()
     {
         await using App app = await App.StartAsync(cluster.Options, _even, _odd);

@@ -8,6 +8,7 @@ public sealed class PrefetchTests(Cluster cluster)
     [Theory]
     [InlineData(null, true)]
     [InlineData(0, false)]
+    [Trait("Category", "Long")]
     public async Task OneWorkerHoldsSeveralLeasesUnlessPrefetchingIsOff(int? maxPrefetch, bool overlaps)
     {
         string queue = $"prefetch-{Guid.NewGuid():N}";

@@ -253,6 +253,7 @@ public sealed class RecurringTests : IAsyncLifetime
     // Hangfire runs in both passes of a repeated hour if the minute or hour field has a range or a step.
     [InlineData("Europe/Berlin", "2030-10-26T23:50:00Z", "5/20 22-2 * * *", "*/30 2 * * *", "30 1-3 * * *")]
     [InlineData("America/New_York", "2030-11-03T04:50:00Z", "5/20 22-2 * * *", "0 22-4/3 * * *", "30 1-3 * * *")]
+    [Trait("Category", "Long")]
     public async Task OccurrencesEqualHangfires(string zone, string now, params string[] withFewerRuns)
     {
         _time.SetUtcNow(DateTimeOffset.Parse(now, CultureInfo.InvariantCulture));

@@ -203,6 +203,7 @@ public sealed class WorkerTests(Cluster cluster)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task SettingsWithoutEffectAreReported()
     {
         await using App app = await App.StartAsync(services =>

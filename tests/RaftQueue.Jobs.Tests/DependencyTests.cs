@@ -175,6 +175,7 @@ public sealed class DependencyTests : IDisposable
     /// Finishing a job with many dependents is spread over several entries, and other commands are served in between.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void ManyDependentsAreUnblockedOverSeveralEntries()
     {
         const int Many = 5_000;

@@ -214,6 +214,7 @@ public sealed class GroupTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void BothEndsOfALongGroupAreReachedWithoutAScan()
     {
         using var shard = new Shard();

@@ -66,6 +66,7 @@ public sealed class ListingTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void JobsOnTheDiskAreReadAFewPagesAtATime()
     {
         using CheckpointFile file = NewFile();

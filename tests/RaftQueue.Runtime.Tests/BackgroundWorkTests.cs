@@ -51,6 +51,7 @@ public sealed class BackgroundWorkTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ARequestWaitsForFewPagesOfATimerBacklog()
     {
         var random = new SplitMix64(1);
@@ -80,6 +81,7 @@ public sealed class BackgroundWorkTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ADistantFollowerDoesNotSlowAPurgeDown()
     {
         const int DelayMs = 80;
@@ -105,6 +107,7 @@ public sealed class BackgroundWorkTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AStalledFollowerStopsNeitherAPurgeNorTimers()
     {
         byte[] other = Encoding.UTF8.GetBytes(QueueOf(0, "other"));
@@ -143,6 +146,7 @@ public sealed class BackgroundWorkTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AnIdleClusterTakesLargeStepsWithoutPauses()
     {
         BeginPurge();

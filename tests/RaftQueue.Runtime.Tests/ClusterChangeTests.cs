@@ -41,6 +41,7 @@ public sealed class ClusterChangeTests
     [Theory]
     [InlineData(4_000, 0)]
     [InlineData(0, 1_000)]
+    [Trait("Category", "Long")]
     public void AFollowerIsRemovedFromASlowCluster(long syncMs, long linkMs)
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 70);

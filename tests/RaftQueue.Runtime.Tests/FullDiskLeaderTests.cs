@@ -32,6 +32,7 @@ public sealed class FullDiskLeaderTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AFullDiskTransfersLeadershipImmediatelyDespiteTheRebalancingBackoff()
     {
         _cluster.StartAll();

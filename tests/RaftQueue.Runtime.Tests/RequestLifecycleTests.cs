@@ -185,6 +185,7 @@ public sealed class RequestLifecycleTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ARequestReportedAsNotAppliedIsNeverApplied()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 52);

@@ -41,6 +41,7 @@ public sealed class ResponsesAndLogTests
         "\"attempts\":[]",
         "\"attempts\":[{\"attempt\":1,\"worker\":\"w\",\"startedAt\":\"1970-01-01T00:00:02.000Z\",\"outcome\":\"running\"}]"
     )]
+    [Trait("Category", "Long")]
     public void AReadWithOneWrongValueIsDetected(string right, string wrong)
     {
         Enqueue(Ready + ",\"attempts\":[]}");

@@ -6,6 +6,7 @@ namespace RaftQueue.Simulation.Tests;
 public sealed class LivelockGuardTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void ALoopThatNeverIdlesFailsTheRunAndIsNamed()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 5);

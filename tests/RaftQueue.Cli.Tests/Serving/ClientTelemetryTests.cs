@@ -18,6 +18,7 @@ public sealed class ClientTelemetryTests
     [InlineData("", true, true)]
     [InlineData("DisableTracing=true", false, true)]
     [InlineData("DisableMetrics=true", true, false)]
+    [Trait("Category", "Long")]
     public async Task SpansAndMetricsAreExportedUnlessDisabled(string setting, bool hasSpans, bool hasMetrics)
     {
         using var server = new AcceptingServer();

@@ -173,6 +173,7 @@ public sealed class WaitTests : QueueFixture
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ResultsThatALeaseOmitsAreFetched()
     {
         JsonText large = JsonText.FromString(new string('x', 1_000_000));

@@ -11,6 +11,7 @@ public sealed class ClockTests : QueueFixture
 
     [Theory]
     [MemberData(nameof(Durations))]
+    [Trait("Category", "Long")]
     public async Task DelayBackoffAndRetentionEndAtTheExactMillisecond(long durationMs)
     {
         var duration = TimeSpan.FromMilliseconds(durationMs);

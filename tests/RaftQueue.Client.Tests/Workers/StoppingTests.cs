@@ -60,6 +60,7 @@ public sealed class StoppingTests : IDisposable
     /// The lease request never reached a server, so no job can have been leased and the worker has no error to report.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AWorkerWithoutAClusterStopsWithoutAnError()
     {
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

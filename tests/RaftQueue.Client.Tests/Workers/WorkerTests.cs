@@ -158,6 +158,7 @@ public sealed class WorkerTests
     /// An extension that arrives after the lease has expired makes the job leased again, so the handler's work is not wasted.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ALeaseIsKeptThroughAnOutageThatIsLongerThanIt()
     {
         var queue = new FakeQueue("1") { RemainingMs = 100 };

@@ -85,6 +85,7 @@ public sealed class BoundedStepTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void FramesOfACommittedCheckpointAreFreedInOneStep()
     {
         const int Pages = 20_000;
@@ -214,6 +215,7 @@ public sealed class BoundedStepTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AfterAPurgeTrailingPagesAreReleasedIncrementally()
     {
         const int Pages = 50_000;

@@ -128,6 +128,7 @@ public sealed class EvictionRunTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void OnANearlyFullDiskTheFileDoesNotGrowForRuns(bool isTight)
     {
         // Enough page slots in the file for two checkpoints, the pages being written and the evicted pages.

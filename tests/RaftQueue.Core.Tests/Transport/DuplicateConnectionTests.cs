@@ -172,6 +172,7 @@ public sealed class DuplicateConnectionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ConcurrentDialsLeaveExactlyOneConnection()
     {
         for (int round = 0; round < 25; round++)

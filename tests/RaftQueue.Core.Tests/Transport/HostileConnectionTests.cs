@@ -186,6 +186,7 @@ public sealed class HostileConnectionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TheSendQueueOfASlowPeerIsBoundedAndUrgentMessagesOvertakeIt()
     {
         await using var one = new TestNode(1);

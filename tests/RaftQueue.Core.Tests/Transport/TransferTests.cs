@@ -7,6 +7,7 @@ public sealed class TransferTests
     private static readonly ShardId s_shard = new(3);
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task PagesAndNodesArriveInRequestOrder()
     {
         await using var one = new TestNode(1);
@@ -124,6 +125,7 @@ public sealed class TransferTests
     [InlineData("not a request")]
     [InlineData("another kind")]
     [InlineData("no frame")]
+    [Trait("Category", "Long")]
     public async Task AnInvalidRequestClosesOnlyItsOwnConnection(string what)
     {
         await using var one = new TestNode(1);
@@ -231,6 +233,7 @@ public sealed class TransferTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public async Task AStalledReceiverIsClosedAndItsCheckpointReleased(bool sendsRequests)
     {
         await using var two = new TestNode(2, options: options => options with { TransferIdleMs = 300 });

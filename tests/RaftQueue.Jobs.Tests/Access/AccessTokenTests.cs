@@ -109,6 +109,7 @@ public sealed class AccessTokenTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void TheNumberOfSecretsIsLimited()
     {
         Command Create(int i) =>

@@ -22,6 +22,7 @@ public sealed class AuditLogTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AFloodEvictsOnlyTheEntriesOfItsOwnTokenAndRole()
     {
         using var replica = new Replica(checkReads: false);

@@ -16,6 +16,7 @@ public sealed class BulkSharingTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ACancelOfAHundredJobsDoesNotWaitForThePurgeOfAnotherQueue()
     {
         _shard.EnqueueMany("large", 20_000);

@@ -37,6 +37,7 @@ public sealed class OperationTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void APurgeEndsHoweverMuchIsEnqueuedMeanwhile()
     {
         Fill(1_000);

@@ -72,6 +72,7 @@ public sealed class ReceiptTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void AMessageThatKeepsFailingTakesEffectOnceAndDoesNotDelayNewerOnes(bool hasArrived)
     {
         SendFollowUps(ManyMessages);

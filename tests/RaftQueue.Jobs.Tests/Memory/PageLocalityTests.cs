@@ -61,6 +61,7 @@ public sealed class PageLocalityTests : IDisposable
     /// One job in 50 dies and is retained for weeks. It must not keep its page allocated after the other jobs are removed.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void DeadJobsAreStoredTogether()
     {
         _shard.Run(CommandType.Settings, Bodies.Settings(new ReplicatedSettings { PagesPerDistrict = 8 }));

@@ -24,6 +24,7 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
     private readonly PlainJob _job = new() { Payload = $"\"{new string('x', 300)}\"", DelayMs = Hour };
 
     [Fact]
+    [Trait("Category", "Long")]
     public void AQueueStaysWithinItsMemoryEstimateAfterItsJobsBecameDue()
     {
         using var shard = new Shard(new Replica(checkReads: false, residentPages: 5_000, file: _file));

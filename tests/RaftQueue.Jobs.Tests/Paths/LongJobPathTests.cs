@@ -11,6 +11,7 @@ public sealed class LongJobPathTests
 
     [Theory]
     [MemberData(nameof(Cells))]
+    [Trait("Category", "Long")]
     public void EachFeatureBehavesAsDocumentedOnEachPath(string path, string feature, string documented)
     {
         foreach (int otherShard in new[] { 0, 1 })

@@ -52,6 +52,7 @@ public sealed class BlobStoreTests
 
     [Theory]
     [MemberData(nameof(Lengths))]
+    [Trait("Category", "Long")]
     public void HoldsAnyLength(int length) => Replay.Run((ulong)length, random =>
         {
             using PageStore pages = TestPages.Create();

@@ -22,11 +22,11 @@ public sealed class LsmTreeTests
             {
                 int number = random.Below(range);
                 var entry = new TreeEntry(number / 3, number, number % 7);
-                bool growing = step / 15_000 % 2 == 0;
+                bool growing = step / TestRuns.Times(15_000) % 2 == 0;
                 if (random.Below(10) < (growing ? 7 : 3))
                 {
                     if (model.Add(entry))
-                        tree.Insert(entry, mayMerge: step / 7_000 % 3 != 1);
+                        tree.Insert(entry, mayMerge: step / TestRuns.Times(7_000) % 3 != 1);
                 }
                 else if (model.Count > 0 && random.Below(2) == 0)
                 {

@@ -35,7 +35,7 @@ public sealed class OrderedTreeTests
             for (int step = 0; step < TestRuns.Times(100_000); step++)
             {
                 TreeEntry entry = Entry(random.Below(range));
-                bool growing = step / 25_000 % 2 == 0;
+                bool growing = step / TestRuns.Times(25_000) % 2 == 0;
                 int choice = random.Below(10);
                 if (choice < 2)
                 {

@@ -32,6 +32,7 @@ public sealed class RecordSlabTests
     [InlineData(4, 128)]
     [InlineData(5, 1000)]
     [InlineData(6, 1024)]
+    [Trait("Category", "Long")]
     public void BehavesLikeADictionary(ulong seed, int recordSize) => Replay.Run(seed, random =>
         {
             using PageStore pages = TestPages.Create();

@@ -90,6 +90,7 @@ public sealed class OfflineBackupTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void AStateThatIsCorruptOrContradictedIsRefusedIfTheLogCannotRebuildIt(bool isCorrupt)
     {
         using SimulatedCluster cluster = Started();
@@ -129,6 +130,7 @@ public sealed class OfflineBackupTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void AnInterruptedStateTransferLeavesTheEarlierStateIfThereIsOne(bool wasWiped)
     {
         using SimulatedCluster cluster = Started(nodes: 3);

@@ -90,6 +90,7 @@ public sealed class DirectoryCheckTests
     [InlineData(12)] // the offset of the shard id in the superblock
     [InlineData(24)] // the offset of the log index
     [InlineData(48)] // the offset of the state hash
+    [Trait("Category", "Long")]
     public void ASuperblockOfAnotherStateIsReported(int field)
     {
         FakeDisk disk = Stopped();

@@ -20,6 +20,7 @@ public sealed class PageRootTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public void AnOutvotedNodeStopsAndRecoversTheMajoritysPages(bool leader)
     {
         SimulatedCluster cluster = Started(seed: 201);
@@ -208,6 +209,7 @@ public sealed class PageRootTests
     /// trigger exactly one more checkpoint so that all nodes can compare hashes.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void APositionThatOnlyOneVoterHasTriggersAnotherWithoutLoad()
     {
         SimulatedCluster cluster = Started(seed: 306);

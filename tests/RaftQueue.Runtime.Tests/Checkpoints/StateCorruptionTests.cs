@@ -12,6 +12,7 @@ public sealed class StateCorruptionTests
     private const string Marker = "/data/shard-0/damaged";
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ANodeThatReadsACorruptedPageStopsAndRecoversFromAPeer()
     {
         SimulatedCluster cluster = WithCheckpoints(seed: 61);
@@ -103,6 +104,7 @@ public sealed class StateCorruptionTests
     /// other.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void ThreeNodesWithDifferentCorruptedPagesRepairEachOther()
     {
         SimulatedCluster cluster = WithCheckpoints(seed: 67);

@@ -61,6 +61,7 @@ public sealed class UnconfirmedStateTests
     /// would not help, so they must keep running without serving requests until an operator intervenes.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void ANodeThatDivergesAgainDoesNotRollBackAgain()
     {
         SimulatedCluster cluster = Started(seed: 403);
@@ -240,6 +241,7 @@ public sealed class UnconfirmedStateTests
     /// because without load no later checkpoint would confirm the new state.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public void InstallingACheckpointClearsAnEarlierDisagreement()
     {
         SimulatedCluster cluster = Started(seed: 409);

@@ -31,6 +31,7 @@ public sealed class GrayFailureTests : IDisposable
     [Theory]
     [InlineData(200)]
     [InlineData(2_000)]
+    [Trait("Category", "Long")]
     public void EquallySlowNodesKeepTheirLeaderAndStayReady(long syncMs)
     {
         // The disks do not slow down at the same instant, so one entry is committed without the first of them.
@@ -166,6 +167,7 @@ public sealed class GrayFailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void ALeaderThatAppliesSlowlyIsReplacedAtMostOnceAMinute()
     {
         ApplySlowly(_leader, 6_000);

@@ -161,6 +161,7 @@ public sealed partial class NamedLimitClusterTests : IDisposable
     [InlineData(1, 0, true)]
     [InlineData(0, 1, false)]
     [InlineData(1, 2, false)]
+    [Trait("Category", "Long")]
     public void ShardsThatNeedTheSameTwoClusterLimitsFinishAllJobs(int first, int second, bool withSingles)
     {
         string[] limits = [NameIn(first, "a"), NameIn(second, "b")];
@@ -198,6 +199,7 @@ public sealed partial class NamedLimitClusterTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void APollerSharesAContendedLimitAndDoesNotKeepItAfterLeaving()
     {
         SetLimit(Api, new Limit(1, null, IsClusterWide: true));

@@ -20,6 +20,7 @@ public sealed class SharedNameTests(SecuredCluster cluster) : IClassFixture<Secu
     [InlineData("PUT /v1/schedules/$queue", """{"everyMs":86400000,"queue":"$queue","job":{"limits":["$limit"]}}""")]
     [InlineData("PUT /v1/queues/$queue", """{"defaults":{"limits":["$limit"]}}""")]
     [InlineData("PATCH /v1/queues/$queue", """{"defaults":{"limits":["q-own","$limit"]}}""")]
+    [Trait("Category", "Long")]
     public async Task ATokenCanNameOnlyItsOwnLimits(string request, string body)
     {
         string queue = cluster.NewQueue(1);

@@ -95,6 +95,7 @@ public sealed class TokenDurabilityTests : IAsyncLifetime
     [Theory]
     [InlineData(SecretChoice.All, "", "not_found")]
     [InlineData(SecretChoice.Older, "?older=true", "wrong_state")]
+    [Trait("Category", "Long")]
     public async Task RepeatingAnInterruptedRevocationCompletesIt(SecretChoice choice, string query, string outcome)
     {
         await _cluster.InitializeAsync();

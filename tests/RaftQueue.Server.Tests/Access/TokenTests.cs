@@ -190,6 +190,7 @@ public sealed class TokenTests(SecuredCluster cluster) : IClassFixture<SecuredCl
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task TheNumberOfSecretsIsLimited()
     {
         await using var full = new SecuredCluster();

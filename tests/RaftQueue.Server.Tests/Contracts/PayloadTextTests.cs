@@ -56,6 +56,7 @@ public sealed class PayloadTextTests
             .Check(Config.QuickThrowOnFailure);
 
     [Fact]
+    [Trait("Category", "Long")]
     public void JsonTextInMessagePackIsKept() =>
         Prop.ForAll(Value(3).ToArbitrary(), text =>
             {

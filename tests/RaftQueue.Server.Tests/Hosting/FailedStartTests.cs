@@ -14,6 +14,7 @@ public sealed class FailedStartTests : IDisposable
     [Theory]
     [InlineData("RaftQueue:Peer", "")]
     [InlineData("RaftQueue:Http", "http://")]
+    [Trait("Category", "Long")]
     public async Task AfterAStartOnATakenPortTheSameProcessStartsOnAFreeOne(string setting, string scheme)
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);

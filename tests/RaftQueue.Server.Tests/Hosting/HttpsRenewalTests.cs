@@ -19,6 +19,7 @@ public sealed class HttpsRenewalTests : IDisposable
 
     /// <summary>Kubernetes links each file through a directory link, which it replaces to update all files at once.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ACertificateSwappedBySymbolicLinkIsServedOnBothPorts()
     {
         using X509Certificate2 first = WriteCertificate("first", days: 90);

@@ -50,6 +50,7 @@ public sealed class LeaseEndTests(SecuredCluster cluster) : IClassFixture<Secure
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnExtendReportsMayFinishOnlyWhileTheJobIsDeadBecauseOfThatLease()
     {
         (string Id, string Token) first = await ExpireAsync(cluster.NewQueue(0));

@@ -156,6 +156,7 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     /// that, an enqueue that would have to wait is rejected immediately, so that other queues are still served.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task WaitingLargeBodiesLeaveCapacityForOtherRequests()
     {
         await PutAsync("large", """{"maxJobs":1,"onFull":"wait"}""");

@@ -13,6 +13,7 @@ public sealed class LongRepliesTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task LeasesThatExpandGreatlyInJsonAreReturnedInFull()
     {
         const int jobs = 60;

@@ -106,6 +106,7 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnOccurrenceRejectedByTheQueueIsRecordedAsTheLastError()
     {
         const string Job = """{"unique":{"key":"k","onConflict":"reject"}}""";

@@ -69,6 +69,7 @@ public sealed class ResumeStateTests
         });
 
     [Fact]
+    [Trait("Category", "Long")]
     public Task ALeaseResponseCountsStatesTowardItsSize() => LongJobNode.RunAsync(1, node =>
         {
             const string All = "{'queues':['$a'],'maxJobs':1000}";

@@ -9,6 +9,7 @@ using RaftQueue.TestKit;
 namespace RaftQueue.Server.Tests.Shards;
 
 /// <summary>Requests for the same schedule or limit overlap, or their node dies, in a cluster with three shards.</summary>
+[Trait("Category", "Long")]
 public sealed class NameRaceTests
 {
     private const int Shards = 3;

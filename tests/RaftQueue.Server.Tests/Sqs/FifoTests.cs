@@ -73,6 +73,7 @@ public sealed class FifoTests(TestNode node) : IClassFixture<TestNode>
     /// timeout would be redelivered forever and block the rest of its group.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ALateDeleteStillDeletesTheMessage()
     {
         await SendAsync("late.fifo", "slow", "g", "1");

@@ -27,6 +27,7 @@ public sealed class RetentionTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task AnExpiredMessageIsNotDeadLettered()
     {
         await _http.SetRedrivePolicyAsync("stale", "stale-dead");

@@ -111,6 +111,7 @@ public sealed class CheckpointCorruptionTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void TheCheckSurvivesGarbage()
     {
         var random = new SplitMix64(99);

@@ -30,6 +30,7 @@ public sealed class CheckpointDisownTests
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Category", "Long")]
     public void ACrashWhileWritingACheckpointAfterARollbackIsSafe(int checkpoints)
     {
         CheckpointWorld counted = RolledBack(checkpoints, out long start);

@@ -47,6 +47,7 @@ public sealed class CheckpointInstallRestartTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void PagesLeftByAPowerLossAreReusedOnlyIfIntact()
     {
         for (ulong seed = 1; seed <= 10; seed++)

@@ -49,6 +49,7 @@ public sealed class CapacityTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task ARefusalIsReportedAlthoughTheUsageIsBackToZero()
     {
         await StartAsync(("MaxPendingRequests", "16"));

@@ -26,6 +26,7 @@ public sealed class ConnectionsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task IdleConnectionsAreEvicted()
     {
         for (int i = 0; i < 2 * MaxConnections; i++)

@@ -144,6 +144,7 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
     /// earlier queues would have exhausted its cardinality limit.
     /// </summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task NewQueuesAreReportedRegardlessOfHowManyExistedBefore()
     {
         var other = new TestNode();

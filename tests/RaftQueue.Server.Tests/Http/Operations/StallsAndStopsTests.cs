@@ -79,6 +79,7 @@ public sealed class StallsAndStopsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public async Task AStoppingNodeReplaysKeyedLeasesButKeepsNoNewOnes(bool keyed)
     {
         const string body = """{"queues":["work"],"leaseMs":60000}""";

@@ -13,6 +13,7 @@ public sealed class HistoryTests
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
+    [Trait("Category", "Long")]
     public void AnIdleClusterThatIsFullOfHistoryAcceptsJobsAgain(int shards)
     {
         using var node = new SmallNode(shards, maxStateMiB: 8);
@@ -36,6 +37,7 @@ public sealed class HistoryTests
     [InlineData(4, 20_000, 10)]
     [InlineData(1, 10, 1_000)]
     [InlineData(4, 10, 1_000)]
+    [Trait("Category", "Long")]
     public void ASteadyLoadIsNeverRejected(int shards, int payloadBytes, int jobsPerMinute)
     {
         using var node = new SmallNode(shards, maxStateMiB: 1);

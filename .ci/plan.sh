@@ -45,7 +45,7 @@ find_base() {
   if [ -n "${CI_BASE:-}" ]; then
     git rev-parse --quiet --verify "$CI_BASE^{commit}"
   else
-    base="$(git merge-base HEAD '@{upstream}' 2>/dev/null)" && [ "$base" != "$(git rev-parse HEAD)" ] && echo "$base"
+    base="$(git merge-base HEAD '@{upstream}' 2>/dev/null)" && ! git diff --quiet "$base" -- && echo "$base"
   fi
 }
 

@@ -1,8 +1,10 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftQueue.Client;
 using RaftQueue.Extensions.Hosting;
 
 var builder = Host.CreateApplicationBuilder(args);
-builder.AddRaftQueueClient("queue"); // the connection string "queue" lists the nodes' URLs
+builder.Services.AddRaftQueue("http://127.0.0.1:8001", "http://127.0.0.1:8002", "http://127.0.0.1:8003");
 builder.Services.AddJobHandler<Greeting, Greeter>("greetings");
 var app = builder.Build();
 await app.Services.GetRequiredService<RaftQueueClient>().EnqueueAsync("greetings", new Greeting("Ada"));

@@ -24,16 +24,19 @@ mkdir -p .raftqueue
 # The PID namespace ends every process that the commands leave behind. A reader may paste the requests more than once.
 requests_work() {
   local requests worker greeting
-  worker="$(quoted_after "second terminal with")" && greeting="$(quoted_after "it prints")" || return 1
+  worker="$(quoted_after "Start it with")" && greeting="$(quoted_after "it prints")" || return 1
   requests="$(shell_blocks README.md "Call the HTTP API" | with_expectations)" || return 1
   unshare --mount --net --pid --fork --kill-child --mount-proc timeout 900 bash -eo pipefail -c "
     ip link set lo up
     mount -t tmpfs none .raftqueue
     $(commands_of "Run it" | head -1) &
     until curl -fs http://127.0.0.1:8001/healthz/ready; do kill -0 \$!; sleep 0.2; done
-    $worker > >(tee $scratch/worker) &
-    until grep -sqxF '$greeting' $scratch/worker; do kill -0 \$!; sleep 0.2; done
-    until curl -fs http://127.0.0.1:8001/v1/jobs?state=succeeded | jq -e '.jobs | length == 1'; do sleep 0.2; done
+    $worker &
+    SECONDS=0
+    until curl -fs http://127.0.0.1:8001/v1/jobs?state=succeeded | jq -e '.jobs[0]' >/dev/null; do
+      kill -0 \$!; ((SECONDS < 300)); sleep 0.5
+    done
+    grep -qxF '$greeting' $output
     $requests
     $requests" >"$output" 2>&1 </dev/null
 }

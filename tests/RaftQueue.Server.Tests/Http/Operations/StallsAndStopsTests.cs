@@ -45,9 +45,16 @@ public sealed class StallsAndStopsTests
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DrainMs"] = "45000" });
         await node.InitializeAsync();
         Reply put = await node.Http.PostAsync("/v1/queues/other/jobs", "{}");
+        await node.Http.SendAsync(
+            HttpMethod.Put,
+            "/v1/queues/other",
+            "{\"maxJobs\":1,\"onFull\":\"wait\"}"u8.ToArray(),
+            "application/json"
+        );
         Task<Reply> lease = node.Http.PostAsync("/v1/leases", """{"queues":["empty"],"waitMs":60000,"worker":"idle"}""");
-        while (!(await node.Http.GetReplyAsync("/v1/leases/waiting")).Text.Contains("idle", StringComparison.Ordinal))
-            await Task.Delay(10);
+        await node.Http.GetContainingAsync("/v1/leases/waiting", "idle");
+        // A request still counts as in flight just after its response, and must not be mistaken for one of the next three.
+        await Eventually.TrueAsync(() => node.Host.RequestsInFlight == 1);
         Task<Reply> job = node.Http.GetReplyAsync(
             $"/v1/jobs/{put.Json["id"]!.GetValue<string>()}?waitMs=60000&consistency=stale"
         );
@@ -56,15 +63,8 @@ public sealed class StallsAndStopsTests
             """{"queues":["empty"],"waitMs":60000}""",
             ("Idempotency-Key", "k")
         );
-        await node.Http.SendAsync(
-            HttpMethod.Put,
-            "/v1/queues/other",
-            "{\"maxJobs\":1,\"onFull\":\"wait\"}"u8.ToArray(),
-            "application/json"
-        );
         Task<Reply> enqueue = node.Http.PostAsync("/v1/queues/other/jobs?waitMs=60000", "{}");
-        while (node.Host.RequestsInFlight < 4)
-            await Task.Delay(10);
+        await Eventually.TrueAsync(() => node.Host.RequestsInFlight == 4);
         Task stopped = node.Host.StopAsync("test");
         Reply response = await lease;
         Assert.Equal((200, "{\"jobs\":[]}"), (response.Status, response.Text));

@@ -32,7 +32,7 @@ public sealed class LeaderFailureTests : IAsyncLifetime
             Concurrency = 10,
             OnFinished = RecordAck,
         };
-        Task working = new Worker(client, options, SquareAsync).RunAsync(stop.Token);
+        Task working = new Worker(client, options, SquareAsync).RunAsync(stop.Token, abortToken: stop.Token);
         try
         {
             var producers = new ParallelOptions { MaxDegreeOfParallelism = 10 };

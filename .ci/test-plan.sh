@@ -48,7 +48,7 @@ core_ignores_changes() { change Directory.Build.props && plans_core core; }
 
 counts_uncommitted_files() {
   change && write "$clone/clients/python/new.py" && write "$clone/src/RaftQueue.Import/Old.cs" &&
-    plan && runs python import && skips outbox
+    plan && runs python import && skips outbox && CI_BASE=HEAD plan && runs python import && skips outbox
 }
 
 counts_both_names_of_a_moved_file() {

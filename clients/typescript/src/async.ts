@@ -3,6 +3,9 @@ import { nodeProcess } from "./settings.js";
 /** The longest delay that `setTimeout` supports. It treats a longer one as 1 ms. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
+/** Unlike the global function, this one keeps working under a test's fake timers. */
+const realSetImmediate = nodeProcess()?.getBuiltinModule?.("node:timers").setImmediate;
+
 const abortCallbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
@@ -61,7 +64,7 @@ export async function withTimeout<T>(
 
 /** Calls `callback` after all pending promise callbacks have run. */
 export function onNextTurn(callback: () => void): void {
-  ((nodeProcess() && globalThis.setImmediate) ?? setTimeout)(callback);
+  (realSetImmediate ?? (nodeProcess() && globalThis.setImmediate) ?? setTimeout)(callback);
 }
 
 export function nextTurn(): Promise<void> {

@@ -94,24 +94,57 @@ export class JobAbortedError extends RaftQueueError {
 
 const interruptionMessages = {
   shutdown: "The worker is shutting down, so the job continues in a later run.",
-  waiting: "The job waits for other jobs, and continues in a later run.",
+  waiting: "The job waits or sleeps, and continues in a later run.",
+  retrying: "A step failed with an error that is not final, so the job's next attempt runs it again.",
+  ended: "The handler or the enclosing step has ended, so this branch does not continue.",
 };
 
 /**
- * Unwinds a handler whose job continues in a later run, without using an attempt. Steps, cursors and waits throw it. A handler
- * should let it pass, and the run ends in the same way if it does not.
+ * Unwinds a handler whose run has ended. Steps, cursors, waits and sleeps throw it. A handler should let it pass, and the run ends
+ * in the same way if it does not. With the code `retrying`, the attempt fails with the step's error, which is the `cause`.
  */
 export class JobInterruptedError extends RaftQueueError {
   override name = "JobInterruptedError";
 
-  constructor(readonly code: "shutdown" | "waiting") {
-    super(interruptionMessages[code]);
+  constructor(
+    readonly code: "shutdown" | "waiting" | "retrying" | "ended",
+    options?: { cause?: unknown },
+  ) {
+    super(interruptionMessages[code], options);
   }
 }
 
-/** A handler throws this error to make its job dead, even if attempts remain. */
+/**
+ * The final error of a step. It is built from the stored record, so it is the same in every run, and has no `cause`. If it leaves
+ * the handler, as itself, as a cause or in an `AggregateError`, the job is dead.
+ */
+export class StepError extends RaftQueueError {
+  override name = "StepError";
+
+  /** `message` is that of the original error, cut to 1,000 characters. */
+  constructor(
+    /** The name of the step. */
+    readonly step: string,
+    /** The name of the original error's class, or its `name` if that class is `Error`, `DOMException` or `PermanentError`. */
+    readonly type: string,
+    message: string,
+    /** The details of a `PermanentError`, after a round trip through JSON. */
+    readonly details?: unknown,
+  ) {
+    super(message);
+  }
+}
+
+/** A handler throws this error to make its job dead, even if attempts remain. In a step, it is the step's final error. */
 export class PermanentError extends Error {
   override name = "PermanentError";
+  /** Becomes `StepError.details` if a step throws this error. The job is dead if it cannot be stored as JSON. */
+  declare readonly details?: unknown;
+
+  constructor(message?: string, options?: { cause?: unknown; details?: unknown }) {
+    super(message, options);
+    if (options?.details !== undefined) this.details = options.details;
+  }
 }
 
 /** A payload does not match the schema of its job type. Nothing is enqueued, or the job is dead without its handler being run. */

@@ -1,9 +1,11 @@
+import { deferred } from "../async.js";
 import { Pipeline } from "../middleware.js";
 import type { Job, NewJob } from "../types/jobs.js";
 import type { NextRun, RunningJob } from "../types/worker.js";
 import { decodePayload, encodeJob, encodeNextRun, snapshot } from "../wire.js";
 import { HandlerCall } from "../worker/handler-call.js";
 import type { LeasedJob } from "../worker/leases.js";
+import { isPermanent } from "../worker/resume/step-errors.js";
 
 /** The fields of a test job. By default, it is the first of 25 attempts of a job without a payload in the queue `test`. */
 export type TestJobOptions<Payload> = Partial<Omit<Job<Payload>, "lease"> & Pick<RunningJob, "fence" | "signal">>;
@@ -20,6 +22,8 @@ export interface TestJob<Payload = any> extends RunningJob {
   readonly progress?: unknown;
   /** The latest argument of `reschedule`. */
   readonly nextRun?: NextRun;
+  /** The delay of the latest `snooze`, in milliseconds. */
+  readonly snoozeMs?: number;
   /** The finished steps and the cursors. Pass it as the `resumeState` of another test job to run the next attempt. */
   readonly savedState: unknown;
   /** Calls a handler with this job, and applies the rules for the end of a run, which a direct call of the handler skips. */
@@ -27,8 +31,8 @@ export interface TestJob<Payload = any> extends RunningJob {
 }
 
 /**
- * Creates a job with which a unit test calls a handler once. Steps and cursors work as in a worker. `waitForJobs`,
- * `createExternal` and `waitForEvent` reject, because they need a node.
+ * Creates a job with which a unit test calls a handler once. Steps and cursors work as in a worker. `sleep` returns at
+ * once. `waitForJobs`, `createExternal` and `waitForEvent` reject, because they need a node.
  */
 export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): TestJob<NoInfer<Payload>> {
   const { fence = 1, signal = new AbortController().signal, ...fields } = options;
@@ -41,8 +45,10 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
   const never = new AbortController().signal;
   const worker = { ...NO_CLUSTER, pipeline: new Pipeline([]), stopping: never, deadline: never };
   const store = async ({ resumeState }: { resumeState: object }) => ((storedState = resumeState), { status: "ok" as const });
-  const call = new HandlerCall({ worker, job, keeper: { isLost: false, saveDelayMs: Infinity, store }, signal });
-  const { followUp, followUpIfDead, reschedule, step, cursor } = call.attach({});
+  const keeper = { isLost: false, saveDelayMs: Infinity, store };
+  const abandoned = deferred<unknown>();
+  const call = new HandlerCall({ worker, job, keeper, signal, abandon: abandoned.resolve });
+  const { followUp, followUpIfDead, reschedule, snooze, sleep, step, cursor } = call.attach({});
 
   const recording: Omit<TestJob, keyof Job> = {
     fence,
@@ -67,22 +73,31 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
       reschedule(next);
       Object.assign(recording, { nextRun: asStored(encodeNextRun(next)) });
     },
+    get snoozeMs() {
+      return call.snoozeMs;
+    },
+    snooze,
+    sleep,
     step,
     cursor,
-    run: async (handler): Promise<any> => {
-      try {
-        const result = await handler(recording as TestJob);
-        call.requireComplete();
-        return result;
-      } catch (error) {
-        throw await call.settle(error);
-      }
-    },
+    run: (handler) => runToEnd(call, () => handler(recording as TestJob), abandoned.promise),
     waitForJobs: async () => needsNode("waitForJobs"),
     createExternal: async () => needsNode("createExternal"),
     waitForEvent: async () => needsNode("waitForEvent"),
   };
   return Object.assign(recording, job) as TestJob<Payload>;
+}
+
+async function runToEnd(call: HandlerCall, handler: () => unknown, abandoned: Promise<unknown>): Promise<any> {
+  try {
+    const result = await Promise.race([handler(), abandoned.then((error) => Promise.reject(error))]);
+    await call.complete();
+    return result;
+  } catch (thrown) {
+    const error = await call.settle(thrown);
+    call.recordFailure(isPermanent(error));
+    throw error;
+  }
 }
 
 const NO_CLUSTER = {

@@ -5,7 +5,7 @@ import type { AnyJobs, JobOptions, NewJob } from "./jobs.js";
  * The functions with which a handler resumes where an earlier run of its job stopped. The handler always starts from the top, and
  * these functions skip what is done. They share the job's `resumeState`, which holds up to 64 KiB of JSON.
  *
- * Steps, cursors and waits each have their own names. The job fails permanently if a name is used twice, a value
+ * Steps, cursors, waits and sleeps each have their own names. The job fails permanently if a name is used twice, a value
  * cannot be stored as JSON, the state outgrows its limit, or the job has a `resumeState` that these functions did not write.
  */
 export interface Steps<Jobs = AnyJobs> {
@@ -13,13 +13,24 @@ export interface Steps<Jobs = AnyJobs> {
    * Runs `action` and stores its result, or returns the stored result if an earlier run has finished the step. A step runs at
    * least once: it runs again if the worker crashes before the result is stored.
    *
-   * If the handler catches the step's error and continues, later runs get a copy of that error. The copy has its `name`, `code`
-   * and other small fields, but its class only if that is built in or from this package. A failed step may be called again.
+   * The handler sees an error only when it is final: it is a `PermanentError` or one of `finalErrors`, or the step or the job has
+   * no attempts left. Any other error fails the job's attempt, and no further step starts in this run.
    *
-   * @throws `JobInterruptedError` instead of running `action` if the worker is stopping; `JobAbortedError` if the job was
-   * cancelled or its lease is lost.
+   * @throws `StepError` if the error is final, in every run; `JobInterruptedError` if it is not, or if the worker is stopping;
+   * `JobAbortedError` if the job was cancelled or its lease is lost.
    */
-  readonly step: <Result>(name: string, action: () => Result) => Promise<Stored<Awaited<Result>>>;
+  readonly step: <Result>(
+    name: string,
+    action: (context: StepContext) => Result,
+    options?: StepOptions,
+  ) => Promise<Stored<Awaited<Result>>>;
+  /**
+   * Waits for `durationMs` milliseconds without a worker and without using an attempt. A duration of 0 or less returns at once.
+   * A sleep cannot be inside a step, or concurrent with a step, a wait or another sleep.
+   *
+   * @throws `JobInterruptedError` until the time has passed. The handler then runs again.
+   */
+  readonly sleep: (name: string, durationMs: number) => Promise<void>;
   /** Returns a position in a long loop, which starts at `initial`, or where an earlier run left it. */
   readonly cursor: <Value>(name: string, initial: Value) => Cursor<Value>;
   /**
@@ -46,6 +57,24 @@ export interface Steps<Jobs = AnyJobs> {
   readonly createExternal: (name: string, options?: ExternalOptions) => Promise<string>;
   /** Waits like `waitForJobs` until the external job `id` has finished. It is `dead` if it failed or timed out. */
   readonly waitForEvent: <Result = unknown>(name: string, id: string) => Promise<JobOutcome<Result>>;
+}
+
+/** An invalid or unknown option makes the job dead. */
+export interface StepOptions {
+  /** The number of failed attempts after which the step's error is final. Default and upper bound: what the job has left. */
+  attempts?: number;
+  /** The errors that are final at once, as classes or their names. Subclasses match too. */
+  finalErrors?: readonly (string | (abstract new (...args: any[]) => unknown))[];
+  /**
+   * The milliseconds after which the signal of one attempt is aborted. The worker waits for the function to end, and the attempt
+   * then fails with a `TimeoutError`, whatever the function returns or throws. Default: no limit.
+   */
+  timeoutMs?: number;
+}
+
+export interface StepContext {
+  /** Aborted with the job's `signal`, and when the step's `timeoutMs` has passed. */
+  readonly signal: AbortSignal;
 }
 
 /** The type that the caller has given, or else the declared results of the jobs. */

@@ -59,6 +59,11 @@ export interface RunningJob<Entry = any, Jobs = any> extends Omit<Job<PayloadOf<
   readonly followUpIfDead: (queue: string, job: NewJob<Jobs>) => void;
   /** Makes the same job run again later if this run succeeds. Such a run has no result, so the handler must return nothing. */
   readonly reschedule: (next: NextRun<InputOf<Entry>>) => void;
+  /**
+   * Makes the handler run again `delayMs` milliseconds after it has returned, with its stored steps and without using an attempt:
+   * `return job.snooze({ delayMs })`. This run's follow-up jobs are dropped. A call inside a step makes the job dead.
+   */
+  readonly snooze: (options: { delayMs: number }) => void;
 }
 
 /** When a rescheduled job runs again. Its payload and priority are kept unless they are given. */
@@ -67,6 +72,8 @@ export type NextRun<Payload = any> = ({ delayMs: number; runAt?: never } | { run
   /** The media type of a new binary payload. */
   contentType?: string;
   priority?: number;
+  /** Confirms that the next run repeats every step. Without it, a reschedule after a step makes the job dead. */
+  startOver?: boolean;
 };
 
 /** A job whose handler is still running 5 seconds after its signal was aborted. */

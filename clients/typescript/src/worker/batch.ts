@@ -1,16 +1,19 @@
 import { detached } from "../async-context.js";
 import { after, onAbort } from "../async.js";
-import { PermanentError } from "../errors.js";
 import { requireAtLeast, requireInteger } from "../settings.js";
 import type { BatchFunction, BatchOptions, RunningJob } from "../types/worker.js";
 import { describeError } from "./logging.js";
+import { isPermanent } from "./resume/step-errors.js";
 import { isSuspect } from "./suspects.js";
 
 export const RESTART = Symbol("restart");
+export const ON_ABANDONED = Symbol("onAbandoned");
 
 export interface BatchJob extends RunningJob {
   /** Discards the call that threw `error`, and returns the job for another one. Rejects if the job's outcome is decided. */
   [RESTART](error: unknown): Promise<RunningJob>;
+  /** Reports that the call will never end, because it was stopped in an endless retry loop around a step of this job. */
+  [ON_ABANDONED](callback: (error: unknown) => void): void;
 }
 
 /** A handler that runs several jobs in one call. Create it with `batchHandler`. */
@@ -42,8 +45,8 @@ export class BatchHandler<Entry = any, Jobs = any> {
 /**
  * Creates a handler that receives up to `maxSize` jobs in one call. If `handle` returns nothing, all jobs succeed. It can also
  * return an array with one entry per job, in which an `Error` fails that job and any other value is its result. An entry may also
- * be a promise, or come from `Promise.allSettled`. If `handle` throws a `PermanentError`, it is called again for each job alone.
- * Any other error fails all jobs of the call.
+ * be a promise, or come from `Promise.allSettled`. If `handle` throws a `PermanentError` or a `StepError`, it is called again for
+ * each job alone. Any other error fails all jobs of the call.
  */
 export function batchHandler<Entry = any, Jobs = any>(
   handle: BatchFunction<Entry, Jobs>,
@@ -109,10 +112,13 @@ export class OpenBatch {
 
   async #run(members: Omit<Member, "unsubscribe">[]): Promise<void> {
     try {
-      const outcomes = await detached(() => this.#handler.run(members.map(({ job }) => job)));
+      const outcomes = await new Promise<readonly unknown[]>((resolve, reject) => {
+        for (const { job } of members) (job as BatchJob)[ON_ABANDONED](reject);
+        detached(() => this.#handler.run(members.map(({ job }) => job))).then(resolve, reject);
+      });
       members.forEach(({ resolve, reject }, i) => (isError(outcomes[i]) ? reject : resolve)(outcomes[i]));
     } catch (error) {
-      if (error instanceof PermanentError && members.length > 1) await this.#runEachAlone(members, error);
+      if (isPermanent(error) && members.length > 1) await this.#runEachAlone(members, error);
       else for (const { reject } of members) reject(error);
     }
   }

@@ -1,12 +1,14 @@
 import { PermanentError } from "../errors.js";
 import type { Job, NewJob } from "../types/jobs.js";
 import type { ChildJobs } from "../types/steps.js";
-import type { RunningJob } from "../types/worker.js";
+import type { NextRun, RunningJob } from "../types/worker.js";
 import { encodeNextRun, snapshot } from "../wire.js";
 import { encodeFollowUp, MAX_FOLLOW_UPS, prepareFollowUp, requireEncodable } from "./follow-ups.js";
+import { snoozeDelayOf } from "./resume/options.js";
 import { ResumableRun } from "./resume/resumable-run.js";
 import type { RunInputs } from "./resume/resumption.js";
-import { hasWaits } from "./resume/state.js";
+
+const TWO_OUTCOMES = "The handler called both snooze and reschedule. Return after calling one of them.";
 
 type Functions = Omit<RunningJob, keyof Job | "fence" | "signal" | "setProgress" | "log">;
 
@@ -16,9 +18,11 @@ export class HandlerCall {
   readonly followUps: object[] = [];
   followUpsIfDead: object[] | undefined;
   nextRun: object | undefined;
+  snoozeMs: number | undefined;
   /** Created on first use, so that a plain job does not pay for it. */
   resumable: ResumableRun | undefined;
   readonly #inputs: RunInputs;
+  #startsOver = false;
 
   constructor(inputs: RunInputs) {
     this.#inputs = inputs;
@@ -30,13 +34,10 @@ export class HandlerCall {
     const functions: Functions = {
       followUp: (queue, next) => this.#orFail(() => this.#addFollowUp(this.followUps, job, queue, next)),
       followUpIfDead: (queue, next) => this.#orFail(() => this.#addFollowUp((this.followUpsIfDead ??= []), job, queue, next)),
-      reschedule: (next) => {
-        this.resumable?.requireOutsideSteps("reschedule");
-        this.#orFail(
-          () => (this.nextRun = requireEncodable("The next run", () => snapshot({ ...encodeNextRun(next) }) as object)),
-        );
-      },
-      step: (name, action) => this.#steps.step(name, action),
+      reschedule: (next) => this.#orFail(() => this.#reschedule(next)),
+      snooze: (options) => this.#orFail(() => this.#snooze(options)),
+      step: (name, action, options) => this.#steps.step(name, action, options),
+      sleep: (name, durationMs) => this.#steps.sleep(name, durationMs),
       cursor: (name, initial) => this.#steps.cursor(name, initial),
       waitForJobs: (name: string, jobs: ChildJobs, options?: { onFailure?: "die" | "run" }) =>
         this.#steps.waitForJobs(job, name, jobs, options?.onFailure),
@@ -46,9 +47,20 @@ export class HandlerCall {
     return Object.assign(job, functions);
   }
 
-  /** Throws if the job must not succeed, although its handler has returned. */
-  requireComplete(): void {
-    if (this.resumable || hasWaits(this.#inputs.job.resumeState)) this.#steps.requireComplete();
+  /** Waits for the overtaken steps of a handler that has returned, and throws if its outcome must not be reported. */
+  async complete(): Promise<void> {
+    if (!this.#mayHaveState) return;
+    await this.#steps.complete(this.snoozeMs !== undefined);
+    if (this.nextRun && !this.#startsOver) this.#steps.requireNoStoredSteps();
+  }
+
+  /** Records that the attempt fails. Returns the number of the job's last attempt, and whether the job dies. */
+  recordFailure(isPermanent: boolean): { limit: number; isLast: boolean } {
+    const { attempt, maxAttempts, failures } = this.#inputs.job;
+    const limit = attempt - 1 + maxAttempts - (this.resumable?.hasProgressed ? 0 : failures);
+    const isLast = isPermanent || attempt >= limit;
+    if (isLast && this.#mayHaveState) this.#steps.resetForRetry();
+    return { limit, isLast };
   }
 
   /** Returns the error that decides the outcome of a handler that threw `error`. */
@@ -64,6 +76,27 @@ export class HandlerCall {
 
   get #steps(): ResumableRun {
     return (this.resumable ??= new ResumableRun(this.#inputs, this.followUps.length + (this.followUpsIfDead?.length ?? 0)));
+  }
+
+  get #mayHaveState(): boolean {
+    return this.resumable !== undefined || this.#inputs.job.resumeState !== undefined;
+  }
+
+  #reschedule(options: NextRun): void {
+    this.resumable?.requireOutsideSteps("reschedule");
+    if (this.snoozeMs !== undefined) throw new PermanentError(TWO_OUTCOMES);
+    this.nextRun = requireEncodable("The next run", () => {
+      const { startOver = false, ...next } = options;
+      if (typeof startOver !== "boolean") throw new TypeError("startOver must be true or false.");
+      this.#startsOver = startOver;
+      return snapshot(encodeNextRun(next)) as object;
+    });
+  }
+
+  #snooze(options: { delayMs: number }): void {
+    this.resumable?.requireOutsideSteps("snooze");
+    if (this.nextRun) throw new PermanentError(TWO_OUTCOMES);
+    this.snoozeMs = snoozeDelayOf(options);
   }
 
   #addFollowUp(list: object[], parent: RunningJob, queue: string, job: NewJob): void {

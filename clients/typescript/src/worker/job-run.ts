@@ -1,17 +1,31 @@
 import { detached } from "../async-context.js";
 import { after, backoffMs, deferred, onAbort, sleep } from "../async.js";
-import { JobAbortedError, JobInterruptedError, PermanentError, RaftQueueError, RetryAfterError } from "../errors.js";
+import { JobAbortedError, JobInterruptedError, RaftQueueError, RetryAfterError } from "../errors.js";
 import type { Handler, RunningJob } from "../types/worker.js";
 import { decodePayload, snapshot, truncate } from "../wire.js";
 import { addAttempt, removeAttempt } from "./active-attempts.js";
-import { RESTART, type BatchJob } from "./batch.js";
+import { ON_ABANDONED, RESTART, type BatchJob } from "./batch.js";
 import type { WorkerContext } from "./context.js";
 import { HandlerCall } from "./handler-call.js";
 import { LeaseKeeper } from "./lease-keeper.js";
-import type { LeasedJob, LeaseResult, Verb } from "./leases.js";
+import type { LeasedJob, LeaseResult } from "./leases.js";
 import { about, describeError } from "./logging.js";
-import { outcomeAction } from "./outcome-action.js";
+import {
+  BATCH_INTERRUPTED,
+  CANCELLED,
+  isDefinite,
+  isPostponed,
+  isRejected,
+  outcomeAction,
+  POSTPONED_REASON,
+  SHUTDOWN,
+  SHUTDOWN_REASON,
+  SNOOZE_REASON,
+  subjectOf,
+  type Outcome,
+} from "./outcome-action.js";
 import { snapshotResult } from "./results.js";
+import { isPermanent } from "./resume/step-errors.js";
 import { watchHandler } from "./stuck.js";
 
 const MAX_ERROR_BYTES = 4 * 1024;
@@ -19,25 +33,7 @@ const MAX_ERROR_BYTES = 4 * 1024;
 /** How long a stopping worker waits for a handler whose lease is lost or whose grace period has ended. */
 const ABANDON_AFTER_MS = 1_000;
 
-interface Outcome {
-  verb: Exclude<Verb, "extend">;
-  fields: Record<string, unknown>;
-}
-
 const MIN_POSTPONEMENT_MS = 50;
-const POSTPONED_REASON = "The worker shut down while the job's follow-up jobs waited for a quota.";
-const SHUTDOWN_REASON = "The worker shut down.";
-
-/** The outcome of a handler that a shutdown has interrupted. Its job no longer expires, because part of the work may be done. */
-const SHUTDOWN: Outcome = { verb: "release", fields: { reason: SHUTDOWN_REASON, started: true } };
-
-/** The outcome of a job whose batch handler was unwound because another job of the batch waits. */
-const BATCH_INTERRUPTED: Outcome = {
-  verb: "release",
-  fields: { reason: "Another job of its batch began a wait.", started: true },
-};
-
-const CANCELLED: Outcome = { verb: "nack", fields: { error: "cancelled" } };
 
 /** One lease of a job, from the grant until its outcome has been reported. */
 export class JobRun {
@@ -47,6 +43,7 @@ export class JobRun {
   readonly #controller = new AbortController();
   readonly #abandoned = deferred<Outcome>();
   readonly #cleanups: (() => void)[] = [];
+  readonly #onHandlerAbandoned: ((error: unknown) => void)[] = [];
   #call: HandlerCall;
   #handling: Promise<Outcome> | undefined;
   #isCancelRequested = false;
@@ -56,7 +53,14 @@ export class JobRun {
     this.#worker = worker;
     this.#job = job;
     this.#keeper = new LeaseKeeper(worker, job, grantedAt, (code) => this.#abort(code));
-    this.#call = new HandlerCall({ worker, job, keeper: this.#keeper, signal: this.#controller.signal });
+    this.#call = new HandlerCall({
+      worker,
+      job,
+      keeper: this.#keeper,
+      signal: this.#controller.signal,
+      clusterNow: () => Date.parse(job.lease.expiresAt) - job.lease.remainingMs + Math.floor(performance.now() - grantedAt),
+      abandon: (error) => this.#onHandlerAbandoned.forEach((callback) => callback(error)),
+    });
   }
 
   /** Returns the job without running it and without using an attempt. */
@@ -111,15 +115,19 @@ export class JobRun {
       if (ready) await ready.then(() => this.#controller.signal.throwIfAborted());
       const job = this.#describe();
       const { wrapsHandlers, wrapsEnqueues } = this.#worker.pipeline;
-      const result = await detached(() => (wrapsHandlers ? this.#callWithMiddleware(handler, job) : handler(job)));
-      const { resumable, followUps, nextRun } = this.#call;
-      if (wrapsHandlers) resumable?.throwIfDecided();
-      else this.#call.requireComplete();
+      const result = await detached(() =>
+        wrapsHandlers ? this.#callWithMiddleware(handler, job) : this.#callHandler(handler, job),
+      );
+      const { resumable, followUps, nextRun, snoozeMs } = this.#call;
+      resumable?.throwIfDecided();
+      if (result !== undefined && (nextRun || snoozeMs !== undefined)) {
+        const message = `${this.#name} was ${nextRun ? "rescheduled" : "snoozed"}, so its result is discarded.`;
+        this.#worker.logger.warn(message, about(this.#job));
+      }
+      if (snoozeMs !== undefined) return { verb: "release", fields: { delayMs: snoozeMs, started: true, reason: SNOOZE_REASON } };
       let then = followUps.length > 0 ? [...followUps] : undefined;
       if (then && wrapsEnqueues) then = await Promise.all(then);
       if (!nextRun) return { verb: "ack", fields: { result: snapshotResult(result), then } };
-      if (result !== undefined)
-        this.#worker.logger.warn(`${this.#name} was rescheduled, so its result is discarded.`, about(this.#job));
       return { verb: "reschedule", fields: { ...nextRun, then } };
     } catch (error) {
       return this.#outcomeOf(await this.#call.settle(error));
@@ -128,15 +136,23 @@ export class JobRun {
     }
   }
 
+  async #callHandler(handler: Handler, job: RunningJob): Promise<unknown> {
+    const result = await new Promise((resolve, reject) => {
+      this.#onHandlerAbandoned.push(reject);
+      Promise.resolve(handler(job)).then(resolve, reject);
+    });
+    await this.#call.complete();
+    return result;
+  }
+
   /** Checks the end of the run inside the middleware, so that it also sees the failures that the handler did not throw. */
   async #callWithMiddleware(handler: Handler, job: RunningJob): Promise<unknown> {
     let interruption: { error: unknown } | undefined;
     const run = async () => {
       try {
-        const result = await handler(job);
-        this.#call.requireComplete();
+        const result = await this.#callHandler(handler, job);
         await Promise.all(this.#call.followUps);
-        return this.#call.nextRun ? result : snapshotResult(result);
+        return this.#call.nextRun || this.#call.snoozeMs !== undefined ? result : snapshotResult(result);
       } catch (thrown) {
         const error = await this.#call.settle(thrown);
         if (!this.#isFailure(error)) interruption = { error };
@@ -150,20 +166,19 @@ export class JobRun {
   }
 
   #isFailure(error: unknown): boolean {
-    if (this.#isCancelRequested || error instanceof JobInterruptedError) return false;
+    if (this.#isCancelRequested || (error instanceof JobInterruptedError && error.code !== "ended")) return false;
     // Libraries wrap the reason of an aborted signal in their own errors, so any error may be the result of the shutdown.
-    return !this.#worker.aborting.aborted || error instanceof PermanentError || error instanceof RetryAfterError;
+    return !this.#worker.aborting.aborted || isPermanent(error) || error instanceof RetryAfterError;
   }
 
   #outcomeOf(error: unknown): Outcome {
     if (this.#isCancelRequested) return CANCELLED;
     if (error instanceof JobInterruptedError && error.code === "waiting") return this.#waitingRelease();
+    if (error instanceof JobInterruptedError && error.code === "retrying") return BATCH_INTERRUPTED;
     if (!this.#isFailure(error)) return SHUTDOWN;
     const delayMs = error instanceof RetryAfterError ? Math.ceil(error.delayMs) : undefined;
-    const note = this.#call.resumable?.failureNote;
-    // The note precedes the stack, which may be truncated.
-    const text = describeError(error).replace(/$/m, () => (note ? ` (${note})` : ""));
-    return this.#failure(error, text, { delayMs, dead: error instanceof PermanentError || undefined });
+    const text = this.#call.resumable?.explain(error) ?? describeError(error);
+    return this.#failure(error, text, { delayMs, dead: isPermanent(error) || undefined });
   }
 
   #waitingRelease(): Outcome {
@@ -182,6 +197,7 @@ export class JobRun {
       signal: this.#controller.signal,
       setProgress: (progress) => void (this.#keeper.progress = { value: snapshot(progress) ?? null }),
       log: (message, level = "info") => this.#keeper.logs.add(String(message), truncate(String(level), 32)),
+      [ON_ABANDONED]: (callback) => void this.#onHandlerAbandoned.push(callback),
       [RESTART]: async (error) => (this.#call = await this.#call.restart(error)).attach({ ...job }),
     };
     // Waits find their outcomes by position, so the handler must not be able to reorder the original.
@@ -191,10 +207,9 @@ export class JobRun {
   }
 
   #failure(error: unknown, text: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {
-    const { attempt, maxAttempts, failures } = this.#job;
+    const { attempt } = this.#job;
+    const { limit, isLast } = this.#call.recordFailure(fields.dead === true);
     if (!this.#keeper.isLost) {
-      const limit = attempt - 1 + maxAttempts - (this.#call.resumable?.hasProgressed ? 0 : failures);
-      const isLast = fields.dead || attempt >= limit;
       const message = `${this.#name} failed ${isLast ? "permanently " : ""}in attempt ${attempt} of ${limit}: ${text}`;
       this.#worker.logger[isLast ? "error" : "warn"](message, { ...about(this.#job), error });
     }
@@ -214,7 +229,7 @@ export class JobRun {
     if (outcome.fields.thenOnlyIfDead && isRejected(result)) {
       return this.#report(this.#withoutFollowUps(outcome, result.detail ?? result.code), false);
     }
-    const subject = outcome.fields.dependsOn ? "wait" : outcome.verb;
+    const subject = subjectOf(outcome);
     if (isRejected(result) && subject !== "release") {
       const error = new RaftQueueError(`The cluster rejected the job's ${subject}: ${result.detail ?? result.code}`);
       const dead = (subject === "nack" ? outcome.fields.dead === true : outcomeAction(result) === "failJob") || undefined;
@@ -302,19 +317,4 @@ export class JobRun {
       await sleep(backoffMs(round, 100, 2_000), deadline);
     }
   }
-}
-
-/** Whether the outcome's follow-up jobs wait for a quota, which may take indefinitely. */
-function isPostponed(result: LeaseResult): boolean {
-  return outcomeAction(result) === "repeatAfterDelay";
-}
-
-function isRejected(result: LeaseResult): boolean {
-  const action = outcomeAction(result);
-  return action === "failJob" || action === "failAttempt";
-}
-
-/** Whether repeating the call at once would be pointless. */
-function isDefinite(result: LeaseResult): boolean {
-  return outcomeAction(result) !== "repeatWithBackoff";
 }

@@ -30,6 +30,7 @@ export class LeaseKeeper {
   #extendAt = 0;
   #isDenied = false;
   #isStopped = false;
+  #isSendingLogs = false;
   #cancelTimer: (() => void) | undefined;
   #checking: Promise<void> | undefined;
 
@@ -94,7 +95,7 @@ export class LeaseKeeper {
    */
   async store(fields: object): Promise<LeaseResult | undefined> {
     for (let round = 0; !this.isLost && !this.#isStopped && !this.#worker.deadline.aborted; round++) {
-      const result = await this.#send(fields);
+      const result = await this.#sendWithLogs(fields);
       const action = outcomeAction(result);
       if (action === "drop") return result.mayFinish ? undefined : void this.#lose();
       if (action !== "repeatWithBackoff" && action !== "repeatAfterDelay") return result;
@@ -137,8 +138,8 @@ export class LeaseKeeper {
   /** Returns false if the lease is lost. The request is sent however late it is, because the process may have been suspended. */
   async #extend(withLogs = true): Promise<boolean> {
     const { progress } = this;
-    const logs = withLogs ? this.logs.nextBatch() : undefined;
-    const result = await this.#send({ progress: progress?.value, logs });
+    const fields = { progress: progress?.value };
+    const result = await (withLogs ? this.#sendWithLogs(fields) : this.#send(fields));
     // A job that died because its last lease expired runs nowhere else, and an ack still counts.
     if (result.status === "lease_lost") return result.mayFinish === true;
     if (result.status === "invalid") return this.#onRejected(result, progress, withLogs);
@@ -150,9 +151,19 @@ export class LeaseKeeper {
       return !this.isAbandoned;
     }
 
-    if (withLogs) this.logs.confirm();
     if (this.progress === progress) this.progress = undefined;
     return true;
+  }
+
+  /** Only one request carries lines at a time, so that they arrive in order. The last request cannot leave them to a later one. */
+  async #sendWithLogs(fields: object): Promise<LeaseResult> {
+    const logs = this.#isSendingLogs && !this.#isStopped ? undefined : this.logs.nextBatch();
+    if (!logs) return this.#send(fields);
+    this.#isSendingLogs = true;
+    const result = await this.#send({ ...fields, logs });
+    this.#isSendingLogs = false;
+    if (result.status === "ok") this.logs.confirm(logs);
+    return result;
   }
 
   async #send(fields: object): Promise<LeaseResult> {

@@ -42,8 +42,9 @@ export class LogBuffer {
     return this.#batch.length > 0 ? this.#batch : this.finalBatch();
   }
 
-  confirm(): void {
-    this.#batch = [];
+  confirm(lines: Line[]): void {
+    const confirmed = new Set(lines);
+    this.#batch = this.#batch.filter((line) => !confirmed.has(line));
   }
 
   /** Returns all unconfirmed lines. */

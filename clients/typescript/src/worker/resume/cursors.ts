@@ -33,7 +33,7 @@ export function openCursor(run: Resumption, name: string, initial: unknown): Cur
     const finished = iteration ?? beginIteration();
     requireSkippable(run, scope, key, finished);
     requireNoRestart(run, key, initialJson, next);
-    failures.commit();
+    run.recordBranch(() => failures.markContinued());
     run.change(() => {
       names.complete(key, scope, finished.startedAt);
       state.set("cursors", name, next);
@@ -64,7 +64,7 @@ export function openCursor(run: Resumption, name: string, initial: unknown): Cur
       iteration ??= beginIteration();
       return value;
     },
-    advance: (next) => ending.expose(advance(next)),
+    advance: (next) => ending.expose(() => advance(next)),
   };
 }
 
@@ -94,7 +94,7 @@ function requireSkippable(run: Resumption, scope: Scope, key: Key, { startedAt, 
       "Call followUp after the loop, wait for the jobs with waitForJobs, or handle one page per run and reschedule.",
     );
   }
-  for (const running of scope.running.keys()) {
+  for (const running of scope.running) {
     if (running.startedAt < startedAt) continue;
     throw ending.reject(
       `The ${describeKey(key)} advanced while ${describeKey(running.key!)} was still running.`,

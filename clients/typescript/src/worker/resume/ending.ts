@@ -1,5 +1,19 @@
-import { JobInterruptedError, PermanentError } from "../../errors.js";
+import { JobInterruptedError, PermanentError, StepError } from "../../errors.js";
 import type { Scopes } from "./scopes.js";
+
+/** Code that keeps making calls after its run has ended is taken for an endless retry loop, with or without a delay. */
+const MAX_LATE_CALLS = 10_000;
+const MAX_SLOW_LATE_CALLS = 10;
+const SLOW_LOOP_MS = 30_000;
+
+interface Reason {
+  error: unknown;
+  /** Middleware may replace the error of a handler or a step. */
+  source: "library" | "handler" | "step";
+  step?: string;
+  /** What calls throw instead of `error`. */
+  control?: JobInterruptedError;
+}
 
 /** Records why a run must end, so that catching the error does not change that. */
 export class Ending {
@@ -7,7 +21,8 @@ export class Ending {
   readonly #scopes: Scopes;
   readonly #stopping: AbortSignal;
   readonly #signal: AbortSignal;
-  #reason: { error: unknown; isFromHandler?: boolean } | undefined;
+  #reason: Reason | undefined;
+  #lateCalls: { count: number; since: number } | undefined;
 
   constructor(scopes: Scopes, stopping: AbortSignal, signal: AbortSignal) {
     this.#scopes = scopes;
@@ -15,22 +30,39 @@ export class Ending {
     this.#signal = signal;
   }
 
-  /** The error that decides the outcome. An error that the handler threw does not, because middleware may replace it. */
-  get decision(): { error: unknown } | undefined {
-    return this.#reason?.isFromHandler ? undefined : this.#reason;
+  /** Why the job cannot succeed in this run. An error that the handler threw is no such reason, because middleware may catch it. */
+  get decision(): Reason | undefined {
+    return this.#reason?.source === "handler" ? undefined : this.#reason;
   }
 
   get hasBegun(): boolean {
     return this.#reason !== undefined || this.#signal.aborted;
   }
 
-  get hasFailed(): boolean {
+  /** Whether even the steps that have already been called must neither start nor return. */
+  get stopsCalledSteps(): boolean {
+    return this.isFinished || (this.#hasFailed && this.#reason!.source === "library");
+  }
+
+  get #hasFailed(): boolean {
     return this.#reason !== undefined && !(this.#reason.error instanceof JobInterruptedError);
   }
 
   /** Only the first reason counts. */
-  begin(error: unknown, isFromHandler = false): void {
-    this.#reason ??= { error, isFromHandler };
+  begin(error: unknown): void {
+    this.#reason ??= { error, source: "library" };
+  }
+
+  failHandler(error: unknown): void {
+    this.#reason ??= { error, source: "handler", control: new JobInterruptedError("ended") };
+  }
+
+  /** Fails the attempt with an error that is not final, unless the handler has ended. Returns the error for the step's caller. */
+  failStep(step: string, error: unknown): unknown {
+    if (this.#scopes.handler.hasEnded) return this.interrupt(new JobInterruptedError("ended"));
+    const control = new JobInterruptedError("retrying", { cause: error });
+    if (!this.#hasFailed) this.#reason = { error, source: "step", step, control };
+    return this.interrupt();
   }
 
   finish(): void {
@@ -43,9 +75,9 @@ export class Ending {
     if (this.hasBegun) throw this.interrupt();
   }
 
-  /** A failure takes precedence over an interruption, because the next run would only repeat it. */
+  /** A failure takes precedence over an interruption and a step's error, because the next run would only repeat it. */
   fail(error: unknown): unknown {
-    if (!this.hasFailed) this.#reason = { error };
+    if (!this.#hasFailed || this.#reason!.source === "step") this.#reason = { error, source: "library" };
     return this.interrupt(error);
   }
 
@@ -63,17 +95,29 @@ export class Ending {
   }
 
   /** Marks the calling code as incomplete, and returns the error with which to stop it. */
-  interrupt(error: unknown = this.#reason ? this.#reason.error : this.#signal.reason): unknown {
+  interrupt(error: unknown = this.#reason ? (this.#reason.control ?? this.#reason.error) : this.#signal.reason): unknown {
     for (const scope of [this.#scopes.handler, ...this.#scopes.enclosing]) scope.interruption ??= { error };
     return error;
   }
 
-  /** The end of a run rejects all concurrent calls, but a handler stops at the first. The others must not crash the process. */
-  expose<T>(promise: Promise<T>): Promise<T> {
-    const exposed: Promise<T> = promise.catch((error) => {
-      if (this.hasBegun) exposed.catch(() => {});
+  /** Makes a call for the handler. The call of an endless retry loop never completes, and the run ends without that code. */
+  expose<T>(call: () => Promise<T>): Promise<T> {
+    const scope = this.#scopes.current;
+    if ((scope.interruption || scope.hasEnded) && this.#countLateCall()) {
+      if (scope.interruption) scope.abandon?.(scope.interruption.error);
+      return new Promise(() => {});
+    }
+    const exposed: Promise<T> = new Promise<T>((resolve) => resolve(call())).catch((error) => {
+      // The handler may await this call later or never. That must not crash the process, and these errors are already recorded.
+      if (this.hasBegun || error instanceof StepError || error instanceof JobInterruptedError) exposed.catch(() => {});
       throw error;
     });
     return exposed;
+  }
+
+  /** Returns whether there have been too many. */
+  #countLateCall(): boolean {
+    const calls = (this.#lateCalls ??= { count: 0, since: performance.now() });
+    return ++calls.count > (performance.now() - calls.since > SLOW_LOOP_MS ? MAX_SLOW_LATE_CALLS : MAX_LATE_CALLS);
   }
 }

@@ -6,8 +6,9 @@ import { nameOf, type Key, type ResumeState } from "./state.js";
  * run detects the same duplicates as an uninterrupted one.
  */
 export class Names {
-  /** The number of calls of each key. A key that was only skipped has none. */
-  readonly #calls = new Map<Key, number>();
+  /** The keys that were called or skipped. */
+  readonly #used = new Set<Key>();
+  readonly #called = new Set<Key>();
   readonly #containers = new Map<Key, Key>();
   readonly #state: ResumeState;
 
@@ -19,11 +20,11 @@ export class Names {
   }
 
   isUsed(key: Key): boolean {
-    return this.#calls.has(key);
+    return this.#used.has(key);
   }
 
-  callsOf(key: Key): number {
-    return this.#calls.get(key) ?? 0;
+  wasCalled(key: Key): boolean {
+    return this.#called.has(key);
   }
 
   containerOf(key: Key): Key | undefined {
@@ -37,29 +38,17 @@ export class Names {
     return [...chain].slice(1);
   }
 
-  /** The stored steps or waits that this run has neither called nor skipped, except those inside a step that has ended. */
-  unreached(kind: "step" | "wait"): Key[] {
-    const keys = this.#state.names(`${kind}s`).map((name): Key => `${kind}:${name}`);
-    return keys.filter((key) => !this.isUsed(key) && !this.containersOf(key).some((outer) => outer.startsWith("step:")));
-  }
-
   /** Returns false if the key is a duplicate. */
   use(scope: Scope, key: Key, at: number): boolean {
-    if (!scope.retryable.delete(key)) {
-      if (this.isUsed(key)) return false;
-      scope.uses.push({ key, at });
-    }
-    this.#calls.set(key, this.callsOf(key) + 1);
+    if (this.isUsed(key)) return false;
+    scope.uses.push({ key, at });
+    this.#used.add(key);
+    this.#called.add(key);
     return true;
   }
 
   skipContent(container: Key): void {
-    for (const key of this.withContent(this.#contentOf(container))) this.#calls.set(key, this.callsOf(key));
-  }
-
-  /** Lets the body of a failed step use its names again. */
-  freeContent(container: Key): void {
-    for (const key of this.withContent(this.#contentOf(container))) this.#calls.delete(key);
+    for (const key of this.#withContent(this.#contentOf(container))) this.#used.add(key);
   }
 
   /** Moves the keys that a scope has used after the tick `since` into a container, and returns them. */
@@ -68,17 +57,14 @@ export class Names {
     const added = keys.filter((key) => !this.#containers.has(key));
     if (added.length > 0) this.#state.set("contains", container, [...this.#contentOf(container), ...added]);
     for (const key of added) this.#containers.set(key, container);
-    for (const key of keys) {
-      scope.retryable.delete(key);
-      scope.cursors.delete(key);
-    }
+    for (const key of keys) scope.cursors.delete(key);
     return keys;
   }
 
   /** Like `contain`, for code that never runs again, and whose failures are therefore not needed. */
   complete(container: Key, scope: Scope, since = 0): void {
-    for (const key of this.withContent(this.contain(container, scope, since))) {
-      if (key.startsWith("step:")) this.#state.delete("failures", nameOf(key));
+    for (const key of this.#withContent(this.contain(container, scope, since))) {
+      if (key.startsWith("step:")) this.#state.deleteStepHistory(nameOf(key));
     }
   }
 
@@ -86,7 +72,7 @@ export class Names {
     return (this.#state.get("contains", container) ?? []) as Key[];
   }
 
-  withContent(keys: Key[]): Set<Key> {
+  #withContent(keys: Key[]): Set<Key> {
     const all = new Set(keys);
     for (const key of all) for (const inner of this.#contentOf(key)) all.add(inner);
     return all;

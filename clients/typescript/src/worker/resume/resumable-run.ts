@@ -1,17 +1,20 @@
-import type { ChildJobs, Cursor, ExternalOptions } from "../../types/steps.js";
+import { JobInterruptedError } from "../../errors.js";
+import type { ChildJobs, Cursor, ExternalOptions, StepOptions } from "../../types/steps.js";
 import type { RunningJob } from "../../types/worker.js";
 import { openCursor } from "./cursors.js";
 import { Ending } from "./ending.js";
 import { Events } from "./events.js";
 import { Resumption, type RunInputs } from "./resumption.js";
 import { Scopes } from "./scopes.js";
-import { describeKey, hasWaits, ResumeState } from "./state.js";
-import { runStep } from "./steps.js";
+import { describeKey, hasEntries, ResumeState, type Section } from "./state.js";
+import { runStep, type StepAction } from "./steps.js";
+import { Suspension } from "./suspension.js";
 import { Waits } from "./waits.js";
 import { StateWriter } from "./writer.js";
 
 interface Parts {
   run: Resumption;
+  suspension: Suspension;
   waits: Waits;
   events: Events;
 }
@@ -22,10 +25,12 @@ export class ResumableRun {
   readonly #scopes = new Scopes();
   readonly #ending: Ending;
   #parts: Parts | undefined;
+  #hasReportedStep = false;
 
   /** `followUps` is the number of follow-up jobs that the handler has already added. */
   constructor(inputs: RunInputs, followUps = 0) {
     this.#scopes.handler.followUps = followUps;
+    this.#scopes.handler.abandon = inputs.abandon;
     this.#inputs = inputs;
     this.#ending = new Ending(this.#scopes, inputs.worker.stopping, inputs.signal);
   }
@@ -38,36 +43,58 @@ export class ResumableRun {
     return this.#parts?.run.writer.unsaved;
   }
 
-  /** A sentence to add to the error that the handler threw. */
-  get failureNote(): string | undefined {
-    return this.#ending.decision ? undefined : this.#parts?.run.failures.note;
+  /** Describes the error that has ended the run, and what it means for the job's steps. */
+  explain(error: unknown): string | undefined {
+    const { decision } = this.#ending;
+    return decision?.source === "library" ? undefined : this.#parts?.run.failures.explain(error, decision?.step);
+  }
+
+  /** Prepares the state of a job that is about to die for an operator's retry. */
+  resetForRetry(): void {
+    if (!this.#has("failures", "attempts")) return;
+    const { writer, failures } = this.#open().run;
+    writer.change(() => failures.resetForRetry());
   }
 
   waitingRelease(): Record<string, unknown> | undefined {
-    return this.#parts?.waits.release();
+    return this.#parts?.suspension.release();
   }
 
-  /** Throws the error that decides the outcome whatever the handler and the middleware do, if there is one. */
+  /** Throws the error that prevents a success whatever the handler and the middleware do, if there is one. */
   throwIfDecided(): void {
     if (this.#ending.decision) throw this.#ending.decision.error;
   }
 
-  /** Throws if the job must not succeed, although its handler has returned. */
-  requireComplete(): void {
-    if (!this.#parts?.run.suspending) this.throwIfDecided();
-    if (!this.#parts && !hasWaits(this.#inputs.job.resumeState)) return;
+  /** Waits for the overtaken steps of a handler that has returned, and throws if its outcome must not be reported. */
+  async complete(isSnoozed: boolean): Promise<void> {
+    if (!this.#parts?.run.suspending || this.#ending.decision?.source === "step") this.throwIfDecided();
+    if (!this.#parts && !this.#has("waits")) return;
     const { run, waits } = this.#open();
     run.requireComplete(this.#scopes.handler);
-    waits.requireAllVisited();
+    if (!isSnoozed) waits.requireAllVisited();
+    await this.#scopes.handler.end();
+    this.throwIfDecided();
   }
 
-  /** Ends a run whose handler threw `error`, waits for its steps, and returns the error that decides the outcome. */
+  requireNoStoredSteps(): void {
+    if (!this.#has("steps", "failures")) return;
+    throw this.#ending.reject(
+      "The handler called reschedule after a step, so the next run would repeat every step.",
+      "Use snooze or sleep to continue later with the stored steps, or pass startOver: true to repeat them.",
+    );
+  }
+
+  /** Ends a run whose handler or middleware threw `error`, waits for its steps, and returns the error of the outcome. */
   async settle(error: unknown): Promise<unknown> {
-    const run = this.#parts?.run;
-    if (!this.#ending.hasBegun) run?.failures.forget(this.#scopes.handler, error);
-    this.#ending.begin(error, true);
-    await run?.settle(this.#scopes.handler);
-    return this.#ending.decision ? this.#ending.decision.error : error;
+    this.#ending.failHandler(error);
+    await this.#scopes.handler.awaitSteps();
+    const { decision } = this.#ending;
+    if (decision?.source === "step") {
+      // Middleware that has received the step's error may replace it with another failure.
+      if (this.#hasReportedStep && !(error instanceof JobInterruptedError)) return error;
+      this.#hasReportedStep = true;
+    }
+    return decision ? decision.error : error;
   }
 
   finish(): void {
@@ -101,8 +128,12 @@ export class ResumableRun {
     this.#scopes.handler.followUps++;
   }
 
-  step(name: string, action: () => unknown): Promise<any> {
-    return this.#call(({ run }) => runStep(run, name, action));
+  step(name: string, action: StepAction, options?: StepOptions): Promise<any> {
+    return this.#call(({ run }) => runStep(run, name, action, options));
+  }
+
+  sleep(name: string, durationMs: number): Promise<void> {
+    return this.#call(({ suspension }) => suspension.sleep(name, durationMs));
   }
 
   cursor(name: string, initial: unknown): Cursor<any> {
@@ -126,7 +157,11 @@ export class ResumableRun {
   }
 
   #call<T>(action: (parts: Parts) => Promise<T>): Promise<T> {
-    return this.#ending.expose(new Promise((resolve) => resolve(action(this.#open()))));
+    return this.#ending.expose(() => action(this.#open()));
+  }
+
+  #has(...sections: Section[]): boolean {
+    return hasEntries(this.#parts?.run.state.toJSON() ?? this.#inputs.job.resumeState, ...sections);
   }
 
   #open(writer?: StateWriter): Parts {
@@ -134,6 +169,7 @@ export class ResumableRun {
     const { job, keeper } = this.#inputs;
     writer ??= this.#ending.orFail(() => new StateWriter(new ResumeState(job.resumeState), keeper));
     const run = new Resumption(this.#inputs, this.#scopes, this.#ending, writer);
-    return (this.#parts = { run, waits: new Waits(run), events: new Events(run) });
+    const suspension = new Suspension(run);
+    return (this.#parts = { run, suspension, waits: new Waits(run, suspension), events: new Events(run) });
   }
 }

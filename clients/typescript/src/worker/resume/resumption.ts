@@ -1,10 +1,12 @@
+import { JobInterruptedError } from "../../errors.js";
 import type { WorkerContext } from "../context.js";
 import type { LeasedJob } from "../leases.js";
 import type { Ending } from "./ending.js";
 import { Failures } from "./failures.js";
+import { Gate } from "./gate.js";
 import { Names } from "./names.js";
 import type { Scope, Scopes } from "./scopes.js";
-import { describeKey, type Key, type Kind, type ResumeState } from "./state.js";
+import { describeKey, nameOf, type Key, type Kind, type ResumeState } from "./state.js";
 import type { StateKeeper, StateWriter } from "./writer.js";
 
 export interface RunInputs {
@@ -12,6 +14,10 @@ export interface RunInputs {
   job: LeasedJob;
   keeper: StateKeeper;
   signal: AbortSignal;
+  /** Returns the cluster's time in Unix milliseconds. A test job has no clock, and skips its sleeps. */
+  clusterNow?: () => number;
+  /** Stops waiting for the handler, as if it had thrown `error`. */
+  abandon(error: unknown): void;
 }
 
 /** The data and the rules that the steps, cursors and waits of one run share. */
@@ -19,7 +25,8 @@ export class Resumption {
   readonly state: ResumeState;
   readonly names: Names;
   readonly failures: Failures;
-  /** The wait that ends the run, until the handler can see that. A call in the meantime is concurrent with the wait. */
+  readonly gate: Gate;
+  /** The wait or sleep that ends the run, until the handler can see that. A call in the meantime is concurrent with it. */
   suspending: Key | undefined;
 
   constructor(
@@ -30,25 +37,31 @@ export class Resumption {
   ) {
     this.state = writer.state;
     this.names = new Names(this.state);
-    this.failures = new Failures(writer, this.names, ending);
+    this.failures = new Failures(this.state);
+    this.gate = new Gate(this.state);
     writer.onError = (error) => ending.fail(error);
   }
 
   /** Begins the call of a step, cursor or wait. */
   claim(kind: Kind, name: string): { key: Key; scope: Scope } {
-    if (typeof name !== "string" || name === "") {
-      throw this.ending.reject("The name of a step, cursor or wait must be a string that is not empty.", "Pass it first.");
-    }
-    const key: Key = `${kind}:${name}`;
+    const key: Key = `${kind}:${String(name)}`;
     const scope = this.enter(key);
+    if (typeof name !== "string" || name === "") {
+      throw this.ending.reject(`The name of a ${kind} must be a string that is not empty.`, "Pass it first.");
+    }
     if (!this.names.use(scope, key, this.scopes.tick())) throw this.#rejectDuplicate(scope, key);
-    this.failures.commit();
     return { key, scope };
   }
 
   #rejectDuplicate(scope: Scope, key: Key): unknown {
+    if (key.startsWith("step:") && this.state.has("failures", nameOf(key))) {
+      return this.ending.reject(
+        `The handler used ${describeKey(key)} twice, but its error is final.`,
+        "Set the step's attempts option instead of retrying it in a loop, or give each use its own name.",
+      );
+    }
     const cursor = this.names.containersOf(key).find((outer) => scope.cursors.get(outer)?.advancedAt === 0);
-    if (cursor && this.names.callsOf(key) === 0) {
+    if (cursor && !this.names.wasCalled(key)) {
       return this.ending.reject(
         `The ${describeKey(key)} follows the first read of ${describeKey(cursor)}, so it belongs to a finished iteration.`,
         "Call it before the first read of the cursor's value, and retry the job. If it is part of the loop, " +
@@ -64,9 +77,10 @@ export class Resumption {
   /** Returns the caller's scope if it may use `key` now. Code that has caught an interruption gets it again. */
   enter(key: Key): Scope {
     const scope = this.scopes.current;
-    if (this.suspending) throw this.rejectConcurrent(key, this.suspending);
     if (scope.interruption) throw scope.interruption.error;
-    if (this.ending.isFinished) throw this.ending.interrupt();
+    if (this.ending.isFinished || this.ending.decision?.source === "step") throw this.ending.interrupt();
+    if (scope.hasEnded) throw new JobInterruptedError("ended");
+    if (this.suspending && !scope.key) throw this.rejectConcurrent(key, this.suspending);
     if (!scope.key?.startsWith("wait:")) return scope;
     throw this.ending.reject(
       `The handler used ${describeKey(key)} in the function that builds the list of ${describeKey(scope.key)}.`,
@@ -76,30 +90,37 @@ export class Resumption {
 
   rejectConcurrent(key: Key, wait: Key): unknown {
     return this.ending.reject(
-      `The handler used ${describeKey(key)} concurrently with ${describeKey(wait)}, but a wait suspends the whole job.`,
-      "Await them in turn, pass one list of children to waitForJobs, or use one external job with several possible results.",
+      `The handler used ${describeKey(key)} concurrently with ${describeKey(wait)}, which suspends the whole job.`,
+      key.startsWith("step:")
+        ? "Await them in turn, or make a branch of several steps one step. To limit a step's time, set its timeoutMs option."
+        : "Await them in turn, pass one list of children to waitForJobs, or use one external job with several possible " +
+            "results. To limit the wait for an event, set the timeoutMs option of createExternal.",
     );
   }
 
   /** Throws if the code of a scope has returned without doing all of its work. */
   requireComplete(scope: Scope): void {
     if (scope.interruption) throw scope.interruption.error;
-    const [running] = scope.running.keys();
-    const unfinished = running?.key ?? this.suspending;
+    const unfinished = scope.unfinished ?? (scope.key ? undefined : this.suspending);
     if (unfinished) {
       // The abandoned step may never end, so the rejection does not wait for it.
       scope.running.clear();
       throw this.ending.reject(
         `The ${scope.key ? describeKey(scope.key) : "handler"} returned while ${describeKey(unfinished)} was still running.`,
-        "Await every call, with Promise.allSettled if one may fail, and put a race or a timeout inside one step.",
+        "Await every call. To limit a step's time, set its timeoutMs option.",
       );
     }
-    if (!scope.key) this.failures.requireSameBranch();
   }
 
-  /** Ends a scope that threw. `Promise.all` rejects while other steps still run, and a retry would repeat their work. */
-  async settle(scope: Scope): Promise<void> {
-    for (const [{ key }, ended] of scope.running) if (key!.startsWith("step:")) await ended;
+  /** Adds a line to the job's log, in the format that the dashboard's timeline parses. */
+  log(key: Key, event: string): void {
+    const subject = describeKey(key).replace(/^./, (first) => first.toUpperCase());
+    this.inputs.keeper.logs?.add(`${subject} ${event}`, "step");
+  }
+
+  /** Like `change`, but no step starts until the changes are stored. */
+  recordBranch(action: () => void): void {
+    this.ending.orFail(() => this.writer.recordBranch(action));
   }
 
   /** Applies all changes or none. A value that cannot be stored fails the job. */

@@ -1,18 +1,23 @@
 import type { AsyncLocalStorage } from "node:async_hooks";
-import { deferred } from "../../async.js";
+import { deferred, nextTurn } from "../../async.js";
 import type { Key } from "./state.js";
 
 /** The code of a handler, of one call of a step, or of a function that builds the list of a wait. */
 export class Scope {
-  /** The steps and list functions that this code has started, and that have not ended. */
-  readonly running = new Map<Scope, Promise<void>>();
+  /** The steps and list functions that this code has called, and whose outcomes it has not received. */
+  readonly running = new Set<Scope>();
+  readonly closed = deferred();
   /** The keys that this code has used and that no cursor contains, oldest first. `at` is a value of `Scopes.tick`. */
   readonly uses: { key: Key; at: number }[] = [];
-  /** The keys whose last call failed, and which this code may therefore use again. */
-  readonly retryable = new Set<Key>();
   readonly cursors = new Map<Key, { openedAt: number; advancedAt: number }>();
   followUps = 0;
-  /** Whether a sibling ran at the same time. */
+  /** The tick at which this code last received the outcome of a step. That overtook the steps that were pending. */
+  deliveredAt = 0;
+  /** Whether this code has ended before some of its steps. Their branches cannot make further calls. */
+  hasEnded = false;
+  /** Stops waiting for this code, as if it had thrown `error`. */
+  abandon: ((error: unknown) => void) | undefined;
+  /** Whether a step that neither encloses this one nor is inside it was pending at the same time. */
   hasOverlapped = false;
   /** The error that stopped this code. If the code catches it, its work is incomplete and must not be stored. */
   interruption: { error: unknown } | undefined;
@@ -21,7 +26,40 @@ export class Scope {
   constructor(
     readonly key?: Key,
     readonly startedAt = 0,
+    readonly parent?: Scope,
   ) {}
+
+  get isStep(): boolean {
+    return this.key?.startsWith("step:") ?? false;
+  }
+
+  /** A pending call that no other step has overtaken, and that this code must therefore await. */
+  get unfinished(): Key | undefined {
+    return [...this.running].find((inner) => !inner.isStep || inner.startedAt > this.deliveredAt)?.key;
+  }
+
+  isInside(outer: Scope): boolean {
+    return this.parent !== undefined && (this.parent === outer || this.parent.isInside(outer));
+  }
+
+  call<T>(code: () => T | PromiseLike<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.abandon = reject;
+      Promise.resolve(code()).then(resolve, reject);
+    });
+  }
+
+  /** Waits until the pending steps have ended, and their branches have reacted. A later run would repeat their work. */
+  async awaitSteps(): Promise<void> {
+    if (this.running.size === 0) return;
+    for (const inner of this.running) if (inner.isStep) await inner.closed.promise;
+    await nextTurn();
+  }
+
+  end(): Promise<void> {
+    this.hasEnded ||= this.running.size > 0;
+    return this.awaitSteps();
+  }
 }
 
 let storage: AsyncLocalStorage<Scope[]> | undefined;
@@ -31,6 +69,7 @@ let runningInProcess = 0;
 export class Scopes {
   readonly handler = new Scope();
   readonly #active = new Set<Scope>();
+  readonly #pendingSteps = new Set<Scope>();
   #clock = 0;
 
   /** Returns a number that orders the events of the run. */
@@ -48,24 +87,31 @@ export class Scopes {
     return (storage && this.enclosing.at(-1)) ?? this.handler;
   }
 
-  /** Runs `action` in a new scope inside the current one. */
-  async run<T>(key: Key, action: (scope: Scope) => T | Promise<T>): Promise<T> {
+  /** Begins a call inside the current scope, which is pending until `close`. */
+  open(key: Key): Scope {
+    const scope = new Scope(key, this.tick(), this.current);
+    scope.parent!.running.add(scope);
+    if (!scope.isStep) return scope;
+    for (const other of this.#pendingSteps) if (!scope.isInside(other)) other.hasOverlapped = scope.hasOverlapped = true;
+    this.#pendingSteps.add(scope);
+    return scope;
+  }
+
+  close(scope: Scope): void {
+    scope.parent!.running.delete(scope);
+    this.#pendingSteps.delete(scope);
+    scope.closed.resolve();
+  }
+
+  /** Runs `action` as the code of `scope`. */
+  async within<T>(scope: Scope, action: () => Promise<T>): Promise<T> {
     const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
     storage ??= hooks && new hooks.AsyncLocalStorage();
-    const { running } = this.current;
-    const scope = new Scope(key, this.tick());
-    const ended = deferred();
-    // Any further siblings have already overlapped with the oldest.
-    const [oldest] = running.keys();
-    if (oldest) oldest.hasOverlapped = scope.hasOverlapped = true;
-    running.set(scope, ended.promise);
     this.#active.add(scope);
     runningInProcess++;
     try {
-      return await (storage ? storage.run([...(storage.getStore() ?? []), scope], action, scope) : action(scope));
+      return await (storage ? storage.run([...(storage.getStore() ?? []), scope], action) : action());
     } finally {
-      running.delete(scope);
-      ended.resolve();
       this.#active.delete(scope);
       // Before Node.js 24, an enabled storage slows down every promise in the process.
       if (--runningInProcess === 0) storage?.disable();

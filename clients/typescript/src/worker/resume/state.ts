@@ -2,10 +2,10 @@ import { PermanentError } from "../../errors.js";
 import { byteLength, stringifyStored } from "../../wire.js";
 
 const MAX_BYTES = 64 * 1024;
-const SECTIONS = ["steps", "cursors", "waits", "failures", "contains"] as const;
+const SECTIONS = ["steps", "cursors", "waits", "sleeps", "failures", "attempts", "order", "contains"] as const;
 
 export type Section = (typeof SECTIONS)[number];
-export type Kind = "step" | "cursor" | "wait";
+export type Kind = "step" | "cursor" | "wait" | "sleep";
 export type Key = `${Kind}:${string}`;
 
 /** The range of a job's dependencies that one wait added. */
@@ -21,6 +21,17 @@ export interface WaitRange {
   /** Why an event failed. */
   reason?: string;
   error?: string;
+  /** Whether the job's log has the end of the wait. */
+  logged?: true;
+}
+
+/** The final error of a step. */
+export interface StoredFailure {
+  type: string;
+  message: string;
+  details?: unknown;
+  /** Whether a step, an advance, a wait or a sleep has started since the handler received the error. */
+  continued?: true;
 }
 
 /**
@@ -33,6 +44,7 @@ export class ResumeState {
   #bytes = 1;
   /** The previous values of the entries that the current `change` has written. */
   #undo: [Section, string, string | undefined][] = [];
+  #hasNewFailure = false;
   readonly #stored: { stepCount: number; cursors: Map<string, string> };
 
   /** Throws a `PermanentError` if `stored` has another shape. */
@@ -47,9 +59,29 @@ export class ResumeState {
   }
 
   /** Whether a step has been added to the stored state, or a cursor differs from it. */
-  get hasProgressed(): boolean {
+  get hasNewResults(): boolean {
     const { steps, cursors } = this.#sections;
     return steps.size > this.#stored.stepCount || [...cursors].some(([name, json]) => this.#stored.cursors.get(name) !== json);
+  }
+
+  get hasProgressed(): boolean {
+    return this.#hasNewFailure || this.hasNewResults;
+  }
+
+  has(section: Section, name: string): boolean {
+    return this.#sections[section].has(name);
+  }
+
+  addFailure(name: string, failure: StoredFailure): void {
+    // Inside the record, JSON would silently drop details such as a function.
+    serialize("failures", name, failure.details);
+    this.set("failures", name, failure);
+    this.#hasNewFailure = true;
+  }
+
+  /** Deletes everything about a step except its result. */
+  deleteStepHistory(name: string): void {
+    for (const section of ["failures", "attempts", "order"] as const) this.delete(section, name);
   }
 
   /** Returns a copy of a value, or `undefined` if there is none. */
@@ -113,7 +145,8 @@ export class ResumeState {
 /** Returns a phrase such as `step "charge"`. */
 export function describe(section: Section, name: string): string {
   if (section === "contains") return `the names inside ${describeKey(name as Key)}`;
-  return `${section === "failures" ? "the failures of step" : section.slice(0, -1)} ${JSON.stringify(name)}`;
+  if (section === "failures") return `the error details of ${describe("steps", name)}`;
+  return `${section === "attempts" || section === "order" ? "step" : section.slice(0, -1)} ${JSON.stringify(name)}`;
 }
 
 export function describeKey(key: Key): string {
@@ -124,9 +157,9 @@ export function nameOf(key: Key): string {
   return key.slice(key.indexOf(":") + 1);
 }
 
-/** Whether a job's `resumeState` has this format and includes waits. */
-export function hasWaits(stored: unknown): boolean {
-  return stored !== undefined && isState(stored) && stored.waits !== undefined;
+/** Whether a job's `resumeState` has this format, and an entry in one of the sections. */
+export function hasEntries(stored: unknown, ...sections: Section[]): boolean {
+  return isState(stored) && sections.some((section) => Object.keys(stored[section] ?? {}).length > 0);
 }
 
 /** Throws a `PermanentError` if the value cannot be serialized. */
@@ -143,16 +176,14 @@ export function serialize(section: Section, name: string, value: unknown): strin
 function isState(value: unknown): value is Partial<Record<Section, object>> {
   const isSection = ([name, entries]: [string, unknown]) => SECTIONS.includes(name as Section) && isObject(entries);
   if (!isObject(value) || !Object.entries(value).every(isSection)) return false;
-  const hasListsOf = (section: Section, isItem: (item: unknown) => boolean) =>
-    Object.values(value[section] ?? {}).every((list) => Array.isArray(list) && list.every(isItem));
-  const hasKeys = hasListsOf("contains", (key) => typeof key === "string");
-  return hasKeys && hasListsOf("failures", isFailure) && Object.values(value.waits ?? {}).every(isRange);
+  const all = (section: Section, isEntry: (entry: unknown) => boolean) => Object.values(value[section] ?? {}).every(isEntry);
+  const hasKeys = all("contains", (keys) => Array.isArray(keys) && keys.every((key) => typeof key === "string"));
+  const hasNumbers = (["sleeps", "attempts", "order"] as const).every((section) => all(section, Number.isInteger));
+  return hasKeys && hasNumbers && all("failures", isFailure) && all("waits", isRange);
 }
 
 function isFailure(value: unknown): boolean {
-  if (!isObject(value)) return false;
-  const { type, message, data = {}, lost = [], optional = [] } = value;
-  return typeof type === "string" && typeof message === "string" && isObject(data) && [lost, optional].every(Array.isArray);
+  return isObject(value) && typeof value.type === "string" && typeof value.message === "string";
 }
 
 function isRange(value: unknown): boolean {

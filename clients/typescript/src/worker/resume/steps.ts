@@ -1,55 +1,165 @@
+import { after, nextTurn, onAbort } from "../../async.js";
 import { JobInterruptedError } from "../../errors.js";
+import type { StepContext, StepOptions } from "../../types/steps.js";
+import { requireValidStep } from "./options.js";
 import type { Resumption } from "./resumption.js";
 import type { Scope } from "./scopes.js";
+import { describeKey, nameOf, type Key, type StoredFailure } from "./state.js";
+import { isDeclaredFinal, isPermanent, recordOf } from "./step-errors.js";
 
-/** Replays the stored failure or result of a step, or else runs `action` and stores its result. */
-export async function runStep(run: Resumption, name: string, action: () => unknown): Promise<unknown> {
-  const { state, writer, names, failures, ending } = run;
-  const { key, scope } = run.claim("step", name);
-  failures.replay(scope, key);
-  const stored = state.get("steps", name);
-  if (stored !== undefined) {
-    names.skipContent(key);
-    return stored;
+const MAX_STACK_LENGTH = 2_000;
+
+export type StepAction = (context: StepContext) => unknown;
+
+/** Runs `action` unless the step has a stored result or final error, and then delivers what is stored. */
+export async function runStep(run: Resumption, name: string, action: StepAction, options: StepOptions = {}): Promise<unknown> {
+  const { state, scopes, failures, ending } = run;
+  const { key } = run.claim("step", name);
+  ending.orFail(() => requireValidStep(describeKey(key), action, options));
+  const isStored = state.has("steps", name) || state.has("failures", name);
+  if (isStored) run.names.skipContent(key);
+  else {
+    ending.throwIfEnding();
+    run.recordBranch(() => failures.markContinued());
   }
-  ending.throwIfEnding();
-  if (names.callsOf(key) > 1) names.freeContent(key);
-  return run.scopes.run(key, async (body) => {
-    if (writer.hasUnsavedBranch) {
-      await writer.save();
-      ending.throwIfEnding();
-    }
-    const result = await runBody(run, scope, body, action);
-    run.change(() => {
-      names.complete(key, body);
-      state.set("steps", name, result);
-    });
-    await writer.save();
-    if (run.inputs.keeper.isLost || ending.isFinished || ending.hasFailed) ending.throwIfEnding();
+  const scope = scopes.open(key);
+  try {
+    if (!isStored) await new StepAttempt(run, scope, options).run(action);
+    const rank = state.get("order", name) as number | undefined;
+    // Without a rank, the step still stays pending while the other steps of its race are called.
+    await (rank === undefined ? undefined : run.gate.turnOf(rank));
+    scope.parent!.deliveredAt = scopes.tick();
+    const failure = state.get("failures", name) as StoredFailure | undefined;
+    if (failure) throw failures.deliver(name, failure);
     return state.get("steps", name);
-  });
+  } finally {
+    scopes.close(scope);
+  }
 }
 
-async function runBody(run: Resumption, caller: Scope, body: Scope, action: () => unknown): Promise<unknown> {
-  const { names, failures, ending } = run;
-  const { signal } = run.inputs;
-  try {
-    const result = await action();
-    // The step may have returned early because it saw the signal.
-    if (signal.aborted || ending.isFinished) ending.throwIfEnding();
-    run.requireComplete(body);
-    return result;
-  } catch (error) {
-    if (error instanceof JobInterruptedError) ending.interrupt(error);
-    else if (signal.aborted) ending.interrupt();
-    if (!body.interruption) failures.forget(body, error);
-    await run.settle(body);
-    if (!body.interruption) {
-      run.change(() => names.contain(body.key!, body));
-      ending.orFail(() => failures.add(caller, body, error));
+/** One execution of a step's body. It stores a result or a final error, or else ends the run. */
+class StepAttempt {
+  readonly #run: Resumption;
+  readonly #scope: Scope;
+  readonly #key: Key;
+  readonly #name: string;
+  readonly #options: StepOptions;
+  readonly #followsProgress: boolean;
+  #startedAt = 0;
+
+  constructor(run: Resumption, scope: Scope, options: StepOptions) {
+    this.#run = run;
+    this.#scope = scope;
+    this.#key = scope.key!;
+    this.#name = nameOf(this.#key);
+    this.#options = options;
+    this.#followsProgress = run.state.hasProgressed;
+  }
+
+  async run(action: StepAction): Promise<void> {
+    const { gate, writer, ending, inputs } = this.#run;
+    if (gate.mayReplay) await gate.afterReplays();
+    if (writer.hasUnsavedBranch) await writer.save();
+    if (inputs.signal.aborted || ending.stopsCalledSteps) ending.throwIfEnding();
+    this.#startedAt = performance.now();
+    const outcome = await this.#run.scopes.within(this.#scope, () => this.#runBody(action));
+    if ("result" in outcome) this.#recordResult(outcome.result);
+    else await this.#recordError(outcome.error);
+    await writer.save();
+    // Another step may have been called during the write.
+    if (this.#needsRank) {
+      this.#run.change(() => this.#recordEnd());
+      await writer.save();
     }
-    throw error;
-  } finally {
-    failures.close(body);
+    if (inputs.keeper.isLost || ending.stopsCalledSteps) ending.throwIfEnding();
+  }
+
+  /** Throws if the body was interrupted, which is not an error of the step. */
+  async #runBody(action: StepAction): Promise<{ result: unknown } | { error: unknown }> {
+    const { ending, inputs } = this.#run;
+    const scope = this.#scope;
+    let outcome;
+    try {
+      outcome = { result: await this.#withTimeout((context) => scope.call(() => action(context))) };
+      // The step may have returned early because it saw the signal.
+      if (inputs.signal.aborted || ending.isFinished) ending.throwIfEnding();
+      this.#run.requireComplete(scope);
+    } catch (error) {
+      if (error instanceof JobInterruptedError) ending.interrupt(error);
+      else if (inputs.signal.aborted || ending.isFinished) ending.interrupt();
+      outcome = { error };
+    }
+    await scope.end();
+    if (scope.interruption) throw scope.interruption.error;
+    return outcome;
+  }
+
+  async #withTimeout(action: StepAction): Promise<unknown> {
+    const { signal } = this.#run.inputs;
+    const { timeoutMs } = this.#options;
+    if (timeoutMs === undefined) return action({ signal });
+    const controller = new AbortController();
+    const message = `The ${describeKey(this.#key)} timed out after ${timeoutMs} ms.`;
+    const cancel = after(timeoutMs, () => controller.abort(new DOMException(message, "TimeoutError")));
+    const unsubscribe = onAbort(signal, () => controller.abort(signal.reason));
+    try {
+      return await action({ signal: controller.signal });
+    } finally {
+      cancel();
+      unsubscribe();
+      // A late result may be partial, and a late error is usually caused by the signal.
+      controller.signal.throwIfAborted();
+    }
+  }
+
+  #recordResult(result: unknown): void {
+    this.#run.change(() => {
+      this.#run.names.complete(this.#key, this.#scope);
+      this.#recordEnd();
+      this.#run.state.set("steps", this.#name, result);
+    });
+    this.#log("succeeded");
+  }
+
+  async #recordError(error: unknown): Promise<void> {
+    const { state, names, failures, ending } = this.#run;
+    const { attempts = Infinity } = this.#options;
+    const record = ending.orFail(() => recordOf(error));
+    const summary = `: ${record.type}: ${record.message}`;
+    const attempt = Number(state.get("attempts", this.#name) ?? 0) + 1;
+    if (isPermanent(error) || isDeclaredFinal(error, this.#options) || attempt >= attempts || this.#isLastAttemptOfJob) {
+      this.#run.change(() => {
+        // The inner failures are kept, because an operator's retry may run this body again after it has compensated for them.
+        names.contain(this.#key, this.#scope);
+        this.#recordEnd();
+        state.addFailure(this.#name, record);
+      });
+      return this.#log("failed permanently", `${summary}\n${failures.keepStack(this.#name, error).slice(0, MAX_STACK_LENGTH)}`);
+    }
+    if (attempts !== Infinity) this.#run.change(() => state.set("attempts", this.#name, attempt));
+    this.#log("failed", summary);
+    // The handler may not have called the other steps of its Promise.all yet.
+    await nextTurn();
+    throw ending.failStep(this.#name, error);
+  }
+
+  /** The final error of a concurrent step does not count as progress here, so that all steps of a last attempt are final. */
+  get #isLastAttemptOfJob(): boolean {
+    const { failures, maxAttempts } = this.#run.inputs.job;
+    return (this.#followsProgress || this.#run.state.hasNewResults ? 0 : failures) + 1 >= maxAttempts;
+  }
+
+  get #needsRank(): boolean {
+    return this.#scope.hasOverlapped && !this.#run.state.has("order", this.#name);
+  }
+
+  #recordEnd(): void {
+    const { state, gate } = this.#run;
+    state.delete("attempts", this.#name);
+    if (this.#needsRank) state.set("order", this.#name, gate.nextRank());
+  }
+
+  #log(outcome: string, suffix = ""): void {
+    this.#run.log(this.#key, `${outcome} after ${Math.round(performance.now() - this.#startedAt)} ms${suffix}`);
   }
 }

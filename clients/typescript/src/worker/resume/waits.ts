@@ -1,5 +1,3 @@
-import { nextTurn } from "../../async.js";
-import { JobInterruptedError } from "../../errors.js";
 import type { Dependency } from "../../types/jobs.js";
 import type { ChildJob, ChildJobs } from "../../types/steps.js";
 import type { RunningJob } from "../../types/worker.js";
@@ -7,7 +5,8 @@ import { truncate } from "../../wire.js";
 import { encodeFollowUp, MAX_FOLLOW_UPS, prepareFollowUp, requireEncodable } from "../follow-ups.js";
 import { digestOf, type EncodedChild } from "./digest.js";
 import type { Resumption } from "./resumption.js";
-import { describeKey, nameOf, ResumeState, type Key, type WaitRange } from "./state.js";
+import { describeKey, nameOf, type Key, type WaitRange } from "./state.js";
+import type { Suspension } from "./suspension.js";
 
 const MAX_DEPENDENCIES = 10_000;
 const MAX_ERROR_BYTES = 4 * 1024;
@@ -24,26 +23,12 @@ interface Wait {
 export class Waits {
   readonly #run: Resumption;
   readonly #dependencies: Dependency[];
-  #started: (Wait & { key: Key; followUps?: number }) | undefined;
+  readonly #suspension: Suspension;
 
-  constructor(run: Resumption) {
+  constructor(run: Resumption, suspension: Suspension) {
+    this.#suspension = suspension;
     this.#run = run;
     this.#dependencies = run.inputs.job.dependencies ?? [];
-  }
-
-  /** Returns the fields of the release that starts a wait. No other request may store the wait, because it could be rejected. */
-  release(): Record<string, unknown> | undefined {
-    if (!this.#started) return undefined;
-    const { key, digest, followUps, children, ...fields } = this.#started;
-    const { state, writer } = this.#run;
-    const resumeState = new ResumeState(state.toJSON());
-    resumeState.set("waits", nameOf(key), {
-      first: this.#dependencies.length,
-      count: fields.dependsOn.length,
-      digest,
-      followUps,
-    });
-    return { ...fields, then: children, resumeState, resumeSequence: writer.nextSequence, progressed: state.hasProgressed };
   }
 
   /** A handler that no longer reaches a stored wait has computed its waits from data that has changed. */
@@ -79,6 +64,7 @@ export class Waits {
     }
     if (jobs.length === 0) {
       this.#record(key, { first: this.#dependencies.length, count: 0, digest: await digest, followUps });
+      this.#run.recordBranch(() => this.#run.failures.markContinued());
       return [];
     }
     return this.#suspend(key, jobs.length, followUps, async () => {
@@ -101,27 +87,21 @@ export class Waits {
       );
     }
     const { state, result, reason, error } = dependencies[0]!;
-    if (state === "succeeded" && !range.failed?.[0]) return { id, state, result };
-    if (!range.failed?.[0]) {
+    if (state !== "succeeded" && !range.failed?.[0]) {
       Object.assign(range, { failed: { 0: failedState(state) }, reason, error: error && truncate(error, MAX_ERROR_BYTES) });
       this.#record(key, range);
     }
-    return { id, state: range.failed![0], result: undefined, reason: range.reason, error: range.error };
+    await this.#end(key, range, range.error ?? range.reason ?? range.failed?.[0]);
+    if (!range.failed?.[0]) return { id, state, result };
+    return { id, state: range.failed[0], result: undefined, reason: range.reason, error: range.error };
   }
 
   #claim(name: string): { key: Key; range: WaitRange | undefined; followUps: number | undefined } {
-    const { state, ending, failures } = this.#run;
-    const { key, scope } = this.#run.claim("wait", name);
-    if (scope.key) {
-      throw ending.reject(
-        `The handler used ${describeKey(key)} inside ${describeKey(scope.key)}, whose work would be repeated after the wait.`,
-        "Wait between two steps instead.",
-      );
-    }
+    const { state, ending } = this.#run;
+    const { key, scope } = this.#suspension.claim("wait", name);
     const range = state.get("waits", name) as WaitRange | undefined;
     if (!range) {
-      this.#requireActive();
-      failures.requireSameBranch();
+      this.#suspension.requireActive();
     } else if (scope.followUps < (range.followUps ?? 0)) {
       throw ending.reject(
         `The handler added ${scope.followUps} follow-ups before ${describeKey(key)}, but ${range.followUps} in an earlier run.`,
@@ -131,41 +111,30 @@ export class Waits {
     return { key, range, followUps: scope.followUps || undefined };
   }
 
-  /** A wait also frees a stopping worker, so only an earlier decision prevents it. */
-  #requireActive(): void {
-    if (this.#run.ending.hasBegun) this.#run.ending.throwIfEnding();
-  }
-
   async #build(key: Key, build: Extract<ChildJobs, Function>): Promise<Iterable<ChildJob>> {
     const { scopes, ending } = this.#run;
+    const scope = scopes.open(key);
     const list = await scopes
-      .run(key, async () => build())
+      .within(scope, () => scope.call(build))
+      .finally(() => scopes.close(scope))
       .catch((error) => {
         // A handler that caught this error would take another branch than a run in which the function succeeds.
         throw ending.fail(error);
       });
-    if (!this.#run.suspending) this.#requireActive();
+    if (!this.#run.suspending) this.#suspension.requireActive();
     return list;
   }
 
   async #suspend(key: Key, count: number, followUps: number | undefined, plan: () => Promise<Wait>): Promise<never> {
-    const run = this.#run;
-    const [running] = run.scopes.handler.running.keys();
-    const concurrent = running?.key ?? run.suspending;
-    if (concurrent) throw run.rejectConcurrent(concurrent, key);
     this.#requireWithinLimits(key, count);
-    run.suspending = key;
-    try {
-      const wait = await plan();
-      this.#requireActive();
-      this.#started = { ...wait, key, followUps };
-      run.ending.begin(new JobInterruptedError("waiting"));
-      // Concurrent branches make their calls during this turn, which distinguishes them from catch and finally blocks.
-      await nextTurn();
-    } finally {
-      run.suspending = undefined;
-    }
-    throw run.ending.interrupt();
+    return this.#suspension.suspend(key, async () => {
+      const { digest, children, ...fields } = await plan();
+      return (state) => {
+        state.set("waits", nameOf(key), { first: this.#dependencies.length, count, digest, followUps });
+        this.#run.log(key, "started");
+        return { ...fields, then: children };
+      };
+    });
   }
 
   #requireWithinLimits(key: Key, count: number): void {
@@ -207,12 +176,23 @@ export class Waits {
       if (failed[index] === state) return { id, state, result: undefined, reason, error };
       return { id, state: failed[index] ?? state, result: failed[index] ? undefined : result };
     });
-    if (Object.keys(failed).length > Object.keys(range.failed ?? {}).length) this.#record(key, { ...range, failed });
+    const count = Object.keys(failed).length;
+    if (count > Object.keys(range.failed ?? {}).length) this.#record(key, Object.assign(range, { failed }));
+    await this.#end(key, range, count > 0 ? `${count} of ${range.count} jobs failed` : undefined);
     return outcomes;
   }
 
+  /** The steps that were pending when the wait began ended before it, so they are replayed first. */
+  async #end(key: Key, range: WaitRange, problem: string | undefined): Promise<void> {
+    if (!range.logged && range.count > 0) {
+      this.#run.change(() => this.#run.state.set("waits", nameOf(key), { ...range, logged: true }));
+      this.#run.log(key, problem ? `ended: ${problem}` : "ended");
+    }
+    await this.#run.gate.afterReplays();
+  }
+
   #record(key: Key, range: WaitRange): void {
-    this.#run.ending.orFail(() => this.#run.writer.recordBranch("waits", nameOf(key), range));
+    this.#run.recordBranch(() => this.#run.state.set("waits", nameOf(key), range));
   }
 }
 

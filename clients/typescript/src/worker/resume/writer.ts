@@ -2,7 +2,7 @@ import { after } from "../../async.js";
 import { PermanentError } from "../../errors.js";
 import type { LeaseResult } from "../leases.js";
 import { outcomeAction } from "../outcome-action.js";
-import type { ResumeState, Section } from "./state.js";
+import type { ResumeState } from "./state.js";
 
 /** How long a cursor's new value waits for the next one before it is sent. */
 const SAVE_DELAY_MS = 1_000;
@@ -10,6 +10,7 @@ const SAVE_DELAY_MS = 1_000;
 /** Where a run stores its state: the keeper of its lease, or a test job. */
 export interface StateKeeper {
   readonly isLost: boolean;
+  readonly logs?: { add(message: string, level: string): void };
   /** Replaces `SAVE_DELAY_MS`. */
   readonly saveDelayMs?: number;
   store(fields: { resumeState: object; resumeSequence: number; progressed: boolean }): Promise<LeaseResult | undefined>;
@@ -52,10 +53,9 @@ export class StateWriter {
     if (this.state.change(action)) this.#sequence++;
   }
 
-  /** Sets a value that determines which branch the handler takes. */
-  recordBranch(section: Section, name: string, value: unknown): void {
-    this.change((state) => state.set(section, name, value));
-    this.#branchSequence = this.#sequence;
+  /** Makes a change that determines which branch the handler takes. */
+  recordBranch(action: () => void): void {
+    if (this.state.change(action)) this.#branchSequence = ++this.#sequence;
   }
 
   /** Resolves when the changes so far are stored or rejected, or the lease has ended. Concurrent calls share a request. */

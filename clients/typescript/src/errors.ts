@@ -100,8 +100,8 @@ const interruptionMessages = {
 };
 
 /**
- * Unwinds a handler whose run has ended. Steps, cursors, waits and sleeps throw it. A handler should let it pass, and the run ends
- * in the same way if it does not. With the code `retrying`, the attempt fails with the step's error, which is the `cause`.
+ * Unwinds a handler whose run has ended. Steps, cursors, waits and sleeps throw it. A handler should let it pass, and the run
+ * ends in the same way if it does not. With the code `retrying`, the attempt fails with the step's error, which is the `cause`.
  */
 export class JobInterruptedError extends RaftQueueError {
   override name = "JobInterruptedError";

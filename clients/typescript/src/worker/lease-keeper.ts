@@ -155,7 +155,7 @@ export class LeaseKeeper {
     return true;
   }
 
-  /** Only one request carries lines at a time, so that they arrive in order. The last request cannot leave them to a later one. */
+  /** Only one request carries lines at a time, so that they arrive in order. The last request must carry the rest. */
   async #sendWithLogs(fields: object): Promise<LeaseResult> {
     const logs = this.#isSendingLogs && !this.#isStopped ? undefined : this.logs.nextBatch();
     if (!logs) return this.#send(fields);

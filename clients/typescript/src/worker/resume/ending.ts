@@ -30,7 +30,7 @@ export class Ending {
     this.#signal = signal;
   }
 
-  /** Why the job cannot succeed in this run. An error that the handler threw is no such reason, because middleware may catch it. */
+  /** Why the job cannot succeed in this run. The handler's own error does not count, because middleware may catch it. */
   get decision(): Reason | undefined {
     return this.#reason?.source === "handler" ? undefined : this.#reason;
   }

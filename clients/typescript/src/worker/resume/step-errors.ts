@@ -15,9 +15,9 @@ export function findStepError(error: unknown): StepError | undefined {
   for (const each of all) {
     if (each instanceof StepError) return each;
     // A getter of an arbitrary thrown value could throw.
-    const { cause, errors } = Object.getOwnPropertyDescriptors(Object(each));
-    all.add(cause?.value);
-    if (Array.isArray(errors?.value)) for (const inner of errors.value) all.add(inner);
+    const [cause, errors] = ["cause", "errors"].map((name) => Object.getOwnPropertyDescriptor(Object(each), name)?.value);
+    all.add(cause);
+    if (Array.isArray(errors)) for (const inner of errors) all.add(inner);
   }
   return undefined;
 }

@@ -15,6 +15,25 @@ public sealed partial class JobContext
     /// <inheritdoc cref="RunningJob.StepAsync(string, Func{Task})"/>
     public Task StepAsync(string name, Func<Task> body) => _run.StepAsync(name, body);
 
+    /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{CancellationToken, Task{T}}, StepOptions)"/>
+    public Task<T> StepAsync<T>(string name, Func<CancellationToken, Task<T>> body, StepOptions? options = null) =>
+        _run.StepAsync(name, body, options);
+
+    /// <inheritdoc cref="RunningJob.StepAsync{T}(string, Func{CancellationToken, Task{T}}, StepOptions)"/>
+    public Task<T> StepAsync<T>(
+        string name,
+        Func<CancellationToken, Task<T>> body,
+        JsonTypeInfo<T> jsonTypeInfo,
+        StepOptions? options = null
+    ) => _run.StepAsync(name, body, jsonTypeInfo, options);
+
+    /// <inheritdoc cref="RunningJob.StepAsync(string, Func{CancellationToken, Task}, StepOptions)"/>
+    public Task StepAsync(string name, Func<CancellationToken, Task> body, StepOptions? options = null) =>
+        _run.StepAsync(name, body, options);
+
+    /// <inheritdoc cref="RunningJob.SleepAsync"/>
+    public Task SleepAsync(string name, TimeSpan duration) => _run.SleepAsync(name, duration);
+
     /// <inheritdoc cref="RunningJob.Cursor{T}(string, T)"/>
     public JobCursor<T> Cursor<T>(string name, T initial) => _run.Cursor(name, initial);
 

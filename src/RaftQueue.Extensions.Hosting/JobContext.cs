@@ -128,7 +128,16 @@ public sealed partial class JobContext
     /// <c>JobOutcome.Reschedule(TimeSpan.FromDays(1))</c>, <c>JobOutcome.Dead("Customer not found")</c> and
     /// <c>JobOutcome.Done(result)</c>.
     /// </summary>
-    public JobOutcome Outcome { get; set; } = JobOutcome.Done();
+    /// <exception cref="InvalidOperationException">A step releases or reschedules the job, which fails permanently.</exception>
+    public JobOutcome Outcome
+    {
+        get;
+        set =>
+            field =
+                value is JobOutcome.Return or JobOutcome.Repeat && _run.Resumable is { Scope.Key: not null, Outcome: null } run
+                    ? throw run.RejectOutcomeInStep()
+                    : value;
+    } = JobOutcome.Done();
 
     private NewJob ToFollowUp<T>(T payload, NewJob? options)
     {

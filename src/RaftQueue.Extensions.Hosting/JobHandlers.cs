@@ -115,8 +115,18 @@ internal sealed class JobHandlers
             (middleware, next) => middleware.HandleAsync(context, next, cancellationToken),
             CallHandlerAsync
         );
-        await handle().ConfigureAwait(false);
-        return context.Outcome;
+        JobOutcome? outcome = null;
+        try
+        {
+            await handle().ConfigureAwait(false);
+            return outcome = context.Outcome;
+        }
+        finally
+        {
+            // The steps that are still running may use the scope's services.
+            if (running.Resumable is { } resumable)
+                await resumable.CloseAsync(outcome).ConfigureAwait(false);
+        }
 
         // Middleware may catch the handler's exception or call the handler again. Keep only the follow-up jobs of the last call
         // and, if it threw, only those requested with ThenIfDead.
@@ -134,12 +144,23 @@ internal sealed class JobHandlers
                 // A wait or a shutdown is not a failure, so middleware must not log or retry it as one.
                 context.Outcome = release;
             }
-            catch (Exception exception)
+            catch (Exception)
             {
-                running.Resumable?.OnHandlerThrew(exception);
                 running.DiscardFollowUps(count, keepIfDead: true);
+                ThrowIfAttemptFailed();
                 throw;
             }
+
+            ThrowIfAttemptFailed();
+        }
+
+        // Middleware sees a step's own error, whatever the handler did with the exception that unwound it.
+        void ThrowIfAttemptFailed()
+        {
+            if (running.Resumable?.Outcome is not JobOutcome.Failure { Final: false, Exception: { } original } failure)
+                return;
+            context.Outcome = failure;
+            running.Resumable.ThrowToMiddleware(original);
         }
     }
 

@@ -54,17 +54,18 @@ internal sealed class CursorLoop
             // The iteration may be incomplete if the loop has caught an interruption or a cancellation.
             if (_scope.IsInterrupted || _run.HandlerToken.IsCancellationRequested)
                 _run.ThrowIfEnding();
+            _run.RequireNoTransaction(_key);
             RequireFinishedIteration();
             if (position == initial)
                 RequireUnmoved(initial);
-            _run.Failures.Commit();
             _run.Names.OnAdvanced(_key);
             string[] keys = _scope.TakeKeys(after: _beganAt);
-            ResumeDocument document = _run.Document;
+            ResumeDocument document = _run.Failures.MarkContinued(_run.Document);
 
             // Measuring the document would make a tight loop slow, and is only necessary if it grows.
             bool grows =
                 keys.Length > 0
+                || !ReferenceEquals(document, _run.Document)
                 || !document.Cursors.TryGet(_name, out JsonText previous)
                 || Encoding.UTF8.GetByteCount(position.Text) > Encoding.UTF8.GetByteCount(previous.Text);
             document = _run.Finish(document with { Cursors = document.Cursors.With(_name, position) }, _key, keys);
@@ -110,7 +111,7 @@ internal sealed class CursorLoop
             );
         }
 
-        if (_scope.RunningSteps is [.., var step] && step.BeganAt > _beganAt)
+        if (_scope.PendingSteps is [.., var step] && step.BeganAt > _beganAt)
             throw _run.Reject($"Cursor \"{_name}\" advances while {step} is running. Await the step before calling Advance.");
         if (_run.Waits.IsPreparingSince(_scope, _beganAt))
             throw _run.Reject($"Cursor \"{_name}\" advances while a wait is beginning. Await the wait before calling Advance.");

@@ -36,7 +36,7 @@ public sealed class JobCursor<T>
     /// <exception cref="InvalidOperationException">
     /// The position cannot be serialized, the job's state would exceed 64 KiB, or the call is in another step than the one that
     /// opened the cursor. Or the iteration has added a follow-up job, left a step running, or advanced a cursor that it did not
-    /// open. Or the cursor returns to its initial position. The job fails permanently.
+    /// open. Or the cursor returns to its initial position, or a transaction is open. The job fails permanently.
     /// </exception>
     public void Advance(T value)
     {

@@ -1,8 +1,9 @@
 namespace RaftQueue.Client;
 
 /// <summary>
-/// Unwinds a handler because its job starts to wait, or because the worker is stopping. The job is released without using an
-/// attempt, and resumes later. Let the exception propagate: the job is released even if the handler catches it.
+/// Unwinds a handler because its job starts to wait or sleep, the worker is stopping, or a step has failed and will be retried.
+/// The job resumes later, and only the failed step uses an attempt. Let the exception propagate: the run ends in the same way
+/// even if the handler catches it.
 /// </summary>
 public sealed class JobInterruptedException : OperationCanceledException
 {

@@ -1,7 +1,22 @@
+using System.Diagnostics;
+
 namespace RaftQueue.Client;
 
 internal sealed partial class JobRun
 {
+    private readonly long _receivedAt = Stopwatch.GetTimestamp();
+
+    // Only one request at a time carries log lines, so that the cluster receives them once and in order.
+    private bool _isStepSendingLogs;
+
+    /// <summary>Whether the cluster has a test's clock, which does not advance with real time.</summary>
+    public bool HasTestClock { get; set; }
+
+    /// <summary>The cluster's time in Unix milliseconds, which does not depend on this machine's clock.</summary>
+    public long ClusterTimeMs =>
+        (RunningJob.Job.Lease!.ExpiresAt - (RunningJob.Job.Lease.Remaining ?? _duration)).ToUnixTimeMilliseconds()
+        + (HasTestClock ? 0 : (long)Stopwatch.GetElapsedTime(_receivedAt).TotalMilliseconds);
+
     /// <summary>
     /// Stores the run's resume state with an extension of its own. Like the keeper's extensions, it is repeated for as long as
     /// the lease is kept, because an outage must not fail an attempt.
@@ -18,7 +33,7 @@ internal sealed partial class JobRun
                 throw new InvalidOperationException("The handler has returned without awaiting a step.");
             try
             {
-                LeaseResult result = await _client.ExtendAsync(extend, cancellationToken).ConfigureAwait(false);
+                LeaseResult result = await ExtendWithLogsAsync(extend, cancellationToken).ConfigureAwait(false);
                 if (OnStateSent(extend, result))
                     return;
             }
@@ -34,6 +49,35 @@ internal sealed partial class JobRun
 
         if (state.Rejection is { } rejection)
             throw rejection;
+    }
+
+    /// <summary>Sends a step's log line with its outcome, so that a crash rarely loses the line.</summary>
+    private async Task<LeaseResult> ExtendWithLogsAsync(Extend extend, CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            if (_extending.IsCompleted && !_isStepSendingLogs && RunningJob.Logs?.NextBatch() is { } lines)
+                (extend, _isStepSendingLogs) = (extend with { Logs = lines }, true);
+        }
+
+        try
+        {
+            LeaseResult result = await _client.ExtendAsync(extend, cancellationToken).ConfigureAwait(false);
+            lock (_lock)
+                ConfirmLogs(extend, result);
+            return result;
+        }
+        finally
+        {
+            lock (_lock)
+                _isStepSendingLogs &= extend.Logs is null;
+        }
+    }
+
+    private void ConfirmLogs(Extend extend, LeaseResult result)
+    {
+        if (!_isHandled && extend.Logs is not null && result.Status == LeaseStatus.Ok)
+            RunningJob.Logs!.Confirm();
     }
 
     /// <summary>Returns whether the handler may continue.</summary>

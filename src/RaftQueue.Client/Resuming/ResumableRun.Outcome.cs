@@ -1,8 +1,15 @@
+using System.Runtime.ExceptionServices;
+
 namespace RaftQueue.Client;
 
 internal sealed partial class ResumableRun
 {
-    private Exception? _handlerException;
+    private volatile bool _hasReturned;
+    private volatile bool _hasFailed;
+    private bool _isShownToMiddleware;
+
+    /// <summary>Whether the handler has ended for the caller. The losers of a race may still run their inner steps.</summary>
+    private bool IsCallerClosed => _hasFailed || (_hasReturned && (Scope == _handlerScope || Scope.IsInterrupted));
 
     /// <summary>Fails the job permanently, because every retry would repeat the work and then fail in the same way.</summary>
     public Exception Reject(string error, Exception? cause = null)
@@ -10,7 +17,7 @@ internal sealed partial class ResumableRun
         var exception = new InvalidOperationException(error, cause);
         lock (Lock)
         {
-            if (_outcome is not JobOutcome.Failure)
+            if (_outcome is not JobOutcome.Failure { Final: true })
                 _outcome = new JobOutcome.Failure(error, Delay: null, Final: true) { Exception = exception };
             return Interrupt(exception);
         }
@@ -23,40 +30,55 @@ internal sealed partial class ResumableRun
         {
             _outcome ??= outcome;
             return Interrupt(
-                _outcome is JobOutcome.Return release
-                    ? new JobInterruptedException($"The job will resume later. {release.Reason}")
-                    : new InvalidOperationException(_outcome.ErrorMessage)
+                _outcome switch
+                {
+                    JobOutcome.Return release => new JobInterruptedException($"The job will resume later. {release.Reason}"),
+                    JobOutcome.Failure { Final: false } failure => new JobInterruptedException(
+                        $"The attempt has failed. {failure.Exception?.Message}"
+                    ),
+                    _ => new InvalidOperationException(_outcome.ErrorMessage),
+                }
             );
         }
     }
 
+    /// <summary>Ends the run at a step's error that is not final, unless the handler has ended without that step.</summary>
+    public Exception FailAttempt(string name, Exception error) =>
+        _hasReturned || _hasFailed
+            ? Interrupt(new JobInterruptedException($"Step \"{name}\" failed after the handler had ended."))
+            : End(StepFailures.Retry(name, error));
+
     /// <summary>Unwinds the handler if it must not begin further work.</summary>
     public void ThrowIfEnding()
     {
-        if (_running.Stopping.IsCancellationRequested)
-            throw End(JobOutcome.Release(reason: "The worker shut down."));
+        ThrowIfStopping();
         ThrowIfDecided();
+    }
+
+    public void ThrowIfStopping()
+    {
+        if (_running.Stopping.IsCancellationRequested && !IsCallerClosed)
+            throw End(JobOutcome.Release(reason: "The worker shut down."));
     }
 
     public void ThrowIfDecided()
     {
         if (_outcome is { } outcome)
             throw End(outcome);
-        if (_hasReturned)
-            throw new InvalidOperationException("The handler has already returned. Await every task that uses the job.");
+        if (IsCallerClosed)
+            throw Interrupt(
+                new InvalidOperationException("The handler has already returned. Await every task that uses the job.")
+            );
         if (_running.State?.Rejection is { } rejection)
             throw OnStateRejected(rejection);
         HandlerToken.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Records that an exception has left the handler, before middleware can catch or replace it.</summary>
-    public void OnHandlerThrew(Exception exception)
+    /// <summary>Throws the error that has failed the attempt, for which middleware may choose another kind of failure.</summary>
+    public void ThrowToMiddleware(Exception original)
     {
-        lock (Lock)
-        {
-            _handlerException = exception;
-            Failures.OnLeft(_handlerScope, exception);
-        }
+        _isShownToMiddleware = true;
+        ExceptionDispatchInfo.Throw(original);
     }
 
     /// <summary>Fails the attempt, because a later run could not repeat the branch of a handler that catches the error.</summary>
@@ -64,63 +86,85 @@ internal sealed partial class ResumableRun
     {
         ThrowIfAborted();
         string error = _running.IsCancelRequested ? "cancelled" : exception.ToString();
-        _ = End(new JobOutcome.Failure(error, Delay: null, exception is PermanentFailureException) { Exception = exception });
+        _ = End(
+            new JobOutcome.Failure(error, Delay: null, PermanentFailureException.IsPermanent(exception)) { Exception = exception }
+        );
     }
 
-    /// <summary>
-    /// Returns the outcome for a handler that has ended. A release or a failure first waits for the steps in progress, which
-    /// would otherwise overlap with their own repetition.
-    /// </summary>
-    public async Task<JobOutcome> FinishAsync(JobOutcome handlerOutcome)
+    /// <summary>Records the handler's end, and waits for its steps, which must not overlap with their repetition.</summary>
+    /// <param name="handlerOutcome">The outcome, or null if the handler has thrown an exception.</param>
+    public Task CloseAsync(JobOutcome? handlerOutcome)
     {
-        Task[] steps;
+        lock (Lock)
+        {
+            if (handlerOutcome is null or JobOutcome.Failure)
+            {
+                _hasFailed = true;
+            }
+            else if (!_hasReturned && !_hasFailed && _outcome is null)
+            {
+                _hasReturned = true;
+                _ = RejectUnawaitedStep(_handlerScope) ?? Waits.RejectUnawaited();
+            }
+
+            return _handlerScope.WhenStepsEndAsync();
+        }
+    }
+
+    /// <summary>Returns the outcome to report for a handler that has ended.</summary>
+    public async Task<JobOutcome> FinishAsync(JobOutcome handlerOutcome, bool hasThrown)
+    {
+        await CloseAsync(hasThrown ? null : handlerOutcome).ConfigureAwait(false);
         lock (Lock)
         {
             if (_outcome is null && handlerOutcome.IsSuccess)
-                return Succeed(handlerOutcome);
-
-            // Middleware may choose the kind of failure for an exception that the handler did not catch.
-            if (_outcome is JobOutcome.Failure { Final: false } own && own.Exception == _handlerException)
-                _outcome = handlerOutcome as JobOutcome.Failure ?? own;
-            if (handlerOutcome is JobOutcome.Failure { Exception: { } exception })
-                OnHandlerThrew(exception);
-            _outcome ??=
-                handlerOutcome is JobOutcome.Failure { Final: false } failure && !_running.IsCancelRequested
-                    ? failure with
-                    {
-                        Error = Failures.Explain(failure.Error),
-                    }
-                    : handlerOutcome;
-            steps = [.. _runningSteps.Values.Select(step => step.Task)];
-        }
-
-        await Task.WhenAll(steps).ConfigureAwait(false);
-        return _outcome;
-    }
-
-    private JobOutcome Succeed(JobOutcome success)
-    {
-        _hasReturned = true;
-        try
-        {
-            RequireFinished(_handlerScope, RunningStep);
-            Failures.RequireSameBranch();
-            Waits.RequireAllFinished();
-            return success;
-        }
-        catch (InvalidOperationException) when (_outcome is { } rejection)
-        {
-            return rejection;
+                CheckSuccess(handlerOutcome);
+            if (handlerOutcome is not JobOutcome.Failure failure)
+                return _outcome ?? handlerOutcome;
+            if (_isShownToMiddleware && _outcome is JobOutcome.Failure { Final: false } own && own.Exception != failure.Exception)
+                return failure;
+            return _outcome ?? (_running.IsCancelRequested ? failure : Failures.Explain(failure));
         }
     }
 
-    private void RequireFinished(RunScope scope, RunScope? runningStep)
+    /// <summary>Lets an operator's retry repeat the failed steps that the handler has not acted on.</summary>
+    public void OnDying()
     {
-        if (runningStep is not null)
+        lock (Lock)
         {
-            throw Reject(
-                $"The end of {scope} is reached while {runningStep} is running. Await every step, as with Task.WhenAll. Put a "
-                    + "race or a timeout inside one step."
+            if (ReadableDocument?.ForRetry() is { } document)
+                Change(document);
+        }
+    }
+
+    /// <summary>Returns the rejection for a scope that ends with a pending step that has lost no race, or null.</summary>
+    public Exception? RejectUnawaitedStep(RunScope scope) =>
+        scope.FindUnawaitedStep() is { } step
+            ? Reject(
+                $"The end of {scope} is reached while {step} is running. Await every step, as with Task.WhenAll. To limit a "
+                    + "step's time, set Timeout in its StepOptions."
+            )
+            : null;
+
+    public Exception RejectOutcomeInStep() =>
+        Reject($"The {Scope} chooses a JobOutcome, but later runs skip it. Release or reschedule the job outside steps.");
+
+    private void CheckSuccess(JobOutcome success)
+    {
+        if (ReadableDocument is not { } document)
+            return;
+        if (success is JobOutcome.Repeat { StartsOver: false } && document.HasStepOutcomes)
+        {
+            _ = Reject(
+                "A reschedule would discard the job's stored steps and run them again. To keep them, snooze with "
+                    + "JobOutcome.Release(delay), or call SleepAsync. To repeat them, pass startOver: true."
+            );
+        }
+        else if (Names.FindUnreachedWait() is { } name)
+        {
+            _ = Reject(
+                $"The handler returned without reaching the wait \"{name}\" of an earlier run. Decide in a step whether to wait. "
+                    + "To page through a query, pass WaitForJobsAsync a function that reads one page, until a page is empty."
             );
         }
     }

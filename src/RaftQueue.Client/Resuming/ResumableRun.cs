@@ -17,7 +17,6 @@ internal sealed partial class ResumableRun
     private ResumeDocument? _leased;
     private ResumeDocument? _document;
     private volatile JobOutcome? _outcome;
-    private bool _hasReturned;
     private long _clock;
 
     // The sequence number of the state that must be durable before a step's body runs.
@@ -26,7 +25,8 @@ internal sealed partial class ResumableRun
     public ResumableRun(RunningJob running, JobRun owner)
     {
         (_running, _owner, HandlerToken) = (running, owner, owner.HandlerToken);
-        _handlerScope = new RunScope(this, parent: null, key: null);
+        _handlerScope = new RunScope(this, parent: null, key: null) { Token = HandlerToken };
+        Log = new StepLog(running);
         (Names, Failures, Waits, Events) = (new(this), new(this), new(this), new(this));
     }
 
@@ -41,7 +41,9 @@ internal sealed partial class ResumableRun
 
     public UsedNames Names { get; }
 
-    public CaughtFailures Failures { get; }
+    public StepFailures Failures { get; }
+
+    public StepLog Log { get; }
 
     public RunWaits Waits { get; }
 
@@ -50,6 +52,8 @@ internal sealed partial class ResumableRun
     public CancellationToken HandlerToken { get; }
 
     public Job Job => _running.Job;
+
+    public long ClusterTimeMs => _owner.ClusterTimeMs;
 
     public int FollowUpCount => _running.FollowUpCount;
 
@@ -67,9 +71,16 @@ internal sealed partial class ResumableRun
         get
         {
             lock (Lock)
-                return _document ??= _leased = Load();
+                return ReadableDocument ?? throw RejectFormat();
         }
     }
+
+    /// <summary>Whether this run has recorded a step's result or moved a cursor.</summary>
+    public bool HasFinishedWork => Document.HasProgressedSince(_leased!);
+
+    public bool HasProgressed => Failures.HasRecorded || HasFinishedWork;
+
+    private ResumeDocument? ReadableDocument => _document ??= _leased = ResumeDocument.Of(Job);
 
     /// <summary>Returns the next logical time, which orders the calls of the run. Requires the lock.</summary>
     public long Tick() => ++_clock;
@@ -78,14 +89,15 @@ internal sealed partial class ResumableRun
     public RunScope Enter(string key)
     {
         RunScope scope = Scope;
-        if (scope.IsInterrupted || _hasReturned)
+        if (_outcome is not null || IsCallerClosed)
             ThrowIfDecided();
+        if (Keys.KindOf(key) != "cursor")
+            RequireNoTransaction(key);
         if (scope.IsListingChildren)
             throw Reject(
                 $"The function of {scope} uses {Keys.Describe(key)}, but later runs skip it. Move that before the wait."
             );
         Names.Use(scope, key);
-        Failures.Commit();
         return scope;
     }
 
@@ -116,31 +128,22 @@ internal sealed partial class ResumableRun
     public void ForgetNames()
     {
         lock (Lock)
-        {
             Names.FreeAll();
-            Failures.RewindAll();
-        }
     }
 
     /// <summary>Returns the document in which a step or a cursor contains the keys of code that has succeeded.</summary>
     public ResumeDocument Finish(ResumeDocument document, string key, string[] keys) =>
-        Failures.Drop(Names.Contain(document, key, keys), keys);
+        Names.Contain(document, key, keys).WithoutHistoryOf(keys);
 
     /// <summary>Replaces the document, and returns its sequence number. Requires the lock.</summary>
     public long Change(ResumeDocument document)
     {
         _document = document;
-        return _running.GetOrCreateState().Set(document.ToJson, document.HasProgressedSince(_leased!));
+        return _running.GetOrCreateState().Set(document.ToJson, HasProgressed);
     }
 
     /// <summary>Makes a change that determines the handler's branch, and is stored before any step of that branch runs.</summary>
     public void RecordBranch(ResumeDocument document, string subject) => _branchSequence = Change(WithinLimit(document, subject));
-
-    /// <summary>
-    /// Returns the state for the release that begins a wait. No other request may carry it, because the next run would take the
-    /// wait for finished.
-    /// </summary>
-    public JsonText StateWith(JobWait wait) => Waits.DocumentWith(wait.Name, wait.Stored).ToJson();
 
     public ResumeDocument WithinLimit(ResumeDocument document, string subject) =>
         document.CountBytes() is > ResumeDocument.MaxBytes and int bytes
@@ -164,7 +167,7 @@ internal sealed partial class ResumableRun
         }
     }
 
-    private T Deserialize<T>(JsonText json, JsonTypeInfo<T> type, string subject)
+    public T Deserialize<T>(JsonText json, JsonTypeInfo<T> type, string subject)
     {
         try
         {
@@ -179,7 +182,7 @@ internal sealed partial class ResumableRun
         }
     }
 
-    private JsonTypeInfo<T> TypeInfoOf<T>(string subject)
+    public JsonTypeInfo<T> TypeInfoOf<T>(string subject)
     {
         try
         {
@@ -191,9 +194,6 @@ internal sealed partial class ResumableRun
         }
     }
 
-    private ResumeDocument Load() =>
-        ResumeDocument.Of(Job)
-        ?? throw Reject(
-            "The job's resume state was not written by steps, cursors or waits. Clear it to run the job from the beginning."
-        );
+    private Exception RejectFormat() =>
+        Reject("The job's resume state was not written by steps, cursors or waits. Clear it to run the job from the beginning.");
 }

@@ -39,7 +39,7 @@ internal sealed class RunEvents(ResumableRun run)
         Reserve(use);
         try
         {
-            return use.Id = await run.StepAsync(name, () => EnqueueAsync(use, job), ClientJson.Default.String)
+            return use.Id = await run.StepAsync(name, _ => EnqueueAsync(use, job), ClientJson.Default.String)
                 .ConfigureAwait(false);
         }
         catch
@@ -61,7 +61,7 @@ internal sealed class RunEvents(ResumableRun run)
     {
         lock (run.Lock)
         {
-            // A name that is no longer used belongs to an earlier call of the handler or of an enclosing step.
+            // A name that is no longer used belongs to an earlier call of the handler.
             _usedKeys.RemoveAll(each => each.Id is not null && !run.Names.IsUsed(Keys.Step(each.Name)));
             if (_usedKeys.Find(each => (each.Queue, each.Key) == (use.Queue, use.Key) && each.Name != use.Name) is { } first)
             {

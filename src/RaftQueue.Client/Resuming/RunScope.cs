@@ -18,20 +18,30 @@ internal sealed class RunScope(ResumableRun run, RunScope? parent, string? key)
     /// <summary>The cursors that were opened here and that no other cursor contains yet.</summary>
     public List<CursorLoop> Cursors { get; } = [];
 
-    public List<RunScope> RunningSteps { get; } = [];
+    /// <summary>The steps that were called here and whose outcomes have not been delivered, oldest first.</summary>
+    public List<RunScope> PendingSteps { get; } = [];
+
+    public StepGate Gate => field ?? LazyInitializer.EnsureInitialized(ref field, () => new StepGate(run.Lock));
+
+    /// <summary>Signaled with the handler's token, and at the timeout of this step or an enclosing one.</summary>
+    public CancellationToken Token { get; set; }
+
+    public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The step of this scope whose outcome was most recently added to the state.</summary>
+    public RunScope? LastRecorded { get; set; }
+
+    /// <summary>The logical time at which a step's outcome was last delivered here, which overtook all pending steps.</summary>
+    public long DeliveredAt { get; set; }
 
     /// <summary>The number of follow-up jobs that were added here.</summary>
     public int FollowUps { get; set; }
 
     /// <summary>The logical time at which the step began.</summary>
-    public long BeganAt { get; init; }
+    public long BeganAt { get; set; }
 
-    /// <summary>Whether this step, or one that encloses it, ran at the same time as a sibling.</summary>
-    public bool HasOverlapped
-    {
-        get => field || parent?.HasOverlapped == true;
-        set;
-    }
+    /// <summary>Whether this step was pending at the same time as a sibling, so that its outcome needs a rank.</summary>
+    public bool HasOverlapped { get; set; }
 
     /// <summary>Whether the exception that ends the run was thrown here, so that code may have been skipped.</summary>
     public bool IsInterrupted { get; set; }
@@ -47,6 +57,30 @@ internal sealed class RunScope(ResumableRun run, RunScope? parent, string? key)
         string[] keys = [.. UsedKeys.Skip(start).Select(used => used.Key)];
         UsedKeys.RemoveRange(start, keys.Length);
         return keys;
+    }
+
+    /// <summary>Returns a pending step that no sibling has overtaken, or null.</summary>
+    public RunScope? FindUnawaitedStep()
+    {
+        lock (run.Lock)
+            return PendingSteps.Find(step => step.BeganAt > DeliveredAt);
+    }
+
+    /// <summary>Waits for the steps that are pending now, including those inside an abandoned step.</summary>
+    public Task WhenStepsEndAsync()
+    {
+        lock (run.Lock)
+            return Task.WhenAll(PendingSteps.SelectMany(step => new[] { step.Ended.Task, step.WhenStepsEndAsync() }));
+    }
+
+    /// <summary>Waits for the pending steps, and for those that are called in reaction to them.</summary>
+    public async Task DrainAsync()
+    {
+        while (WhenStepsEndAsync() is { IsCompleted: false } steps)
+        {
+            await steps.ConfigureAwait(false);
+            await Gate.NextTurn();
+        }
     }
 
     public override string ToString() => key is null ? "the handler" : Keys.Describe(key);

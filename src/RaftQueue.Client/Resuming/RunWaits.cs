@@ -1,17 +1,10 @@
 namespace RaftQueue.Client;
 
 /// <summary>The waits of a run. A job can be released for only one wait, so concurrent ones are rejected. Thread-safe.</summary>
-internal sealed class RunWaits(ResumableRun run)
+internal sealed partial class RunWaits(ResumableRun run)
 {
     private const int MaxChildren = 1000;
     private const int MaxDependencies = 10_000;
-
-    /// <summary>The caller's latest wait. The caller's catch blocks see it, but other asynchronous methods do not.</summary>
-    private static readonly AsyncLocal<Call?> LatestCall = new();
-
-    // The calls that have neither returned nor suspended the job.
-    private readonly List<Call> _preparing = [];
-    private Call? _suspended;
 
     /// <param name="isCompared">Whether every run lists the children, so that they can be compared with the stored ones.</param>
     public Task<IReadOnlyList<JobDependency>> WaitForJobsAsync<T>(
@@ -19,7 +12,7 @@ internal sealed class RunWaits(ResumableRun run)
         Func<Task<IEnumerable<T>>> list,
         bool isCompared,
         DependencyFailureBehavior onFailure
-    ) => StartAsync<IReadOnlyList<JobDependency>>(name, async call =>
+    ) => StartAsync<IReadOnlyList<JobDependency>>(Keys.Wait(name), async call =>
         {
             StoredWait? stored = run.Document.Waits.GetOrDefault(name);
             if (stored is not null && (!isCompared || stored.Digest is null))
@@ -42,16 +35,18 @@ internal sealed class RunWaits(ResumableRun run)
             }
 
             stored = new StoredWait(run.Job.Dependencies.Count, jobs.Length, digest, FollowUps: call.FollowUps);
-            Begin(call, new JobWait(name, [.. jobs.Select(child => "#" + child.Ref)], onFailure, stored), jobs);
+            await BeginAsync(call, new JobWait(name, [.. jobs.Select(child => "#" + child.Ref)], onFailure, stored), jobs)
+                .ConfigureAwait(false);
             return [];
         });
 
-    public Task<JobDependency> WaitForEventAsync(string name, string id) => StartAsync(name, async call =>
+    public Task<JobDependency> WaitForEventAsync(string name, string id) => StartAsync(Keys.Wait(name), async call =>
         {
             if (!run.Document.Waits.TryGet(name, out StoredWait? stored))
             {
                 stored = new StoredWait(run.Job.Dependencies.Count, Count: 1, FollowUps: call.FollowUps);
-                Begin(call, new JobWait(name, [id], DependencyFailureBehavior.Run, stored), children: null);
+                await BeginAsync(call, new JobWait(name, [id], DependencyFailureBehavior.Run, stored), children: null)
+                    .ConfigureAwait(false);
                 return null;
             }
 
@@ -68,96 +63,31 @@ internal sealed class RunWaits(ResumableRun run)
             return outcome;
         });
 
-    public ResumeDocument DocumentWith(string name, StoredWait wait) =>
+    public Task SleepAsync(string name, TimeSpan duration) => StartAsync<object>(Keys.Sleep(name), async call =>
+        {
+            bool isNew = !run.Document.Sleeps.TryGet(name, out long endMs);
+            long durationMs = (long)duration.TotalMilliseconds;
+            if (isNew ? durationMs <= 0 : endMs <= run.ClusterTimeMs)
+                return null;
+            await DrainAsync(call).ConfigureAwait(false);
+            lock (run.Lock)
+            {
+                (ResumeDocument document, long nowMs) = (run.Document, run.ClusterTimeMs);
+                if (isNew)
+                    document = document with { Sleeps = document.Sleeps.With(name, nowMs + durationMs) };
+                TimeSpan delay = TimeSpan.FromMilliseconds(isNew ? durationMs : Math.Max(0, endMs - nowMs));
+                Suspend(call, new JobOutcome.Return(delay, $"Sleeping: \"{name}\"", Started: true), document);
+                if (isNew)
+                    run.Log.SleepStarted(name, durationMs);
+                return null;
+            }
+        });
+
+    private ResumeDocument DocumentWith(string name, StoredWait wait) =>
         run.Document with
         {
             Waits = run.Document.Waits.With(name, wait),
         };
-
-    /// <summary>
-    /// Rejects a step that starts before the suspension was awaited. A later step may be in any finally block, and receives the
-    /// suspension instead. Requires the lock.
-    /// </summary>
-    public void RejectIfConcurrentStep(string key)
-    {
-        if (_suspended is { WasAwaited: false })
-            throw RejectConcurrent(_suspended, key);
-    }
-
-    /// <summary>Requires the lock.</summary>
-    public bool IsPreparingSince(RunScope scope, long time) =>
-        scope.Key is null && _preparing is [.., var call] && call.At > time;
-
-    /// <summary>Rejects a success that would ignore a wait. Requires the lock.</summary>
-    public void RequireAllFinished()
-    {
-        if (_preparing is [var call, ..])
-            throw run.Reject($"The handler returned without awaiting the {Keys.Describe(call.Key)}. Await each wait by itself.");
-        if (run.Names.FindUnreachedWait() is { } name)
-        {
-            throw run.Reject(
-                $"The handler returned without reaching the wait \"{name}\" of an earlier run. Decide in a step whether to wait. "
-                    + "To page through a query, pass WaitForJobsAsync a function that reads one page, until a page is empty."
-            );
-        }
-    }
-
-    /// <summary>Not an async method, because the caller must inherit <see cref="LatestCall"/>.</summary>
-    /// <param name="body">Returns the wait's result, which is ignored if the call has suspended the job.</param>
-    private Task<T> StartAsync<T>(string name, Func<Call, Task<T?>> body)
-        where T : class
-    {
-        var call = new Call(Keys.Wait(name));
-        if (Volatile.Read(ref _suspended) is null)
-            LatestCall.Value = call;
-        return RunAsync().Unwrap();
-
-        async Task<Task<T>> RunAsync()
-        {
-            Enter(call);
-            try
-            {
-                T? result = await body(call).ConfigureAwait(false);
-                return call.Suspension is { } suspension ? Task.FromException<T>(suspension) : Task.FromResult(result!);
-            }
-            catch
-            {
-                // The handler may try again if a request has failed.
-                lock (run.Lock)
-                    run.Names.Free(call.Key);
-                throw;
-            }
-            finally
-            {
-                lock (run.Lock)
-                    _preparing.Remove(call);
-            }
-        }
-    }
-
-    private void Enter(Call call)
-    {
-        lock (run.Lock)
-        {
-            // A retry policy that catches everything repeats the same wait from another method.
-            if (_suspended is { } first && !(first.WasAwaited && (LatestCall.Value == first || first.Key == call.Key)))
-                throw RejectConcurrent(first, call.Key);
-            RunScope scope = run.Enter(call.Key);
-            if (scope.Key is not null)
-                throw run.Reject($"The {Keys.Describe(call.Key)} is inside {scope}, which would run twice. Wait after the step.");
-            if (run.FollowUpCount < run.Document.Waits.GetOrDefault(Keys.NameOf(call.Key))?.FollowUps)
-            {
-                throw run.Reject(
-                    $"The {Keys.Describe(call.Key)} is reached with fewer follow-up jobs than in an earlier run. Every run must "
-                        + "add them again. Add them after the wait, or decide in a step whether to add them."
-                );
-            }
-
-            call.FollowUps = run.FollowUpCount > 0 ? run.FollowUpCount : null;
-            call.At = run.Tick();
-            _preparing.Add(call);
-        }
-    }
 
     private async Task<(NewJob[] Jobs, string? Digest)> ListAsync<T>(Call call, Func<Task<IEnumerable<T>>> list, bool isCompared)
     {
@@ -195,21 +125,20 @@ internal sealed class RunWaits(ResumableRun run)
     }
 
     /// <summary>Suspends the job, or only records the wait if it is empty.</summary>
-    private void Begin(Call call, JobWait wait, NewJob[]? children)
+    private async Task BeginAsync(Call call, JobWait wait, NewJob[]? children)
     {
         string subject = $"The wait \"{wait.Name}\"";
+        if (wait.DependsOn.Count > 0)
+            await DrainAsync(call).ConfigureAwait(false);
         lock (run.Lock)
         {
             run.ThrowIfDecided();
             if (wait.DependsOn.Count == 0)
             {
-                run.RecordBranch(DocumentWith(wait.Name, wait.Stored), subject);
+                run.RecordBranch(run.Failures.MarkContinued(DocumentWith(wait.Name, wait.Stored)), subject);
                 return;
             }
 
-            if ((run.RunningStep?.Key ?? _preparing.Find(each => each != call)?.Key) is { } other)
-                throw RejectConcurrent(call, other);
-            run.Failures.RequireSameBranch();
             if (wait.Stored.First + wait.Stored.Count > MaxDependencies)
             {
                 throw run.Reject(
@@ -218,10 +147,10 @@ internal sealed class RunWaits(ResumableRun run)
                 );
             }
 
-            run.WithinLimit(DocumentWith(wait.Name, wait.Stored), subject);
             string reason = $"The job waits for \"{wait.Name}\".";
             var release = new JobOutcome.Return(Delay: null, reason, Started: true) { Wait = wait, FollowUps = children };
-            (call.Suspension, _suspended) = (run.End(release), call);
+            Suspend(call, release, DocumentWith(wait.Name, wait.Stored));
+            run.Log.WaitStarted(wait.Name);
         }
     }
 
@@ -242,29 +171,14 @@ internal sealed class RunWaits(ResumableRun run)
                 run.RecordBranch(DocumentWith(name, wait), $"The failed jobs of wait \"{name}\"");
         }
 
+        if (wait is { Count: > 0, Logged: not true })
+        {
+            run.Log.WaitEnded(name, wait, isEvent);
+            lock (run.Lock)
+                run.Change(run.WithinLimit(DocumentWith(name, wait with { Logged = true }), $"The wait \"{name}\""));
+        }
+
         return [.. jobs.Select(wait.AsRecorded)];
-    }
-
-    private Exception RejectConcurrent(Call call, string otherKey) =>
-        run.Reject(
-            $"The {Keys.Describe(call.Key)} runs concurrently with {Keys.Describe(otherKey)}. Await each wait by itself, and let "
-                + "JobInterruptedException propagate. Instead of Task.WhenAll, wait for one list of children. Instead of "
-                + "Task.WhenAny, wait for one external job with several possible results."
-        );
-
-    private sealed class Call(string key)
-    {
-        public string Key => key;
-
-        /// <summary>The logical time of the call.</summary>
-        public long At { get; set; }
-
-        public int? FollowUps { get; set; }
-
-        /// <summary>The exception in the wait's task. It is first thrown, and gets a stack trace, when that is awaited.</summary>
-        public Exception? Suspension { get; set; }
-
-        public bool WasAwaited => Suspension?.StackTrace is not null;
     }
 }
 

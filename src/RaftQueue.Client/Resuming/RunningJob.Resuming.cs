@@ -6,6 +6,7 @@ public sealed partial class RunningJob
 {
     private ResumableRun? _resumable;
     private UnsentState? _unsentState;
+    private TaskCompletionSource<JobOutcome>? _abandoned;
 
     /// <summary>The worker's state for this run, which keeps the lease.</summary>
     internal JobRun? Owner { get; set; }
@@ -19,28 +20,32 @@ public sealed partial class RunningJob
     /// <summary>The resume state to send, or null if the run has not changed it.</summary>
     internal UnsentState? State => Volatile.Read(ref _unsentState);
 
+    private TaskCompletionSource<JobOutcome> Abandoned =>
+        LazyInitializer.EnsureInitialized(ref _abandoned, static () => new(TaskCreationOptions.RunContinuationsAsynchronously));
+
     /// <summary>
     /// Runs a step and stores its result, or returns the stored result if the step finished in an earlier run of the job. A step
     /// runs at least once, because the worker may crash before the result is stored. Steps may run concurrently.
     /// </summary>
     /// <param name="name">Identifies the step. It must be unique in the run, and the same in every run.</param>
     /// <param name="body">
-    /// The work. It must not wait or add follow-up jobs. If it throws and the handler continues, later runs get a copy of the
-    /// exception, with its class, message and scalar fields. If the exception fails the attempt, the retry runs the step again.
+    /// The work. It must not wait or add follow-up jobs. An exception fails the job's attempt, and the retry runs the step again,
+    /// unless the error is final: a <see cref="PermanentFailureException"/>, or as <see cref="StepOptions"/> describes.
     /// </param>
     /// <returns>
     /// The result as every run sees it: serialized and deserialized with <see cref="RaftQueueClientOptions.Json"/>.
     /// </returns>
-    /// <exception cref="JobInterruptedException">The worker is stopping, so the step did not run.</exception>
+    /// <exception cref="StepException">The step's error is final, in this run or an earlier one.</exception>
+    /// <exception cref="JobInterruptedException">A step has failed and will be retried, or the worker is stopping.</exception>
     /// <exception cref="OperationCanceledException">The lease is lost, or the job was cancelled.</exception>
     /// <exception cref="InvalidOperationException">
-    /// The name was used before in this run, the result cannot be serialized, the job's state would exceed 64 KiB, or the stored
-    /// state has another format. The job fails permanently, even if the handler catches the exception.
+    /// The name was used before in this run, the result cannot be serialized, the job's state would exceed 64 KiB, the stored
+    /// state has another format, or a transaction is open. The job fails permanently, even if the handler catches the exception.
     /// </exception>
     public Task<T> StepAsync<T>(string name, Func<Task<T>> body)
     {
         ArgumentNullException.ThrowIfNull(body);
-        return GetOrCreateResumable().StepAsync(name, body, type: null);
+        return GetOrCreateResumable().StepAsync(name, _ => body(), type: null);
     }
 
     /// <summary>Runs a step whose result is serialized with source-generated metadata.</summary>
@@ -49,7 +54,7 @@ public sealed partial class RunningJob
     {
         ArgumentNullException.ThrowIfNull(body);
         ArgumentNullException.ThrowIfNull(jsonTypeInfo);
-        return GetOrCreateResumable().StepAsync(name, body, jsonTypeInfo);
+        return GetOrCreateResumable().StepAsync(name, _ => body(), jsonTypeInfo);
     }
 
     /// <summary>Runs a step without a result, unless it finished in an earlier run of the job.</summary>
@@ -57,11 +62,40 @@ public sealed partial class RunningJob
     public Task StepAsync(string name, Func<Task> body)
     {
         ArgumentNullException.ThrowIfNull(body);
-        return StepAsync(name, RunAsync, ClientJson.Default.JsonText);
+        return StepAsync(name, _ => body());
+    }
 
-        async Task<JsonText> RunAsync()
+    /// <summary>Runs a step with options. The body's token is signaled with the handler's, and at the step's timeout.</summary>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})"/>
+    public Task<T> StepAsync<T>(string name, Func<CancellationToken, Task<T>> body, StepOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return GetOrCreateResumable().StepAsync(name, body, type: null, options);
+    }
+
+    /// <inheritdoc cref="StepAsync{T}(string, Func{CancellationToken, Task{T}}, StepOptions)"/>
+    public Task<T> StepAsync<T>(
+        string name,
+        Func<CancellationToken, Task<T>> body,
+        JsonTypeInfo<T> jsonTypeInfo,
+        StepOptions? options = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        ArgumentNullException.ThrowIfNull(jsonTypeInfo);
+        return GetOrCreateResumable().StepAsync(name, body, jsonTypeInfo, options);
+    }
+
+    /// <summary>Runs a step with options and without a result.</summary>
+    /// <inheritdoc cref="StepAsync{T}(string, Func{Task{T}})" path="/param|/exception"/>
+    public Task StepAsync(string name, Func<CancellationToken, Task> body, StepOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return StepAsync(name, RunAsync, ClientJson.Default.JsonText, options);
+
+        async Task<JsonText> RunAsync(CancellationToken cancellationToken)
         {
-            await body().ConfigureAwait(false);
+            await body(cancellationToken).ConfigureAwait(false);
             return default;
         }
     }
@@ -183,14 +217,33 @@ public sealed partial class RunningJob
     }
 
     /// <summary>
+    /// Waits for a time, without holding a worker or using an attempt. The first call unwinds the handler. When the time has
+    /// passed on the cluster's clock, the handler runs again from its start, and the call returns.
+    /// </summary>
+    /// <param name="name">Identifies the sleep. It must be unique among the sleeps of the run.</param>
+    /// <param name="duration">The time from the first call. If it is zero or negative, that call returns at once.</param>
+    /// <exception cref="JobInterruptedException">The job starts to sleep, or was woken early and sleeps again.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The name was used before in this run, or the sleep is inside a step or a transaction, or concurrent with a step or a wait.
+    /// The job fails permanently.
+    /// </exception>
+    public Task SleepAsync(string name, TimeSpan duration) => GetOrCreateResumable().Waits.SleepAsync(name, duration);
+
+    /// <summary>Ends the run without the handler, which will never return.</summary>
+    internal void Abandon(JobOutcome outcome) => Abandoned.TrySetResult(outcome);
+
+    internal Task<Task<JobOutcome>> WhenHandledOrAbandonedAsync(Task<JobOutcome> handling) =>
+        Task.WhenAny(handling, Abandoned.Task);
+
+    /// <summary>
     /// Replaces the job's resume state, for a handler that uses no steps. The state is sent within about a second, and with a
     /// failure or a release.
     /// </summary>
     internal void SetResumeState(JsonText state) => GetOrCreateState().Set(() => state);
 
-    /// <summary>Returns the run that must confirm the outcome. Stored waits count even if the handler has used none.</summary>
+    /// <summary>Returns the run that must confirm the outcome. A stored state counts even if the handler ignored it.</summary>
     internal ResumableRun? FindResumable() =>
-        Resumable is null && Job.ResumeState is not null && State is null && ResumeDocument.Of(Job)?.Waits.Entries.Count > 0
+        Resumable is null && Job.ResumeState is not null && State is null && ResumeDocument.Of(Job) is not null
             ? GetOrCreateResumable()
             : Resumable;
 

@@ -16,15 +16,6 @@ internal sealed class UsedNames(ResumableRun run)
 
     public bool IsUsed(string key) => _used.Contains(key);
 
-    /// <summary>Returns the keys of the stored steps that were neither called nor skipped, outside finished steps.</summary>
-    public string[] FindUnreachedSteps()
-    {
-        ResumeDocument document = run.Document;
-        string[] steps = [.. document.Steps.Entries.Select(step => Keys.Step(step.Name))];
-        HashSet<string> inner = document.Expand(steps.SelectMany(document.KeysIn));
-        return Array.FindAll(steps, key => !_visited.Contains(key) && !inner.Contains(key));
-    }
-
     public string? FindUnreachedWait() => run.Document.Waits.Entries.Find(wait => !_visited.Contains(Keys.Wait(wait.Name))).Name;
 
     public void Use(RunScope scope, string key)
@@ -60,9 +51,6 @@ internal sealed class UsedNames(ResumableRun run)
     {
         if (keys.Length == 0)
             return document;
-
-        // This includes the names of failed steps, which a later run could not use again either.
-        _used.UnionWith(keys);
         return document with
         {
             Contains = document.Contains.With(key, [.. document.KeysIn(key).Union(keys, StringComparer.Ordinal)]),
@@ -78,7 +66,7 @@ internal sealed class UsedNames(ResumableRun run)
                     + $"finished iteration, and the {duplicate}. Call it before the first read of the cursor's Value, and retry "
                     + "the job. If it is part of the loop, add the position to its name."
                 : $"The {duplicate} in one run. In a loop, add the item's id to the name. A step that is not part of a loop "
-                    + "belongs before the first read of the cursor's Value."
+                    + "belongs before the first read of the cursor's Value. To retry a step, set Attempts in its StepOptions."
         );
     }
 }
@@ -91,6 +79,8 @@ internal static class Keys
     public static string Cursor(string name) => Of("cursor", name);
 
     public static string Wait(string name) => Of("wait", name);
+
+    public static string Sleep(string name) => Of("sleep", name);
 
     public static string KindOf(string key) => key.Split(':', 2)[0];
 

@@ -22,21 +22,24 @@ public abstract record JobOutcome
 
     /// <summary>
     /// Returns an outcome that releases the job back to its queue without counting the attempt. <paramref name="reason"/> is
-    /// shown in the job's attempts.
+    /// shown in the job's attempts. The job keeps its steps, so a release with a delay snoozes it.
     /// </summary>
     public static JobOutcome Release(TimeSpan? delay = null, string? reason = null) => new Return(delay, reason, Started: true);
 
     /// <summary>
     /// Returns an outcome that completes this run successfully and runs the same job again after <paramref name="delay"/>.
     /// </summary>
+    /// <param name="startOver">
+    /// Confirms that the next run repeats all steps. Without it, a job that has stored a step fails permanently.
+    /// </param>
     /// <exception cref="ArgumentException">The payload is the JSON value <c>null</c>, which cannot replace a payload.</exception>
-    public static JobOutcome Reschedule(TimeSpan delay, JsonText? payload = null) =>
+    public static JobOutcome Reschedule(TimeSpan delay, JsonText? payload = null, bool startOver = false) =>
         payload is { IsNull: true }
             ? throw new ArgumentException(
                 "JSON null cannot replace a payload. Omit it, or use a value such as {}.",
                 nameof(payload)
             )
-            : new Repeat(delay, payload);
+            : new Repeat(delay, payload, startOver);
 
     /// <summary>Gets whether the outcome acks or reschedules the job.</summary>
     public bool IsSuccess => this is Success or Repeat;
@@ -80,7 +83,13 @@ public abstract record JobOutcome
     {
         /// <summary>What the job waits for before it runs again, if anything.</summary>
         public JobWait? Wait { get; init; }
+
+        /// <summary>
+        /// The resume state that begins a wait or a sleep. No other request may carry it, because the next run would take the
+        /// wait for finished.
+        /// </summary>
+        public JsonText? State { get; init; }
     }
 
-    internal sealed record Repeat(TimeSpan Delay, JsonText? Payload) : JobOutcome;
+    internal sealed record Repeat(TimeSpan Delay, JsonText? Payload, bool StartsOver) : JobOutcome;
 }

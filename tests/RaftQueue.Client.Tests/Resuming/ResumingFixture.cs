@@ -27,8 +27,14 @@ public abstract class ResumingFixture(IJobMiddleware? middleware = null) : Queue
             return handle();
         };
         await Client.EnqueueAsync("work", 0, new NewJob { MaxAttempts = 4 });
-        while (await Queue.RunDueJobsAsync() > 0 && Parent.State == JobState.Scheduled)
-            Clock.Advance(TimeSpan.FromHours(1));
+        await RunAttemptsAsync();
+    }
+
+    /// <summary>Retries the dead job, as an operator would.</summary>
+    protected async Task RetryAsync()
+    {
+        await Client.RetryAsync(Parent.Id);
+        await RunAttemptsAsync();
     }
 
     protected Task Step(string name, Exception? failure = null) => Context.StepAsync(name, () =>
@@ -38,6 +44,16 @@ public abstract class ResumingFixture(IJobMiddleware? middleware = null) : Queue
         });
 
     protected Task Wait(string name) => Context.WaitForJobsAsync(name, [1]);
+
+    protected Task Use(string kind) =>
+        kind switch
+        {
+            "step" => Step(kind),
+            "wait" => Wait(kind),
+            "sleep" => Context.SleepAsync(kind, TimeSpan.FromMinutes(1)),
+            "advance" => LoopAsync(kind, _ => Task.CompletedTask),
+            _ => throw new ArgumentOutOfRangeException(nameof(kind)),
+        };
 
     protected async Task LoopAsync(string name, Func<int, Task> body)
     {
@@ -61,5 +77,11 @@ public abstract class ResumingFixture(IJobMiddleware? middleware = null) : Queue
     {
         Assert.Contains(error, Parent.Error, StringComparison.Ordinal);
         Assert.Equal((JobState.Dead, runs), (Parent.State, Runs));
+    }
+
+    private async Task RunAttemptsAsync()
+    {
+        while (await Queue.RunDueJobsAsync() > 0 && Parent.State == JobState.Scheduled)
+            Clock.Advance(TimeSpan.FromHours(1));
     }
 }

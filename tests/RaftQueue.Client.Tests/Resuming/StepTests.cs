@@ -72,13 +72,11 @@ public sealed class StepTests : QueueFixture
     }
 
     [Fact]
-    public async Task AStepThatThrewCanBeRepeatedAndReturnsWhatAReplayWould()
+    public async Task AStepReturnsWhatAReplayWould()
     {
         (int, int)? result = null;
         Handle = async (_, context, _) =>
         {
-            await Assert.ThrowsAsync<IOException>(() => context.StepAsync("a", () => throw new IOException()));
-
             // The serializer ignores the fields of a tuple.
             result = await context.StepAsync("a", () => Task.FromResult((1, 2)));
         };

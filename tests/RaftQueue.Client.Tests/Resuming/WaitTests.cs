@@ -167,7 +167,7 @@ public sealed class WaitTests : QueueFixture
         await Queue.RunDueJobsAsync();
         Assert.Equal([(JobState.Dead, null, "external", "declined"), (JobState.Dead, null, "external", "declined")], outcomes);
         Assert.Equal(
-            """{"waits":{"event":{"first":0,"count":1,"failed":{"0":"dead"},"reason":"external","error":"declined"}}}""",
+            """{"waits":{"event":{"first":0,"count":1,"failed":{"0":"dead"},"reason":"external","error":"declined","logged":true}}}""",
             Parent.ResumeState?.Text
         );
     }

@@ -89,6 +89,7 @@ internal sealed class JobBatcher<TItem>(
     private async Task CallAsync(Batch batch)
     {
         RunningJob.BatchCall.Value = batch;
+        StepGate.EnterHandler();
         try
         {
             await handle(batch.Members.ConvertAll(member => member.Item), batch.Cancellation.Token).ConfigureAwait(false);
@@ -98,11 +99,10 @@ internal sealed class JobBatcher<TItem>(
         {
             // A misused step, cursor or wait is also a permanent error, and has decided the outcome of its own job.
             bool isPermanent =
-                exception is PermanentFailureException
+                PermanentFailureException.IsPermanent(exception)
                 || batch.Members.Exists(member => member.Job.Resumable?.Outcome is JobOutcome.Failure { Final: true });
             foreach (Member member in batch.Members)
             {
-                member.Job.Resumable?.OnHandlerThrew(exception);
                 if (isPermanent && batch.Members.Count > 1 && member.Job.Resumable?.Outcome is null)
                     await CallAloneAsync(member).ConfigureAwait(false);
                 else

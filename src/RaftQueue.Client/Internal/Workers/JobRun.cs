@@ -143,7 +143,8 @@ internal sealed partial class JobRun : IDisposable
                 return new Extend(RunningJob.Token, _duration);
             _extending = extending;
             _reportedProgress = RunningJob.Progress; // If the call fails, the progress is sent with the next extension.
-            return WithState(new Extend(RunningJob.Token, _duration, _reportedProgress) { Logs = RunningJob.Logs?.NextBatch() });
+            IReadOnlyList<NewLogLine>? logs = _isStepSendingLogs ? null : RunningJob.Logs?.NextBatch();
+            return WithState(new Extend(RunningJob.Token, _duration, _reportedProgress) { Logs = logs });
         }
     }
 
@@ -155,8 +156,7 @@ internal sealed partial class JobRun : IDisposable
         RecordStateResult(extend, result);
         lock (_lock)
         {
-            if (!_isHandled && result.Status == LeaseStatus.Ok)
-                RunningJob.Logs?.Confirm();
+            ConfirmLogs(extend, result);
             CancelIfRequested(result);
         }
 

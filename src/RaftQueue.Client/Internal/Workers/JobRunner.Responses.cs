@@ -70,6 +70,7 @@ internal sealed partial class JobRunner
         string subject = (outcome, OutcomeActions.FieldOf(result)) switch
         {
             (JobOutcome.Return { Wait: { } wait }, _) => $"The wait \"{wait.Name}\"",
+            (JobOutcome.Return, _) => "The sleep",
             (JobOutcome.Success { Result: not null, FollowUps: not null }, null) when !result.IsForbidden =>
                 "The result or a follow-up job",
             ({ FollowUps: not null }, "then" or null) => "A follow-up job",

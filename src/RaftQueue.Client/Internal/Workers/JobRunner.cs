@@ -194,9 +194,13 @@ internal sealed partial class JobRunner(
         JobOutcome outcome;
         try
         {
-            outcome = await handler(running, cancellationToken).ConfigureAwait(false);
+            StepGate.EnterHandler();
+            Task<JobOutcome> handling = handler(running, cancellationToken);
+            if (!handling.IsCompleted)
+                handling = await running.WhenHandledOrAbandonedAsync(handling).ConfigureAwait(false);
+            outcome = await handling.ConfigureAwait(false);
             if (running.FindResumable() is { } returned)
-                outcome = await returned.FinishAsync(outcome).ConfigureAwait(false);
+                outcome = await returned.FinishAsync(outcome, hasThrown: false).ConfigureAwait(false);
             return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
         }
         catch (OperationCanceledException exception)
@@ -208,14 +212,14 @@ internal sealed partial class JobRunner(
         catch (Exception exception)
         {
             string error = running.IsCancelRequested ? "cancelled" : exception.ToString();
-            outcome = new JobOutcome.Failure(error, Delay: null, Final: exception is PermanentFailureException)
+            outcome = new JobOutcome.Failure(error, Delay: null, Final: PermanentFailureException.IsPermanent(exception))
             {
                 Exception = exception,
             };
         }
 
         if (running.Resumable is { } resumable)
-            outcome = await resumable.FinishAsync(outcome).ConfigureAwait(false);
+            outcome = await resumable.FinishAsync(outcome, hasThrown: true).ConfigureAwait(false);
         return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
     }
 

@@ -35,7 +35,7 @@ internal static class OutcomeActions
             { Status: LeaseStatus.LeaseLost } => OutcomeAction.Drop,
             { IsPostponed: true } => OutcomeAction.Postpone,
             { Status: not LeaseStatus.Invalid } or { Code: "unauthorized" } => OutcomeAction.Repeat,
-            _ when outcome is JobOutcome.Failure or JobOutcome.Return { Wait: null } => OutcomeAction.Strip,
+            _ when outcome is JobOutcome.Failure or JobOutcome.Return { Wait: null, State: null } => OutcomeAction.Strip,
             _ when outcome is JobOutcome.Success { Result: not null } success && MayConcernResult(result) =>
                 success.FallbackResult is null ? OutcomeAction.FailPermanently : OutcomeAction.AckWithFallback,
             _ => IsPermanent(result.Code, result.Pointer) ? OutcomeAction.FailPermanently : OutcomeAction.FailAttempt,

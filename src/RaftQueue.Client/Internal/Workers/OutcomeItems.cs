@@ -6,6 +6,8 @@ internal static class OutcomeItems
     /// <summary>Returns an <see cref="Ack"/>, <see cref="Nack"/>, <see cref="Release"/> or <see cref="Reschedule"/>.</summary>
     public static object Of(RunningJob running, JobOutcome outcome)
     {
+        if (running.IsPermanentFailure(outcome))
+            running.FindResumable()?.OnDying();
         IReadOnlyList<NewLogLine>? logs = running.Logs?.FinalBatch();
         (JsonText State, long Sequence, bool? Progressed)? unsent = outcome.IsSuccess ? null : running.State?.Next();
         return outcome switch
@@ -24,14 +26,15 @@ internal static class OutcomeItems
             },
 
             // Without a sequence number, the state is stored whatever was sent before.
-            JobOutcome.Return { Wait: { } wait } waiting => new Release(running.Token)
+            JobOutcome.Return { State: { } state } waiting => new Release(running.Token)
             {
+                Delay = waiting.Delay,
                 Reason = waiting.Reason,
                 Started = true,
                 Then = outcome.FollowUps,
-                DependsOn = wait.DependsOn,
-                OnDependencyFailure = wait.OnFailure,
-                ResumeState = running.Resumable!.StateWith(wait),
+                DependsOn = waiting.Wait?.DependsOn,
+                OnDependencyFailure = waiting.Wait?.OnFailure,
+                ResumeState = state,
                 Progressed = unsent?.Progressed,
             },
             JobOutcome.Return back => new Release(running.Token)

@@ -39,7 +39,7 @@ internal static class ChildDigest
             .Select(member => $"{Quote(member.Name)}:{Format(member.Value)}");
 
     /// <summary>Escapes only what JSON requires. What the serializer escapes depends on the runtime's Unicode version.</summary>
-    private static string Quote(string? text)
+    public static string Quote(string? text)
     {
         if (text is null)
             return "null";

@@ -25,11 +25,22 @@ internal sealed record ResumeDocument
 
     public Section<StoredWait> Waits { get; init; } = Section<StoredWait>.Empty;
 
-    /// <summary>The failures that the handler has caught, for each step in the order of its calls.</summary>
-    public Section<StoredFailure[]> Failures { get; init; } = Section<StoredFailure[]>.Empty;
+    /// <summary>The end of each sleep, in Unix milliseconds.</summary>
+    public Section<long> Sleeps { get; init; } = Section<long>.Empty;
+
+    /// <summary>The final errors of the steps.</summary>
+    public Section<StoredFailure> Failures { get; init; } = Section<StoredFailure>.Empty;
+
+    /// <summary>The number of failures of each unfinished step that limits its attempts.</summary>
+    public Section<int> Attempts { get; init; } = Section<int>.Empty;
+
+    /// <summary>The ranks, starting at 1, in which the outcomes of concurrent steps are delivered.</summary>
+    public Section<int> Order { get; init; } = Section<int>.Empty;
 
     /// <summary>The <see cref="Keys"/> that were used directly in a step's body, or in a cursor's finished iterations.</summary>
     public Section<string[]> Contains { get; init; } = Section<string[]>.Empty;
+
+    public bool HasStepOutcomes => !Steps.Entries.IsEmpty || !Failures.Entries.IsEmpty;
 
     /// <summary>Returns the document of a leased job, or null if its state has another format.</summary>
     public static ResumeDocument? Of(Job job)
@@ -44,7 +55,6 @@ internal sealed record ResumeDocument
             ResumeDocument document = json.RootElement.EnumerateObject().Aggregate(new ResumeDocument(), WithSection);
             bool isValid =
                 document.Waits.Entries.TrueForAll(wait => wait.Value.IsValidFor(job))
-                && document.Failures.Entries.TrueForAll(step => step.Value.All(failure => failure is not null))
                 && document.Contains.Entries.TrueForAll(outer => outer.Value.All(key => key is not null));
             return isValid ? document : null;
         }
@@ -55,8 +65,8 @@ internal sealed record ResumeDocument
     }
 
     /// <summary>Bounds an error message. The cluster rejects unpaired surrogates, so they are replaced.</summary>
-    public static string Truncate(string message) =>
-        Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(message, 0, Math.Min(message.Length, MaxMessageLength)));
+    public static string Truncate(string message, int maxLength = MaxMessageLength) =>
+        Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(message, 0, Math.Min(message.Length, maxLength)));
 
     /// <summary>Returns the given keys and all keys that they contain, at any depth.</summary>
     public HashSet<string> Expand(IEnumerable<string> keys)
@@ -78,6 +88,24 @@ internal sealed record ResumeDocument
         Steps.Entries.Count > earlier.Steps.Entries.Count
         || Cursors.Entries.Exists(cursor => !earlier.Cursors.TryGet(cursor.Name, out JsonText value) || value != cursor.Value);
 
+    public ResumeDocument WithRank(string name) =>
+        this with
+        {
+            Order = Order.With(name, Order.Entries.Select(step => step.Value).DefaultIfEmpty().Max() + 1),
+        };
+
+    /// <summary>Removes the failures, attempts and ranks of finished code, which no run executes again.</summary>
+    public ResumeDocument WithoutHistoryOf(string[] keys) =>
+        keys.Length == 0 ? this : WithoutHistory([.. Expand(keys).Where(key => Keys.KindOf(key) == "step").Select(Keys.NameOf)]);
+
+    /// <summary>Removes all attempts, and the failures that the handler has not acted on. Null if there are none.</summary>
+    public ResumeDocument? ForRetry()
+    {
+        HashSet<string> names = [.. Failures.Entries.Where(step => !step.Value.Continued).Select(step => step.Name)];
+        names.UnionWith(Attempts.Entries.Select(step => step.Name));
+        return names.Count == 0 ? null : WithoutHistory(names);
+    }
+
     public JsonText ToJson() => new(Serialize().WrittenSpan);
 
     public int CountBytes() => Serialize().WrittenCount;
@@ -90,13 +118,24 @@ internal sealed record ResumeDocument
             "steps" => document with { Steps = Read(value => new JsonText(value.GetRawText())) },
             "cursors" => document with { Cursors = Read(value => new JsonText(value.GetRawText())) },
             "waits" => document with { Waits = Read(value => value.Deserialize(types.StoredWait)) },
-            "failures" => document with { Failures = Read(value => value.Deserialize(types.StoredFailureArray)) },
+            "failures" => document with { Failures = Read(value => value.Deserialize(types.StoredFailure)) },
+            "attempts" => document with { Attempts = Read(value => value.Deserialize(types.Int32)) },
+            "order" => document with { Order = Read(value => value.Deserialize(types.Int32)) },
+            "sleeps" => document with { Sleeps = Read(value => value.Deserialize(types.Int64)) },
             "contains" => document with { Contains = Read(value => value.Deserialize(types.StringArray)) },
             _ => throw new JsonException(),
         };
 
         Section<T> Read<T>(Func<JsonElement, T?> read) => Section<T>.Read(member.Value, read);
     }
+
+    private ResumeDocument WithoutHistory(HashSet<string> names) =>
+        this with
+        {
+            Failures = Failures.Without(names.Contains),
+            Attempts = Attempts.Without(names.Contains),
+            Order = Order.Without(names.Contains),
+        };
 
     private ArrayBufferWriter<byte> Serialize()
     {
@@ -106,7 +145,10 @@ internal sealed record ResumeDocument
         Steps.Write(json, "steps", ResumeJson.Default.JsonText);
         Cursors.Write(json, "cursors", ResumeJson.Default.JsonText);
         Waits.Write(json, "waits", ResumeJson.Default.StoredWait);
-        Failures.Write(json, "failures", ResumeJson.Default.StoredFailureArray);
+        Failures.Write(json, "failures", ResumeJson.Default.StoredFailure);
+        Attempts.Write(json, "attempts", ResumeJson.Default.Int32);
+        Order.Write(json, "order", ResumeJson.Default.Int32);
+        Sleeps.Write(json, "sleeps", ResumeJson.Default.Int64);
         Contains.Write(json, "contains", ResumeJson.Default.StringArray);
         json.WriteEndObject();
         json.Flush();
@@ -117,10 +159,12 @@ internal sealed record ResumeDocument
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    MaxDepth = ClientJson.MaxDepth,
     RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true
 )]
 [JsonSerializable(typeof(StoredWait))]
-[JsonSerializable(typeof(StoredFailure[]))]
+[JsonSerializable(typeof(StoredFailure))]
+[JsonSerializable(typeof(long))]
 [JsonSerializable(typeof(string[]))]
 internal sealed partial class ResumeJson : JsonSerializerContext;

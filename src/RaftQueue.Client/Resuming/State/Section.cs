@@ -32,6 +32,8 @@ internal sealed class Section<T>(ImmutableList<(string Name, T Value)> entries)
 
     public Section<T> Without(string name) => IndexOf(name) is >= 0 and int index ? new(entries.RemoveAt(index)) : this;
 
+    public Section<T> Without(Func<string, bool> matches) => new(entries.RemoveAll(entry => matches(entry.Name)));
+
     public void Write(Utf8JsonWriter json, string member, JsonTypeInfo<T> type)
     {
         if (entries.IsEmpty)

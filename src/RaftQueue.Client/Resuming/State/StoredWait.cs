@@ -6,6 +6,7 @@ namespace RaftQueue.Client;
 /// <param name="Reason">The reason of a failed event.</param>
 /// <param name="Error">The beginning of a failed event's error.</param>
 /// <param name="FollowUps">The number of follow-up jobs that were added before the wait, or null for none.</param>
+/// <param name="Logged">True once the wait's end has been written to the job's log.</param>
 internal sealed record StoredWait(
     int First,
     int Count,
@@ -13,7 +14,8 @@ internal sealed record StoredWait(
     IReadOnlyDictionary<int, string>? Failed = null,
     string? Reason = null,
     string? Error = null,
-    int? FollowUps = null
+    int? FollowUps = null,
+    bool? Logged = null
 )
 {
     public bool IsValidFor(Job job) =>
@@ -31,7 +33,7 @@ internal sealed record StoredWait(
         if (failed.Count == (Failed?.Count ?? 0))
             return null;
         return isEvent
-            ? new(First, Count, Digest, failed, jobs[0].Reason, ErrorOf(jobs[0]), FollowUps)
+            ? new(First, Count, Digest, failed, jobs[0].Reason, ErrorOf(jobs[0]), FollowUps, Logged)
             : this with
             {
                 Failed = failed,

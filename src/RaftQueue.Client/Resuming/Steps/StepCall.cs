@@ -1,0 +1,224 @@
+using System.Diagnostics;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftQueue.Client;
+
+/// <summary>One call of a step, which replays its stored outcome, or runs the body and stores the outcome.</summary>
+internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions options, JsonTypeInfo<T>? type)
+{
+    private readonly RunScope _step = new(run, run.Scope, Keys.Step(name));
+    private bool _hadProgressed;
+    private long _durationMs;
+    private T? _result;
+    private StoredFailure? _failure;
+
+    private RunScope Caller => _step.Parent!;
+
+    private string Subject => $"The result of {_step}";
+
+    private JsonTypeInfo<T> ResultType => field ??= type ?? run.TypeInfoOf<T>(Subject);
+
+    public async Task<T> RunAsync(Func<CancellationToken, Task<T>> body)
+    {
+        bool isReplayed;
+        int rank;
+        lock (run.Lock)
+        {
+            run.Waits.RejectIfConcurrentStep(_step.Key!);
+            run.Enter(_step.Key!);
+            if (options.FindError() is { } error)
+                throw run.Reject($"The options of {_step} are invalid. {error}");
+            isReplayed = TryLoad(ResultType);
+            if (!run.Document.Order.TryGet(name, out rank) && isReplayed)
+                return Deliver();
+            if (!isReplayed)
+                Prepare();
+            AddToPending();
+        }
+
+        try
+        {
+            if (!isReplayed)
+                await ExecuteAsync(body).ConfigureAwait(false);
+            await (isReplayed ? Caller.Gate.NextTurn(rank) : Caller.Gate.NextTurn());
+            lock (run.Lock)
+                return Deliver();
+        }
+        finally
+        {
+            lock (run.Lock)
+                Caller.PendingSteps.Remove(_step);
+            _step.Ended.TrySetResult();
+        }
+    }
+
+    private bool TryLoad(JsonTypeInfo<T> resultType)
+    {
+        if (run.Document.Steps.TryGet(name, out JsonText stored))
+            _result = run.Deserialize(stored, resultType, Subject);
+        else if (!run.Document.Failures.TryGet(name, out _failure))
+            return false;
+        run.Names.Skip(_step.Key!);
+        return true;
+    }
+
+    private T Deliver()
+    {
+        Caller.DeliveredAt = run.Tick();
+        return _failure is null ? _result! : throw run.Failures.Deliver(name, _failure);
+    }
+
+    private void Prepare()
+    {
+        run.ThrowIfEnding();
+        _hadProgressed = run.HasProgressed;
+        ResumeDocument marked = run.Failures.MarkContinued(run.Document);
+        if (!ReferenceEquals(marked, run.Document))
+            run.RecordBranch(marked, $"The call of {_step}");
+    }
+
+    private void AddToPending()
+    {
+        if (Caller.PendingSteps is [{ HasOverlapped: false } sibling])
+        {
+            sibling.HasOverlapped = true;
+
+            // The sibling is being stored, and had no need for a rank until now.
+            if (sibling == Caller.LastRecorded)
+                run.RecordBranch(run.Document.WithRank(Keys.NameOf(sibling.Key!)), $"The call of {_step}");
+        }
+
+        (_step.BeganAt, _step.HasOverlapped) = (run.Tick(), Caller.PendingSteps.Count > 0);
+        Caller.PendingSteps.Add(_step);
+    }
+
+    private async Task ExecuteAsync(Func<CancellationToken, Task<T>> body)
+    {
+        run.Scope = _step;
+        if (Caller.Gate.HasReplays)
+            await Caller.Gate.NextTurn();
+        await run.StoreBranchAsync().ConfigureAwait(false);
+        ThrowIfInterrupted();
+        Exception? error = await RunBodyAsync(body).ConfigureAwait(false);
+
+        // An inner step may have failed after the body ended.
+        if (_step.IsInterrupted)
+            run.ThrowIfEnding();
+
+        // The body may have ended synchronously, before the caller could call the step's siblings.
+        await Caller.Gate.NextTurn();
+        RunScope? previous;
+        lock (run.Lock)
+        {
+            if (error is null)
+                RecordResult();
+            else
+                RecordError(error);
+            (previous, Caller.LastRecorded) = (Caller.LastRecorded, _step);
+        }
+
+        await run.StoreAsync().ConfigureAwait(false);
+
+        // The responses may arrive in another order than that of the ranks.
+        if (previous is not null)
+            await previous.Ended.Task.ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the step's error, or null if it has a result. Throws whatever is not the step's own error.</summary>
+    private async Task<Exception?> RunBodyAsync(Func<CancellationToken, Task<T>> body)
+    {
+        using CancellationTokenSource? timeout = options.Timeout is null
+            ? null
+            : CancellationTokenSource.CreateLinkedTokenSource(Caller.Token);
+        timeout?.CancelAfter(options.Timeout!.Value);
+        _step.Token = timeout?.Token ?? Caller.Token;
+        long startedAt = Stopwatch.GetTimestamp();
+        Exception? error = null;
+        try
+        {
+            _result = await body(_step.Token).ConfigureAwait(false);
+        }
+        catch (Exception exception)
+        {
+            error = exception;
+        }
+
+        _durationMs = (long)Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds;
+        try
+        {
+            // The body may have returned early because it saw the token, or caught the exception that ends the run.
+            ThrowIfInterrupted();
+            if (timeout?.IsCancellationRequested == true)
+                return new TimeoutException(
+                    $"Step \"{name}\" timed out after {(long)options.Timeout!.Value.TotalMilliseconds} ms.",
+                    error
+                );
+            if (error is OperationCanceledException)
+                run.ThrowIfStopping();
+            if (error is JobInterruptedException)
+                throw error;
+            if (error is null && run.RejectUnawaitedStep(_step) is { } rejection)
+                throw rejection;
+            return error;
+        }
+        finally
+        {
+            await _step.DrainAsync().ConfigureAwait(false);
+        }
+    }
+
+    private void ThrowIfInterrupted()
+    {
+        if (run.HandlerToken.IsCancellationRequested || _step.IsInterrupted)
+            run.ThrowIfEnding();
+
+        // The timeout of an enclosing step is that step's error.
+        Caller.Token.ThrowIfCancellationRequested();
+    }
+
+    private void RecordResult()
+    {
+        if (_result is JobOutcome)
+            throw run.RejectOutcomeInStep();
+        JsonText json = run.Serialize(_result!, ResultType, Subject);
+        _result = run.Deserialize(json, ResultType, Subject);
+        ResumeDocument document = run.Document with { Steps = run.Document.Steps.With(name, json) };
+        run.Change(Complete(run.Finish(document, _step.Key!, _step.TakeKeys(after: 0)), Subject));
+        run.Log.Succeeded(name, _durationMs);
+    }
+
+    private void RecordError(Exception error)
+    {
+        (ResumeDocument document, string subject) = (run.Document, $"The error of {_step}");
+        int attempts = document.Attempts.GetOrDefault(name) + 1;
+        bool isFinal =
+            PermanentFailureException.IsPermanent(error)
+            || options.FinalErrors.Any(each => each.IsInstanceOfType(error))
+            || attempts >= options.Attempts
+            || IsLastAttemptOfJob();
+        run.Log.Failed(name, _durationMs, error, isFinal);
+        if (!isFinal)
+        {
+            if (options.Attempts is not null)
+                run.Change(run.WithinLimit(document with { Attempts = document.Attempts.With(name, attempts) }, subject));
+            throw run.FailAttempt(name, error);
+        }
+
+        // The failures of inner steps stay, because an operator's retry may run this body again.
+        _failure = StoredFailure.Of(error);
+        document = run.Names.Contain(document, _step.Key!, _step.TakeKeys(after: 0));
+        document = Complete(document with { Failures = document.Failures.With(name, _failure) }, subject);
+        run.Failures.OnRecorded(name, error);
+        run.Change(document);
+    }
+
+    /// <summary>Progress resets the job's failures. A sibling's final error does not count, so that all fail together.</summary>
+    private bool IsLastAttemptOfJob() =>
+        run.Job.MaxAttempts == 1 || (run.Job.Failures + 1 >= run.Job.MaxAttempts && !_hadProgressed && !run.HasFinishedWork);
+
+    private ResumeDocument Complete(ResumeDocument document, string subject)
+    {
+        document = document with { Attempts = document.Attempts.Without(name) };
+        return run.WithinLimit(_step.HasOverlapped ? document.WithRank(name) : document, subject);
+    }
+}

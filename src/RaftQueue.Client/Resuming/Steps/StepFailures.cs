@@ -1,0 +1,82 @@
+namespace RaftQueue.Client;
+
+/// <summary>Keeps the final errors that the handler has acted on, and explains them. Guarded by the run's lock.</summary>
+internal sealed class StepFailures(ResumableRun run)
+{
+    private readonly List<string> _delivered = [];
+    private readonly Dictionary<string, Exception> _originals = [];
+
+    /// <summary>Whether this run has recorded a final error, which counts as progress.</summary>
+    public bool HasRecorded => _originals.Count > 0;
+
+    /// <summary>Returns the outcome for an error that is not final.</summary>
+    public static JobOutcome Retry(string name, Exception exception)
+    {
+        string note =
+            $"Step \"{name}\" failed and will be retried. Steps in catch and finally blocks run only once its error is final: "
+            + "throw PermanentFailureException, or set Attempts or FinalErrors in its StepOptions.";
+        return new JobOutcome.Failure(WithNote(exception.ToString(), note), Delay: null, Final: false) { Exception = exception };
+    }
+
+    public void OnRecorded(string name, Exception exception) =>
+        _originals[name] = StepException.FindIn(exception) is { } inner
+            ? _originals.GetValueOrDefault(inner.StepName, exception)
+            : exception;
+
+    public StepException Deliver(string name, StoredFailure failure)
+    {
+        _delivered.Add(name);
+        return new StepException(name, failure);
+    }
+
+    /// <summary>Marks the delivered errors as acted on. Returns the same instance if they already are.</summary>
+    public ResumeDocument MarkContinued(ResumeDocument document)
+    {
+        foreach (string name in _delivered)
+        {
+            if (document.Failures.GetOrDefault(name) is { Continued: false } failure)
+                document = document with { Failures = document.Failures.With(name, failure with { Continued = true }) };
+        }
+
+        return document;
+    }
+
+    /// <summary>Adds to the handler's own failure what a retry will do about the steps that have failed.</summary>
+    public JobOutcome.Failure Explain(JobOutcome.Failure failure)
+    {
+        if (_delivered.Count == 0)
+            return failure;
+        Section<StoredFailure> stored = run.Document.Failures;
+        if (StepException.FindIn(failure.Exception) is { } left)
+        {
+            string headline = $"Step \"{left.StepName}\" failed permanently: {left.ErrorType}: {left.Message}";
+            string retry = stored.GetOrDefault(left.StepName) is { Continued: false }
+                ? "Retrying the job runs the step again."
+                : "The handler has acted on this error, so the step runs again only if the job's resume state is cleared.";
+            string note = $"The handler receives StepException, not the original class. {retry}";
+            if (_originals.TryGetValue(left.StepName, out Exception? original))
+                note += $"\n{original}";
+            return failure with
+            {
+                Error =
+                    failure.Exception == left
+                        ? $"{headline}\n{note}\n{failure.Error}"
+                        : WithNote(failure.Error, $"{headline}\n{note}"),
+            };
+        }
+
+        if (failure.Final || _delivered.FindLast(each => stored.TryGet(each, out _)) is not { } name)
+            return failure;
+        string advice =
+            $"Step \"{name}\" has failed permanently, so every retry receives the same StepException. To end the job, rethrow "
+            + "it or pass it as the inner exception.";
+        return failure with { Error = WithNote(failure.Error, advice) };
+    }
+
+    /// <summary>Inserts a note after the first line, because the cluster truncates long errors.</summary>
+    private static string WithNote(string error, string note)
+    {
+        string headline = ResumeDocument.Truncate(error.Split('\n', 2)[0], StoredFailure.MaxMessageLength);
+        return $"{headline}\n{note}\n{error[headline.Length..].TrimStart('\n')}".TrimEnd();
+    }
+}

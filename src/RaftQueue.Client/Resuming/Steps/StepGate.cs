@@ -1,0 +1,166 @@
+using System.Runtime.CompilerServices;
+
+namespace RaftQueue.Client;
+
+/// <summary>
+/// Lets the steps of one scope continue one at a time, and only when the scope's code has yielded, so that a race has the same
+/// winner in every run. A turn includes the handler's reaction, because the continuations of a task run inline. Thread-safe.
+/// </summary>
+/// <remarks>
+/// A thread that calls a step holds the gate until it leaves the handler's execution context. A synchronization context would not
+/// see code after <c>ConfigureAwait(false)</c>, and would change how handlers without steps run.
+/// </remarks>
+internal sealed class StepGate(Lock runLock)
+{
+    private const int AfterReplays = int.MaxValue;
+
+    // A handler that blocks on a step never yields, which only polling can detect.
+    private const int PollIntervalMs = 10;
+    private const int MaxBlockedPolls = 4;
+    private const int MaxPolls = 500;
+
+    private static readonly object Marker = new();
+    private static readonly AsyncLocal<object?> InHandler = new(OnContextChanged);
+
+    [ThreadStatic]
+    private static Stack<Hold>? _heldUntilYield;
+
+    private readonly Lock _lock = new();
+    private readonly PriorityQueue<Action, (int Rank, long Sequence)> _turns = new();
+    private readonly HashSet<Hold> _holds = [];
+    private long _sequence;
+    private bool _isPolling;
+
+    public bool HasReplays
+    {
+        get
+        {
+            lock (_lock)
+                return _turns.TryPeek(out _, out (int Rank, long) first) && first.Rank != AfterReplays;
+        }
+    }
+
+    /// <summary>Marks the rest of the calling asynchronous method as a handler's code.</summary>
+    public static void EnterHandler() => InHandler.Value = Marker;
+
+    /// <summary>Starts a step or a wait, and keeps the gate closed until the caller has yielded.</summary>
+    public Task<T> CallAsync<T>(Func<Task<T>> start)
+    {
+        var hold = new Hold(this) { IsInCall = true };
+        lock (_lock)
+            _holds.Add(hold);
+        try
+        {
+            return start();
+        }
+        finally
+        {
+            lock (_lock)
+                hold.IsInCall = false;
+            if (InHandler.Value is null)
+                Release(hold);
+            else
+                (_heldUntilYield ??= []).Push(hold);
+        }
+    }
+
+    /// <param name="rank">The stored rank of a replayed step. Other turns follow in the order of their requests.</param>
+    public Turn NextTurn(int rank = AfterReplays) => new(this, rank);
+
+    private static void OnContextChanged(AsyncLocalValueChangedArgs<object?> change)
+    {
+        while (change.CurrentValue is null && _heldUntilYield is { } holds && holds.TryPop(out Hold? hold))
+            hold.Gate.Release(hold);
+    }
+
+    private void Release(Hold hold)
+    {
+        lock (_lock)
+        {
+            if (_holds.Remove(hold))
+                Schedule();
+        }
+    }
+
+    private void Schedule()
+    {
+        if (_turns.Count == 0)
+            return;
+        if (_holds.Count == 0)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(static gate => gate.RunTurn(), this, preferLocal: false);
+        }
+        else if (!_isPolling)
+        {
+            _isPolling = true;
+            Task.Delay(PollIntervalMs).ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(Poll);
+        }
+    }
+
+    private void RunTurn()
+    {
+        var hold = new Hold(this);
+        Action? continuation = null;
+        lock (_lock)
+        {
+            if (_holds.Count == 0 && _turns.TryDequeue(out continuation, out _))
+                _holds.Add(hold);
+            Schedule();
+        }
+
+        continuation?.Invoke();
+        Release(hold);
+    }
+
+    private void Poll()
+    {
+        // With the run's lock, a thread that merely waits for that lock cannot appear blocked in several polls.
+        lock (runLock)
+        {
+            lock (_lock)
+            {
+                _isPolling = false;
+                if (_holds.Count(hold => hold.PollIsStuck()) == _holds.Count)
+                    _holds.Clear();
+                Schedule();
+            }
+        }
+    }
+
+    /// <summary>Unlike a task, it cannot complete before it is awaited, so the continuation runs in its turn.</summary>
+    public readonly struct Turn(StepGate gate, int rank) : INotifyCompletion
+    {
+        public bool IsCompleted => false;
+
+        public Turn GetAwaiter() => this;
+
+        public void GetResult() { }
+
+        public void OnCompleted(Action continuation)
+        {
+            lock (gate._lock)
+            {
+                gate._turns.Enqueue(continuation, (rank, gate._sequence++));
+                gate.Schedule();
+            }
+        }
+    }
+
+    private sealed class Hold(StepGate gate)
+    {
+        private readonly Thread _thread = Thread.CurrentThread;
+        private int _polls;
+        private int _blockedPolls;
+
+        public StepGate Gate => gate;
+
+        /// <summary>Whether the thread may be in a step's body, where blocking is ordinary work.</summary>
+        public bool IsInCall { get; set; }
+
+        public bool PollIsStuck()
+        {
+            _blockedPolls = !IsInCall && _thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin) ? _blockedPolls + 1 : 0;
+            return ++_polls >= MaxPolls || _blockedPolls >= MaxBlockedPolls;
+        }
+    }
+}

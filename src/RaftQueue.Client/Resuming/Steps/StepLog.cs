@@ -1,0 +1,33 @@
+namespace RaftQueue.Client;
+
+/// <summary>Writes the lines from which the dashboard builds a job's timeline. All clients share their format.</summary>
+internal sealed class StepLog(RunningJob running)
+{
+    private const int MaxStackLength = 2000;
+
+    public void Succeeded(string name, long durationMs) => Write("Step", name, $"succeeded after {durationMs} ms");
+
+    public void Failed(string name, long durationMs, Exception exception, bool isFinal)
+    {
+        var failure = StoredFailure.Of(exception);
+        string text = $"after {durationMs} ms: {failure.Type}: {failure.Message}";
+        string stack = ResumeDocument.Truncate(exception.ToString(), MaxStackLength);
+        Write("Step", name, isFinal ? $"failed permanently {text}\n{stack}" : $"failed {text}");
+    }
+
+    public void SleepStarted(string name, long durationMs) => Write("Sleep", name, $"started for {durationMs} ms");
+
+    public void WaitStarted(string name) => Write("Wait", name, "started");
+
+    public void WaitEnded(string name, StoredWait wait, bool isEvent)
+    {
+        if (wait.Failed is not { Count: > 0 } failed)
+            Write("Wait", name, "ended");
+        else if (isEvent)
+            Write("Wait", name, $"ended: {wait.Error ?? wait.Reason ?? failed.Values.First()}");
+        else
+            Write("Wait", name, $"ended: {failed.Count} of {wait.Count} jobs failed");
+    }
+
+    private void Write(string kind, string name, string text) => running.Log($"{kind} {ChildDigest.Quote(name)} {text}", "step");
+}

@@ -14,6 +14,7 @@ from ._errors import (
     RaftQueueError,
     RequestFailedError,
     ResultTimeoutError,
+    StepError,
     UniqueConflictError,
 )
 from ._management.bulk import Operation
@@ -24,8 +25,9 @@ from ._middleware.middleware import Middleware
 from ._middleware.outgoing_job import OutgoingJob
 from ._models import Dependency, EnqueuedJob, Job, JobLog, LogLine, Schedule
 from ._options import Backoff, Duration, JobOptions, NewJob, Unique
-from ._outcomes import Reschedule, RetryError
+from ._outcomes import Reschedule, RetryError, Snooze
 from ._resuming.cursor import Cursor
+from ._resuming.step_methods import ConfiguredSteps
 from ._running_job import RunningJob
 from ._sync_client import Client
 from ._tasks.enqueued_task import EnqueuedTask
@@ -38,6 +40,7 @@ __all__ = [
     "AsyncClient",
     "Backoff",
     "Client",
+    "ConfiguredSteps",
     "Cursor",
     "Dependency",
     "Duration",
@@ -72,6 +75,8 @@ __all__ = [
     "RetryError",
     "RunningJob",
     "Schedule",
+    "Snooze",
+    "StepError",
     "Task",
     "TaskCall",
     "Unique",

@@ -15,7 +15,7 @@ from ._leasing.prefetch import Prefetch
 from ._logs import LogCapture, logger
 from ._models import Json
 from ._process.watchdog import Watchdog
-from ._resuming.waits import has_seen_suspension
+from ._resuming.suspension import has_seen_suspension
 from ._running_job import RunningJob
 from ._state import WorkerState
 from ._transport import Transport

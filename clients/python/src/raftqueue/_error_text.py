@@ -4,24 +4,24 @@ import contextlib
 import itertools
 import traceback
 from collections.abc import Iterable
-from typing import Any
 
-from ._errors import PermanentError
+from ._errors import PermanentError, native_field
 from ._logs import logger, valid_text
 from ._outcomes import RetryError
 
 _MAX_ERROR_BYTES = 4096
 
 
-def describe(error: BaseException, note: str = "") -> str:
+def describe(error: BaseException, note: str = "", *, max_bytes: int = _MAX_ERROR_BYTES, with_stack: bool = False) -> str:
     """Never fails, although reading any attribute of an exception can run the application's code."""
+    suffix = valid_text(f"\n{note}", max_bytes // 2) if note else ""
+    max_bytes -= _size(suffix)
     try:
-        text = _format(error)
+        text = _format(error, max_bytes, with_stack)
     except BaseException:
         frames = "".join(traceback.format_tb(native_field(error, "__traceback__")))
         text = f"{type(error).__module__}.{type(error).__qualname__}: {message_of(error)}\n{frames}".strip()
-    suffix = valid_text(f"\n{note}", _MAX_ERROR_BYTES // 4) if note else ""
-    return valid_text(text, _MAX_ERROR_BYTES - _size(suffix)) + suffix
+    return valid_text(text, max_bytes) + suffix
 
 
 def log_error(level: int, error: BaseException, message: str, *arguments: object) -> None:
@@ -39,15 +39,10 @@ def message_of(error: BaseException) -> str:
         return "<exception str() failed>"
 
 
-def native_field(error: BaseException, name: str, owner: type = BaseException) -> Any:
-    """Reads a field of a built-in class without running a subclass's code. Returns None for an instance of another class."""
-    return vars(owner)[name].__get__(error) if issubclass(type(error), owner) else None
-
-
-def _format(error: BaseException) -> str:
+def _format(error: BaseException, max_bytes: int, with_stack: bool) -> str:
     """Puts the exception before its traceback, because the cluster truncates errors and groups dead jobs by them."""
-    if isinstance(error, PermanentError | RetryError) and error.__cause__ is None and str(error):
-        return valid_text(str(error), _MAX_ERROR_BYTES)
+    if not with_stack and isinstance(error, PermanentError | RetryError) and error.__cause__ is None and str(error):
+        return valid_text(str(error), max_bytes)
     summary = "".join(traceback.format_exception_only(type(error), error)).strip()
     frames = error.__traceback__
     # The first frames are the worker's.
@@ -56,12 +51,12 @@ def _format(error: BaseException) -> str:
     exception = traceback.TracebackException(type(error), error, frames)
     whole, own = "".join(exception.format()), "".join(exception.format(chain=False))
     if whole.strip() == summary:
-        return valid_text(summary, _MAX_ERROR_BYTES)
+        return valid_text(summary, max_bytes)
     # The handler's frames are in the last traceback of a chain, so the causes get only the room that it leaves.
     causes, own = (whole.removesuffix(own), own) if whole.endswith(own) else ("", whole)
-    room = _MAX_ERROR_BYTES - _size(summary) - 1
+    room = max_bytes - _size(summary) - 1
     own = _omit_middle(own, room - min(_size(causes), room // 4))
-    return valid_text(f"{summary}\n{_omit_middle(causes, room - _size(own))}{own}".strip(), _MAX_ERROR_BYTES)
+    return valid_text(f"{summary}\n{_omit_middle(causes, room - _size(own))}{own}".strip(), max_bytes)
 
 
 def _omit_middle(text: str, max_bytes: int) -> str:

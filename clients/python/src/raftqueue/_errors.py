@@ -1,6 +1,7 @@
 """The exceptions that the clients and the worker raise."""
 
 from collections.abc import Sequence
+from typing import Any
 
 from ._models import Job
 
@@ -75,14 +76,51 @@ class ResultTimeoutError(RaftQueueError, TimeoutError):
 
 
 class PermanentError(Exception):
-    """Raise this in a handler to make the job dead without further attempts."""
+    """Raise this in a handler to make the job dead without further attempts, or in a step to make its error final.
+
+    Attributes:
+        details: A JSON value that the handler receives as `StepError.details` if a step raises this error.
+    """
+
+    details: Any = None
+
+    def __init__(self, *args: object, details: Any = None) -> None:
+        super().__init__(*args)
+        if details is not None:
+            self.details = details
+
+
+class StepError(Exception):
+    """The final error of a step, which is the same in every run. If it leaves the handler, even as a cause, the job is dead.
+
+    Attributes:
+        step: The step's name.
+        type: The name of the original exception's class, without its module.
+        message: The first 1,000 characters of the original exception's message.
+        details: The `details` of a `PermanentError`, as JSON returns them, or None.
+    """
+
+    def __init__(self, step: str, type: str, message: str, details: Any = None) -> None:
+        super().__init__(step, type, message, details)
+        self.step = step
+        self.type = type
+        self.message = message
+        self.details = details
+
+    def __str__(self) -> str:
+        return f"The step {self.step!r} failed: {self.type}: {self.message}"
 
 
 class JobSuspended(BaseException):
-    """Unwinds a handler whose job continues in a later run, because it waits or because the worker is stopping.
+    """Unwinds a handler whose run has ended: the job waits or sleeps, a step has failed the attempt, or the worker is stopping.
 
-    Let it propagate. The job is released without using an attempt even if the handler catches it.
+    Let it propagate. Catching it does not change how the run ends.
     """
+
+
+def native_field(error: BaseException, name: str, owner: type = BaseException) -> Any:
+    """Reads a field of a built-in class without running a subclass's code. Returns None for an instance of another class."""
+    return vars(owner)[name].__get__(error) if issubclass(type(error), owner) else None
 
 
 def is_rejection(error: RaftQueueError) -> bool:

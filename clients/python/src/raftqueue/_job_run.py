@@ -21,7 +21,7 @@ from ._leasing.outcome_action import OutcomeAction, outcome_action, rejection_er
 from ._leasing.stuck_watch import Runner, StuckWatch
 from ._logs import logger
 from ._models import Json, parse_dependency
-from ._outcomes import Reschedule, deciding_error, result_error, retry_fields
+from ._outcomes import Reschedule, Snooze, deciding_error, result_error, retry_fields
 from ._resuming.resumable_run import ResumableRun
 from ._running_job import RunningJob
 
@@ -65,6 +65,7 @@ class JobRun:
     Most handlers of a busy worker end within milliseconds, so a run creates each of its tasks only when it needs it.
     """
 
+    skips_sleeps = False
     _timeout: asyncio.TimerHandle | None = None
     _watch: StuckWatch | None = None
 
@@ -93,7 +94,11 @@ class JobRun:
 
     @property
     def is_cancelled(self) -> bool:
-        return self.job.cancelled
+        return self.job._cancelled
+
+    @property
+    def now_ms(self) -> int:
+        return self._lease.now_ms
 
     @property
     def may_be_running(self) -> bool:
@@ -141,6 +146,9 @@ class JobRun:
         if self._reporter:
             self._reporter.cancel()
 
+    def log_step(self, message: str) -> None:
+        self.job._logs.add(message, "step")
+
     async def store_state(self) -> bool:
         if not await self._lease.store_state():
             self._lose()
@@ -173,7 +181,9 @@ class JobRun:
     def _end(self, ending: Ending) -> None:
         self.job._run = None
         if resumable := self.job._resumable:
-            resumable.end(ending[1])
+            resumable.end(*ending)
+            if self.is_cancelled:
+                resumable.cancel_remaining_steps()
             if not self._aborted and resumable.defer(lambda: self._end(ending)):
                 return
         active_jobs.remove(self.job, self)  # The job can be leased again before the response to its outcome arrives.
@@ -217,7 +227,7 @@ class JobRun:
             return
         if self._lease.has_unsent_progress:
             await self._lease.extend(final=True)
-        if (resumable := self.job._resumable) and (resumable.failure or resumable.is_suspended):
+        if (resumable := self.job._resumable) and resumable.is_decided:
             error = await self._suspend(resumable, error)
         elif error is None:
             error = await self._succeed(value)
@@ -237,17 +247,21 @@ class JobRun:
         """Ends the run as a step, a cursor or a wait has decided. Returns the error that fails the attempt, if any."""
         with contextlib.suppress(BaseException):  # A broken exception is logged as it is.
             if isinstance(error, BaseExceptionGroup):
-                error = error.split(lambda each: isinstance(each, JobSuspended) or each is resumable.failure)[1]
-        if error is not None and issubclass(type(error), Exception) and error is not resumable.failure:
+                error = error.split(lambda each: isinstance(each, JobSuspended) or each is resumable.error)[1]
+        if error is not None and issubclass(type(error), Exception) and error is not resumable.error:
             log_error(logging.WARNING, error, "The handler of job %s raised an exception while its run was ending.", self.job.id)
         wait = resumable.waiting_release()
-        if resumable.failure:
-            return resumable.failure
+        if resumable.error is not None:
+            return resumable.error
         if wait is None:
             await self._release({"reason": STOPPED_REASON})
             return None
         await self._prepare_release()
-        return await self._finish("release", wait | {"started": True}, "The job's wait was rejected")
+        return await self._finish(
+            "release",
+            wait | {"started": True},
+            "The job's wait was rejected" if "dependsOn" in wait else "The sleep was rejected",
+        )
 
     def _start_keeper(self) -> None:
         self._keeper = self._invoker.loop.create_task(self._keep_lease())
@@ -274,13 +288,17 @@ class JobRun:
         self._observer.on_lost(self._lease)
 
     async def _succeed(self, value: object) -> BaseException | None:
-        """Acks or reschedules the job. Returns the error that fails the attempt if the outcome is invalid."""
+        """Acks, snoozes or reschedules the job. Returns the error that fails the attempt if the outcome is invalid."""
+        if error := self.job._check_return(value) or result_error(value):
+            return error
+        if isinstance(value, Snooze):
+            await self._prepare_release()
+            fields = value._fields | self._lease.unsent_state
+            return self.job._check_return(value) or await self._finish("release", fields, "The Snooze was rejected")
         if isinstance(value, Reschedule):
             verb, fields = "reschedule", dict(value._fields)
         else:
             verb, fields = "ack", {} if value is None else {"result": value}
-        if error := self.job._check_return() or result_error(value):
-            return error
         if self.job._follow_ups and (follow_ups := self.job._follow_ups_for(dead=False)):
             fields["then"] = follow_ups
         return await self._finish(verb, fields, "The handler's result or follow-up jobs were rejected")
@@ -321,12 +339,17 @@ class JobRun:
 
     async def _fail(self, error: BaseException) -> None:
         job, error = self.job, deciding_error(error)
-        note = job._resumable.error_note if job._resumable else ""
-        fields: Json = {"error": "cancelled" if job.cancel_requested else describe(error, note), **retry_fields(error)}
+        fields, note = retry_fields(error), ""
+        dead = "dead" in fields or job.attempt >= job._attempt_limit
+        if job._resumable and not job.cancel_requested:
+            with job._resumable.lock:
+                note = job._resumable.failures.note_for(error, is_dead=dead)
+                if dead:
+                    job._resumable.failures.prepare_for_retry()
+        fields["error"] = "cancelled" if job.cancel_requested else describe(error, note)
         if job.cancel_requested:
             logger.info("Job %s was cancelled while it was running.", job.id)
         else:
-            dead = "dead" in fields or job.attempt >= job._attempt_limit
             message = "Job %s in queue %s %s (attempt %d of %d)."
             arguments = job.id, job.queue, "is dead" if dead else "failed and will be retried", job.attempt, job._attempt_limit
             log_error(logging.ERROR if dead else logging.WARNING, error, message, *arguments)

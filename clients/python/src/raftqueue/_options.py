@@ -2,6 +2,7 @@
 
 import base64
 import json
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -117,6 +118,10 @@ def encode_list(name: str, items: Sequence[bytes]) -> bytes:
 
 def without_none(fields: Json) -> Json:
     return {name: value for name, value in fields.items() if value is not None}
+
+
+def is_duration(value: object) -> bool:
+    return isinstance(value, timedelta) or (isinstance(value, int | float) and type(value) is not bool and math.isfinite(value))
 
 
 def seconds(duration: Duration) -> float:

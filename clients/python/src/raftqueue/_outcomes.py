@@ -4,11 +4,11 @@ import concurrent.futures
 import contextlib
 import inspect
 from datetime import datetime
-from typing import Any
+from typing import Any, cast
 
-from ._errors import PermanentError
+from ._errors import PermanentError, StepError, native_field
 from ._models import Json
-from ._options import ENCODING_ERRORS, Duration, encode, job_json, milliseconds, payload_json, timestamp
+from ._options import ENCODING_ERRORS, Duration, encode, is_duration, job_json, milliseconds, payload_json, timestamp
 
 
 class RetryError(Exception):
@@ -27,6 +27,7 @@ class Reschedule:
     """Return this from a handler to complete the run and run the same job again, after `delay` or at `run_at`.
 
     The job keeps its id and unique key, and its attempts start over. It keeps its payload and priority unless they are given.
+    Its resume state is cleared, so a job that has stored a step is dead unless `start_over` is true. `Snooze` keeps the steps.
     """
 
     def __init__(
@@ -37,22 +38,40 @@ class Reschedule:
         payload: Any = ...,
         content_type: str | None = None,
         priority: int | None = None,
+        start_over: bool = False,
     ) -> None:
         if (delay is None) == (run_at is None):
             raise TypeError("Pass either delay or run_at.")
         if payload is None:
             raise TypeError("None cannot replace a payload. Omit it, or use a value such as {}.")
+        self._starts_over = start_over
         self._fields: Json = {"delayMs": milliseconds(delay)} if run_at is None else {"runAt": timestamp(run_at)}
         self._fields |= job_json(None, {"content_type": content_type, "priority": priority})
         if payload is not ...:
             self._fields |= payload_json(payload)
 
 
+class Snooze:
+    """Return this from a handler to run it again after `delay`, in seconds or as a `timedelta`.
+
+    The job keeps its steps and cursors, and uses no attempt. This run's follow-up jobs are not enqueued.
+
+    Raises:
+        PermanentError: The delay is not a duration.
+    """
+
+    def __init__(self, delay: Duration) -> None:
+        if not is_duration(delay):
+            raise PermanentError(f"The delay of a Snooze must be seconds or a timedelta, but is {delay!r}.")
+        self.delay = delay
+        self._fields: Json = {"delayMs": max(0, milliseconds(delay) or 0), "started": True}
+
+
 def result_error(value: object) -> PermanentError | None:
     """Returns an error if a handler's return value cannot be sent. A retry would repeat finished work and fail again."""
     try:
         if value is not None:
-            encode(value._fields if isinstance(value, Reschedule) else value)
+            encode(value._fields if isinstance(value, Reschedule | Snooze) else value)
     except ENCODING_ERRORS as error:
         if inspect.isawaitable(value) or isinstance(value, concurrent.futures.Future):
             return PermanentError(f"The handler's result is a {type(value).__name__}. Await it, or return its result().")
@@ -60,17 +79,36 @@ def result_error(value: object) -> PermanentError | None:
     return None
 
 
-def deciding_error(error: BaseException) -> BaseException:
+def find_step_error(error: BaseException) -> StepError | None:
+    """Searches causes and groups. It omits `__context__`, which also links a fallback's failure to the error that it handles."""
+    seen, remaining = set(), [error]
+    while remaining:
+        if issubclass(type(error := remaining.pop(0)), StepError):
+            return cast(StepError, error)
+        if id(error) not in seen:
+            seen.add(id(error))
+            remaining += native_field(error, "exceptions", BaseExceptionGroup) or ()
+            remaining += [] if (cause := native_field(error, "__cause__")) is None else [cause]
+    return None
+
+
+def is_permanent(error: BaseException) -> bool:
+    return issubclass(type(error), PermanentError) or find_step_error(error) is not None
+
+
+def deciding_error(error: BaseException, final_classes: tuple[type[BaseException], ...] = (PermanentError,)) -> BaseException:
     """Returns the error that determines how the attempt fails. A task group wraps the exceptions of its tasks."""
     with contextlib.suppress(BaseException):  # A broken exception is reported as it is.
-        while isinstance(error, BaseExceptionGroup) and error.split((PermanentError, RetryError))[1] is None:
+        if isinstance(error, BaseExceptionGroup) and (step_error := find_step_error(error)):
+            return step_error
+        while isinstance(error, BaseExceptionGroup) and error.split((*final_classes, RetryError))[1] is None:
             error = error.exceptions[0]
     return error
 
 
 def retry_fields(error: BaseException) -> Json:
     """Returns the fields of a nack that replace the job's backoff."""
-    if issubclass(type(error), PermanentError):
+    if is_permanent(error):
         return {"dead": True}
     with contextlib.suppress(BaseException):  # A subclass may not have set a delay.
         if isinstance(error, RetryError):

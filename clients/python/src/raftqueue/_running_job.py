@@ -7,25 +7,24 @@ import json
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from types import TracebackType
-from typing import Any, Literal, ParamSpec, TypeVar, Unpack, overload
+from typing import Any, Literal, TypeVar, Unpack
 
-from ._error_text import native_field
-from ._errors import PermanentError
+from ._errors import PermanentError, native_field
 from ._invocation import Ending, Invocation, batch_entries
 from ._logs import LogBuffer
 from ._middleware.enqueuing import defer, enqueuing
 from ._middleware.middleware import Middleware
 from ._models import Dependency, Job, Json, job_fields
-from ._options import ENCODING_ERRORS, JobOptions, NewJob, encode
+from ._options import ENCODING_ERRORS, Duration, JobOptions, NewJob, encode
 from ._resuming.cursor import Cursor
-from ._resuming.resumable_run import ResumableRun
+from ._resuming.resumable_run import ResumableRun, return_error
 from ._resuming.run_control import Run
 from ._resuming.state import StateError, parse_state
-from ._resuming.step_result import step_result
-from ._resuming.waits import Waits, digest_of, unreached_wait
+from ._resuming.step_methods import ConfiguredSteps, StepMethods
+from ._resuming.step_options import StepOptions, parse_step_options
+from ._resuming.waits import Waits, digest_of
 from ._tasks.task_call import TaskCall, resolve
 
-_P = ParamSpec("_P")
 _T = TypeVar("_T")
 
 _resumable_lock = threading.Lock()
@@ -35,7 +34,7 @@ class _IfDead(dict[str, Any]):
     """A follow-up job of `then_if_dead`."""
 
 
-class RunningJob(Job):
+class RunningJob(Job, StepMethods):
     """A job that a handler is processing. Its methods can be called from any thread. Only `step` and `create_external` block.
 
     Attributes:
@@ -59,12 +58,15 @@ class RunningJob(Job):
 
     @property
     def cancelled(self) -> bool:
-        """Whether the handler should stop: the job was cancelled, its lease is lost, or the worker's grace period is over."""
-        return self._cancelled
+        """Whether the handler should stop: the job was cancelled, its lease is lost, or the worker's grace period is over.
+
+        Inside a step, it is also true once that step has exceeded its timeout or was cancelled.
+        """
+        return self._cancelled or (self._resumable is not None and self._resumable.scope.is_cancelled)
 
     def raise_if_cancelled(self) -> None:
         """Raises `asyncio.CancelledError` if `cancelled` is true. A plain `def` handler should call it between steps."""
-        if self._cancelled:
+        if self.cancelled:
             raise asyncio.CancelledError
 
     def set_progress(self, progress: Any) -> None:
@@ -104,35 +106,32 @@ class RunningJob(Job):
             self._resumable.add_follow_up()
         return job
 
-    def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
-        """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.
+    def with_step_options(self, **options: Unpack[StepOptions]) -> ConfiguredSteps:
+        """Returns an object whose `step` and `step_async` use these options. An invalid option makes the job dead.
 
-        The function runs at least once. If its return annotation includes a dataclass, a model or another type that JSON
-        lacks, the result is converted as a task's is. Otherwise it is returned as JSON returns it, so a tuple becomes a list.
-        In an `async def` handler, use `step_async`.
-
-        If the handler catches the function's exception and continues, later runs raise a copy of it without calling the
-        function. A step that has failed may be called again with the same name.
-
-        Raises:
-            JobSuspended: The step would have to run, but the worker is stopping.
-            PermanentError: The name was already used, the result is not JSON, or the job's state exceeds 64 KiB.
-            asyncio.CancelledError: The handler is cancelled, for example because its lease is lost.
+        Args:
+            attempts: The number of failures at which the step's error is final. The job's `max_attempts` still applies.
+            final_errors: Exception classes that are final at once, as are their subclasses.
+            timeout: Limits each attempt, in seconds or as a `timedelta`. A coroutine is cancelled, and a blocking function must
+                check `cancelled`. When the function has ended, the step fails with `TimeoutError`.
         """
-        result: _T = self._resume().step(name, lambda: function(*args, **kwargs), step_result(function))
-        return result
+        with (run := self._resume()).transaction():
+            if run.error is not None:
+                run.raise_if_ended()
+            return ConfiguredSteps(run, parse_step_options(options))
 
-    @overload
-    async def step_async(
-        self, name: str, function: Callable[_P, Awaitable[_T]], /, *args: _P.args, **kwargs: _P.kwargs
-    ) -> _T: ...
+    def sleep(self, name: str, duration: Duration) -> None:
+        """Waits for a number of seconds or a `timedelta`, without a worker or an attempt.
 
-    @overload
-    async def step_async(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T: ...
+        The first call raises `JobSuspended` as `wait_for_jobs` does, and has the same rules. It returns at once if the duration
+        is not positive. In an `async def` handler, use `sleep_async`.
+        """
+        self._resume().suspension.sleep(name, duration)
 
-    async def step_async(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-        """Like `step`, but calls the function on the event loop, and awaits its result if that is awaitable."""
-        return await self._resume().step_async(name, lambda: function(*args, **kwargs), step_result(function))
+    async def sleep_async(self, name: str, duration: Duration) -> None:
+        """Like `sleep`, for an `async def` handler."""
+        if (run := self._resume()).suspension.sleep(name, duration):
+            await run.steps.after_replays()
 
     def cursor(self, name: str, initial: _T) -> Cursor[_T]:
         """Returns the position of a long loop: the one that an earlier run has stored under this name, or else `initial`."""
@@ -183,6 +182,7 @@ class RunningJob(Job):
         """Like `wait_for_jobs`, with an `async def` function that returns the jobs."""
         waits = self._waits()
         if (outcomes := waits.resume(name)) is not None:
+            await self._resume().steps.after_replays()
             return outcomes
         with waits.building(name):
             children = self._children(await jobs(), queue)
@@ -244,18 +244,17 @@ class RunningJob(Job):
         has_progressed = self._resumable is not None and self._resumable.state.has_progressed
         return self.attempt - 1 + self.max_attempts - (0 if has_progressed else self.failures)
 
-    def _check_return(self) -> Exception | None:
+    def _check_return(self, value: object) -> BaseException | None:
         """Returns the error that fails the attempt although the handler has returned, if any."""
         if self._resumable:
-            self._resumable.end(None)
-            return self._resumable.failure
+            self._resumable.end(value, None)
+            return self._resumable.error
         if (stored := self.raw.get("resumeState")) is None:
             return None
         try:
-            message = unreached_wait(parse_state(stored), ())
+            return return_error(parse_state(stored), set(), value)
         except StateError:  # The state has the handler's own format.
             return None
-        return PermanentError(message) if message else None
 
     def _children(self, jobs: Iterable[NewJob], queue: str | None) -> list[Json]:
         targets = ((job, (job._queue or self.queue) if queue is None else queue) for job in jobs)
@@ -277,7 +276,7 @@ class RunningJob(Job):
                 if (run := self._run) is None:
                     self.raise_if_cancelled()
                     raise RuntimeError("Steps, cursors and waits are not available in a batch handler, or after a handler ends.")
-                self._resumable = ResumableRun(run, self.raw.get("resumeState"), self.dependencies)
+                self._resumable = ResumableRun(run)
                 self._resumable.root.follow_ups = len(self._follow_ups)
             return self._resumable
 

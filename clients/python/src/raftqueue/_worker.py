@@ -114,7 +114,7 @@ class Worker:
         """Returns a decorator that registers a function for the jobs of a type, in one queue or in all of the worker's.
 
         The function receives a `RunningJob`. An `async def` function runs on the event loop, and any other in a thread. It
-        returns the job's result or a `Reschedule`, and fails the attempt by raising an exception.
+        returns the job's result, a `Snooze` or a `Reschedule`, and fails the attempt by raising an exception.
 
         A job without a type goes to the handler without a type, or else to its queue's only handler. The handler for
         the type `*` receives all jobs that no other handler takes.

@@ -24,6 +24,7 @@ class LeaseKeeper:
     _stored_sequence = 0
     _is_state_rejected = False
     _may_only_finish = False
+    _is_sending_logs = False
 
     def __init__(self, api: LeaseApi, job: RunningJob, received_at: float) -> None:
         lease = job.raw["lease"]
@@ -38,7 +39,7 @@ class LeaseKeeper:
         self.duration_seconds = min(max(granted.total_seconds(), 0.1), 12 * 3600)
         self.timeout_at = math.inf
         self._expiry: str = lease["expiresAt"]
-        self._expiry_seen_at = received_at
+        self._received_at = self._expiry_seen_at = received_at
         self._schedule_extension(received_at)
 
     @property
@@ -46,11 +47,18 @@ class LeaseKeeper:
         return min(self._extend_at - time.monotonic(), _PROGRESS_INTERVAL_SECONDS)
 
     @property
+    def now_ms(self) -> int:
+        """The cluster's clock, in Unix milliseconds. The worker's own clock may be skewed."""
+        lease = self._job.raw["lease"]
+        granted_ms = round(datetime.fromisoformat(lease["expiresAt"]).timestamp() * 1000) - lease["remainingMs"]
+        return int(granted_ms + (time.monotonic() - self._received_at) * 1000)
+
+    @property
     def has_unsent_progress(self) -> bool:
         return self._job._progress is not self._sent_progress
 
     @property
-    def _unsent_state(self) -> Json:
+    def unsent_state(self) -> Json:
         resumable = self._job._resumable
         if resumable is None or self._is_state_rejected:
             return {}
@@ -74,7 +82,7 @@ class LeaseKeeper:
 
     async def maintain(self) -> bool:
         """Extends the lease if that is due or there is something to report. Returns False if the lease is lost."""
-        if time.monotonic() < self._extend_at and not (self.has_unsent_progress or self._job._logs or self._unsent_state):
+        if time.monotonic() < self._extend_at and not (self.has_unsent_progress or self._job._logs or self.unsent_state):
             return True
         held = await self.extend()
         self._schedule_extension(time.monotonic())
@@ -90,12 +98,11 @@ class LeaseKeeper:
 
     async def store_state(self) -> bool:
         """Returns when the cluster has stored or rejected the current resume state, or False if the lease is lost."""
-        sequence, failures = self._unsent_state.get("resumeSequence", 0), 0
+        sequence, failures = self.unsent_state.get("resumeSequence", 0), 0
         while self._stored_sequence < sequence and not self._is_state_rejected:
             if failures:
                 await asyncio.sleep(backoff_seconds(failures))
-            # Log lines are confirmed one batch at a time, so they are left to `maintain`, which may run concurrently.
-            if not await self.extend(with_logs=False) or self._may_only_finish:
+            if not await self.extend() or self._may_only_finish:
                 return False
             failures += 1
         return True
@@ -116,14 +123,23 @@ class LeaseKeeper:
 
     async def extend(self, *, final: bool = False, with_logs: bool = True) -> bool:
         """Extends the lease, and sends the job's progress, log lines and resume state. Returns False if the lease is lost."""
+        if not with_logs or (self._is_sending_logs and not final):  # Log lines are confirmed one batch at a time.
+            return await self._extend([])
+        self._is_sending_logs = True
+        try:
+            return await self._extend(self._job._logs.batch(final=final))
+        finally:
+            self._is_sending_logs = False
+
+    async def _extend(self, logs: list[Json]) -> bool:
         job, progress, sent_at = self._job, self._job._progress, time.monotonic()
         item = {"token": self._token, "leaseMs": round(self.duration_seconds * 1000)}
         report = dict(progress) if self.has_unsent_progress else {}
-        if with_logs and (logs := job._logs.batch(final=final)):
+        if logs:
             report["logs"] = logs
         try:
             async with asyncio.timeout(self._extension_timeout_seconds):
-                result = await self._send_extension(item | report | self._unsent_state)
+                result = await self._send_extension(item | report | self.unsent_state)
         except (RaftQueueError, TimeoutError) as error:
             self._api.warn(error)
             if not (isinstance(error, RaftQueueError) and error.code in ("unauthorized", "forbidden")):
@@ -133,7 +149,7 @@ class LeaseKeeper:
                 self.denied = error
             return self.denied is None
         if result["status"] == "ok":
-            if with_logs:
+            if logs:
                 job._logs.confirm()
             job.cancel_requested = result.get("cancelRequested", False)
             self._sent_progress = progress
@@ -150,7 +166,7 @@ class LeaseKeeper:
 
     async def finish_with_state(self, verb: str, fields: Json, *, with_lease_request: bool = True) -> Json:
         """Sends a nack or a release with the resume state, or without it if the cluster rejects that."""
-        if state := self._unsent_state:
+        if state := self.unsent_state:
             result = await self.finish(verb, fields | state, with_lease_request=with_lease_request)
             if result["status"] != "invalid" or result.get("pointer", "").startswith("/then"):
                 return result

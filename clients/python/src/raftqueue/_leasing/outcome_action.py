@@ -33,7 +33,7 @@ def outcome_action(result: Json) -> OutcomeAction:
 
 def rejection_error(message: str, result: Json) -> Exception:
     """Returns the error with which an `invalid` result fails the attempt."""
-    error_class = PermanentError if outcome_action(result) is OutcomeAction.FAIL_PERMANENTLY else ValueError
+    error_class: type[Exception] = PermanentError if outcome_action(result) is OutcomeAction.FAIL_PERMANENTLY else ValueError
     return error_class(f"{message}: {result.get('detail')}")
 
 

@@ -51,14 +51,16 @@ class _Scope:
     def exit(self, ending: Ending) -> Ending:
         value, error = ending
         # The middleware must also see the failures that the worker would otherwise find only after the handler has ended.
-        if (resumable := self._job._resumable) and (resumable.failure or resumable.is_suspended):
-            error = resumable.failure or error
+        if (resumable := self._job._resumable) and resumable.is_decided:
+            error = error if resumable.error is None else resumable.error
         elif error is None and not self._job.cancelled:
-            error = self._job._check_return() or result_error(value)
+            error = self._job._check_return(value) or result_error(value)
         try:
             with self._stack:
                 return unwrap((value, error)), None
         except BaseException as final:
+            if resumable and resumable.failed_step and error is resumable.failed_step.error:
+                resumable.failed_step = resumable.failed_step._replace(error=final)
             return None, final
         return None, None
 

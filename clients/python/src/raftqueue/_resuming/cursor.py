@@ -9,6 +9,7 @@ from .names import Names
 from .run_control import RunControl
 from .scope import Iteration, Key
 from .state import StateError
+from .transactions import require_no_transaction
 
 _T = TypeVar("_T")
 
@@ -54,8 +55,9 @@ class Cursor(Generic[_T]):
         """
         control, scope, key = self._control, self._scope, self._key
         with control.transaction():
-            if scope.is_interrupted or control.failure or control.run.is_cancelled:
+            if scope.is_interrupted or scope.has_ended or scope.is_cancelled or control.failure or control.run.is_cancelled:
                 control.raise_if_ended()  # The caller may be a `finally` block of an unfinished iteration.
+            require_no_transaction(key)
             if control.scope is not scope:
                 raise StateError(
                     f"The cursor {key.name!r} is opened and advanced on different sides of a step or a wait's function. "
@@ -64,8 +66,8 @@ class Cursor(Generic[_T]):
             if (began_at := self._begin()) != scope.clock or key not in scope.cursors:
                 self._check_iteration(began_at)
                 self._names.contain(key, scope.take_keys(began_at), is_finished=True)
-            self._failures.on_call()
-            self._failures.check_new_work(scope)
+            scope.require_no_cancellation()
+            self._failures.mark_continued()
             state = control.state.with_entry("cursor", key.name, value)
             if (position := state.get(*key)) == self._initial:
                 self._check_restart()
@@ -96,8 +98,8 @@ class Cursor(Generic[_T]):
                 f"{subject} past a follow-up job, which would be lost if the run were interrupted. Call job.then after the "
                 "loop, create the jobs with job.wait_for_jobs, or return a Reschedule after each page."
             )
-        for step, started_at in scope.running.items():
-            if started_at > began_at:
+        for step, call in scope.calls.items():
+            if call.called_at > began_at and not (call.is_replayed and call.is_overtaken):
                 raise StateError(f"{subject} while the step {step.name!r} is running. Await the step before calling advance.")
         if self._key not in scope.cursors:
             raise StateError(f"{subject}, because it belongs to a finished iteration of another cursor. {_NESTING_ADVICE}")

@@ -40,6 +40,8 @@ class Events:
     ) -> Iterator[Event]:
         """Surrounds the step that creates an event, even if that is replayed. The caller sets the event's `id`."""
         with self._control.transaction():
+            if self._control.error is not None:
+                self._control.raise_if_ended()
             event = Event(name, parent.queue if queue is None else queue, _external_job(parent, name, payload, shared, options))
             key = event.queue, event.job["unique"]["key"]
             if (earlier := self._by_key.get(key)) and earlier.name != name and earlier.id not in self._expired_ids:

@@ -1,165 +1,127 @@
-"""The step failures that a handler has caught. Later runs raise them again, so that the handler keeps its branch."""
+"""Decides whether the error of a step is final, and keeps the final ones for later runs."""
 
-from dataclasses import dataclass, field
-from typing import NoReturn
+import contextlib
 
-from .._error_text import native_field
+from .._error_text import describe, message_of
+from .._errors import PermanentError, StepError
+from .._logs import valid_text
 from .._models import Json
+from .._options import without_none
+from .._outcomes import deciding_error, find_step_error
 from .run_control import RunControl
-from .scope import Key, Scope, current_branch
-from .state import Kind, StateError
-from .stored_error import dump_error, load_error
+from .scope import Call
+from .state import State
 
-
-@dataclass(eq=False)
-class _Failure:
-    """An error that a step has raised in `scope`. `lost` names the parts that a replayed error lacks."""
-
-    key: Key
-    scope: Scope
-    error: BaseException
-    stored: Json
-    used_before: set[str]
-    lost: list[str] = field(default_factory=list)
-    body: Scope | None = None
+_MAX_MESSAGE_CHARACTERS = 1000
+_MAX_STACK_BYTES = 2000
+_MAX_NOTED_STACK_BYTES = 1200
+_MAX_NOTED_MESSAGE_BYTES = 200
 
 
 class Failures:
-    """Each method must be called in a transaction.
-
-    A handler might treat an incompletely rebuilt error differently. A run that has replayed one must therefore reach
-    every stored step, except those in its `optional`, which may belong to the handling of a forgotten failure.
-    """
+    """The caller holds the run's lock."""
 
     def __init__(self, control: RunControl) -> None:
         self._control = control
-        self._raised: list[_Failure] = []
-        self._pending: list[_Failure] = []
-        self._replayed: list[_Failure] = []
+        self._delivered: list[str] = []
+        self._originals: dict[str, BaseException] = {}
 
-    def add(self, key: Key, scope: Scope, error: BaseException, body: Scope) -> None:
-        failure = _Failure(key, scope, error, dump_error(error), set(self._control.used), body=body)
-        self._raised.append(failure)
-        self._pending.append(failure)
-        scope.repeatable.add(key)
+    def final_error(self, call: Call, error: BaseException) -> BaseException | None:
+        """Returns the error to store, or None if the step has to run again."""
+        if (inner := find_step_error(error)) is not None:
+            return inner
+        classes: tuple[type[BaseException], ...] = (PermanentError, *call.policy.final_errors)
+        error = deciding_error(error, classes)
+        job, state = self._control.run.job, self._control.state
+        # Another step's final error does not count here, so that all steps that fail together in the last attempt are final.
+        is_last = job.failures + 1 >= job.max_attempts and not call.follows_progress and not state.has_new_work
+        is_exhausted = call.policy.attempts is not None and self._attempts(call) >= call.policy.attempts
+        return error if issubclass(type(error), classes) or is_exhausted or is_last or job.max_attempts == 1 else None
 
-    def replay(self, key: Key, scope: Scope) -> BaseException | None:
-        """Returns the error that this call of a step raised in an earlier run, if any."""
-        if not (stored := self._stored(key)):
-            return None
-        index = sum(failure.key == key and failure.scope is scope for failure in self._raised)
-        if index >= len(stored):
-            return None
-        error, lost = load_error(stored[index])
-        failure = _Failure(key, scope, error, stored[index], set(self._control.used), lost)
-        self._raised.append(failure)
-        self._replayed.append(failure)
-        scope.repeatable.add(key)
-        return error
+    def add(self, call: Call, error: BaseException) -> str:
+        """Records a final error, and returns its text for the job's log."""
+        name, record = call.key.name, _record_of(error)
+        self._control.state = self._control.state.with_entry("failure", name, record)
+        inner = find_step_error(error)
+        self._originals[name] = error if inner is None else self._originals.get(inner.step, error)
+        return f"{summary_of(error)}\n{describe(self._originals[name], max_bytes=_MAX_STACK_BYTES, with_stack=True)}"
 
-    def on_call(self) -> None:
-        """Adds the pending failures to the state, because the handler has continued after them."""
-        control = self._control
-        while self._pending:
-            failure = self._pending.pop(0)
-            if failure.body and (failure.body.is_concurrent or failure.body.caller is not current_branch()):
-                failure.stored["overlapped"] = True  # Another branch may have continued, although nothing caught the error.
-            _add_optional(failure.stored, set(map(str, self._keys("step"))) - control.used)
-            control.state = control.state.with_entry("failure", failure.key.name, [*self._stored(failure.key), failure.stored])
-            control.decided_sequence = control.state.sequence
+    def count_attempt(self, call: Call) -> None:
+        if call.policy.attempts is not None:
+            self._control.state = self._control.state.with_entry("attempt", call.key.name, self._attempts(call))
 
-    def check_branch(self) -> None:
-        """Verifies that a run that succeeds or begins a new wait has kept the branches of the earlier runs."""
-        for failure in reversed(self._replayed):
-            if failure.lost and (omission := self._unreached(failure, "step")):
-                _reject(failure, omission)
+    def deliver(self, name: str, record: Json) -> StepError:
+        self._delivered.append(name)
+        return StepError(name, record["type"], record["message"], record.get("details"))
 
-    def check_new_work(self, scope: Scope) -> None:
-        """Verifies that every run would start this work."""
-        if scope.cancelled:
-            kind, name = min(scope.cancelled)
-            raise StateError(
-                f"The handler cancelled the {kind} {name!r} and continued, but a later run would repeat it and could take "
-                "another branch. Put the timeout inside its function: lambda: asyncio.wait_for(call(), 10). If a TaskGroup "
-                "cancelled it because a sibling failed, use asyncio.gather(…, return_exceptions=True) instead."
-            )
-
-    def on_left(self, scope: Scope, error: BaseException) -> None:
-        """Forgets the failures that were not handled, so that a retry runs their steps again."""
-        causes, raised = _causes(error), list(self._raised)
-        for failure in (each for each in self._replayed if each.lost):
-            if any(native_field(cause, "obj", AttributeError) is failure.error for cause in causes.values()):
-                _reject(failure, "read a missing attribute")
-            if failure.scope is scope and id(failure.error) in causes:
-                self._check_uncaught(failure)
-        if forgotten := [failure for failure in self._raised if failure.scope is scope and id(failure.error) in causes]:
-            self.drop({str(failure.key) for failure in forgotten})
-            first = next(failure for failure in raised if failure.key in {each.key for each in forgotten})
-            self._make_optional(set(map(str, self._keys("step"))) & (self._control.used - first.used_before))
-        self._pending = [failure for failure in self._pending if failure.scope is not scope]
-
-    def note_for(self, error: BaseException) -> str:
-        """Explains why the retries of an attempt that failed with this error do not call a failed step."""
-        causes, kept = _causes(error), [failure for failure in self._replayed if failure in self._raised]
-        if not kept or any(id(failure.error) in causes for failure in self._replayed):
-            return ""
-        return (
-            f"The step {kept[-1].key.name!r} did not run again because its failure was caught earlier; "
-            "to retry it, raise its error again, or pass that as the cause with `raise … from error`."
-        )
-
-    def drop(self, keys: set[str]) -> None:
-        for failures in (self._raised, self._pending):
-            failures[:] = [failure for failure in failures if str(failure.key) not in keys]
-        self._control.state = self._control.state.without_failures(keys)
-
-    def _check_uncaught(self, failure: _Failure) -> None:
-        if failure.stored.get("overlapped") or failure.scope.is_concurrent:
-            return
-        if "class" in failure.lost:
-            _reject(failure, "did not catch it")
-        if omission := self._unreached(failure, "step") or self._unreached(failure, "wait"):
-            _reject(failure, omission)
-
-    def _unreached(self, failure: _Failure, kind: Kind) -> str | None:
-        for key in self._keys(kind):
-            if str(key) not in self._control.used and str(key) not in failure.stored.get("optional", ()):
-                return f"did not reach the {kind} {key.name!r}"
-        return None
-
-    def _make_optional(self, keys: set[str]) -> None:
-        for key in self._keys("failure") if keys else ():
-            for stored in (failures := self._stored(key)):
-                _add_optional(stored, keys)
-            self._control.state = self._control.state.with_entry("failure", key.name, failures)
-
-    def _keys(self, kind: Kind) -> list[Key]:
-        return [Key(kind, name) for name in self._control.state.members.get(kind + "s", ())]
-
-    def _stored(self, key: Key) -> list[Json]:
+    def continued_state(self) -> State:
+        """Returns the state in which the handler has acted on every error that it has received."""
         state = self._control.state
-        return list(state.get("failure", key.name)) if state.has("failure", key.name) else []
+        self._delivered = [name for name in self._delivered if state.has("failure", name)]
+        for name in self._delivered:
+            if not self._is_continued(name):
+                state = state.with_entry("failure", name, state.get("failure", name) | {"continued": True})
+        return state
+
+    def mark_continued(self) -> None:
+        if (state := self.continued_state()) is not self._control.state:
+            self._control.state, self._control.decided_sequence = state, state.sequence
+
+    def prepare_for_retry(self) -> None:
+        """Lets an operator's retry of the dead job run the failed steps again, unless the handler has acted on their errors."""
+        state = self._control.state
+        unhandled = {name for name in state.members.get("failures", ()) if not self._is_continued(name)}
+        self._control.state = state.without(unhandled, "failure", "order").without(state.members.get("attempts", ()), "attempt")
+
+    def note_for(self, error: BaseException, *, is_dead: bool) -> str:
+        """Explains the error with which the attempt fails."""
+        control = self._control
+        if control.failure or (control.failed_step and is_dead):
+            return ""
+        if control.failed_step:
+            return (
+                f"The step {control.failed_step.name!r} failed and will be retried. Steps in except and finally blocks run only "
+                "once its error is final: raise PermanentError, or pass attempts or final_errors to job.with_step_options."
+            )
+        if (final := find_step_error(error)) is not None:
+            return self._final_note(final)
+        if not is_dead and (kept := [name for name in self._delivered if control.state.has("failure", name)]):
+            return (
+                f"The step {kept[-1]!r} has failed permanently, so retries get the same StepError. "
+                "To end the job, raise that again, or pass it as the cause with `raise … from error`."
+            )
+        return ""
+
+    def _final_note(self, error: StepError) -> str:
+        original = self._originals.get(error.step)
+        inner = [name for name, each in self._originals.items() if each is original]
+        note = (
+            f"The step {error.step!r} failed permanently ({error.type}: {valid_text(error.message, _MAX_NOTED_MESSAGE_BYTES)}). "
+            f"The handler receives StepError rather than {error.type}. "
+        )
+        if any(map(self._is_continued, [error.step, *inner])):
+            note += "It has acted on the error, so a retry gets it again. Only clearing the job's resume state starts over."
+        else:
+            note += "A retry of the job runs the step again."
+        return note if original is None else f"{note}\n{describe(original, max_bytes=_MAX_NOTED_STACK_BYTES, with_stack=True)}"
+
+    def _is_continued(self, name: str) -> bool:
+        return bool(self._control.state.members.get("failures", {}).get(name, {}).get("continued"))
+
+    def _attempts(self, call: Call) -> int:
+        """Includes the attempt that has just failed."""
+        return int(self._control.state.members.get("attempts", {}).get(call.key.name, 0)) + 1
 
 
-def _add_optional(stored: Json, keys: set[str]) -> None:
-    if keys and "lost" in stored:
-        stored["optional"] = sorted(keys.union(stored.get("optional", ())))
+def summary_of(error: BaseException) -> str:
+    return "{type}: {message}".format_map(_record_of(error))
 
 
-def _reject(failure: _Failure, difference: str) -> NoReturn:
-    raise StateError(
-        f"An earlier run caught the error of the step {failure.key.name!r} ({failure.stored['type']}). This run got an "
-        f"incomplete copy (lost: {', '.join(failure.lost)}), and {difference}. Catch only the expected error inside the step, "
-        "and return a value: try: return charge() / except CardDeclined: return None"
-    )
-
-
-def _causes(error: BaseException) -> dict[int, BaseException]:
-    """Omits `__context__`, which also links the failure of a fallback to the error that the fallback handles."""
-    found, remaining = {}, [error]
-    while remaining:
-        if id(error := remaining.pop()) not in found:
-            found[id(error)] = error
-            remaining += native_field(error, "exceptions", BaseExceptionGroup) or ()
-            remaining += [] if (cause := native_field(error, "__cause__")) is None else [cause]
-    return found
+def _record_of(error: BaseException) -> Json:
+    if (inner := find_step_error(error)) is not None:
+        return without_none({"type": inner.type, "message": inner.message, "details": inner.details})
+    message = message_of(error).encode(errors="backslashreplace").decode()[:_MAX_MESSAGE_CHARACTERS]
+    details = None
+    with contextlib.suppress(BaseException):  # A broken exception is stored with its type and message.
+        details = error.details if isinstance(error, PermanentError) else None
+    return without_none({"type": type(error).__name__, "message": message, "details": details})

@@ -1,17 +1,16 @@
 """Keeps the names of steps, cursors and waits unique, including those in the code that a run skips."""
 
-from .failures import Failures
 from .run_control import RunControl
 from .scope import Key, Scope
 from .state import StateError
+from .transactions import require_no_transaction
 
 
 class Names:
     """The caller holds the run's lock, and is in a transaction unless it only skips."""
 
-    def __init__(self, control: RunControl, failures: Failures) -> None:
+    def __init__(self, control: RunControl) -> None:
         self._control = control
-        self._failures = failures
 
     def claim(self, key: Key) -> Scope:
         """Reserves a name for this run, and returns the caller's scope."""
@@ -21,7 +20,15 @@ class Names:
         require_outside_wait(scope, f"The {kind} {name!r}")
         if not isinstance(name, str) or not name:
             raise StateError(f"The name of a {kind} must be a string that is not empty, but is {name!r}.")
-        if str(key) in control.used and key not in scope.repeatable:
+        if kind != "cursor":
+            require_no_transaction(key)
+        if str(key) in control.used:
+            scope.require_no_cancellation()
+            if kind == "step" and control.state.has("failure", name):
+                raise StateError(
+                    f"The step name {name!r} is used twice, and its error is final. To retry a step, use "
+                    "job.with_step_options(attempts=…) instead of a loop, or give each call its own name."
+                )
             self._require_outside_skipped_iterations(key, scope)
             raise StateError(
                 f"The {kind} name {name!r} is used twice. Give each {kind} its own name, in a loop for example "
@@ -29,24 +36,18 @@ class Names:
             )
         control.used.add(str(key))
         scope.keys.setdefault(key, scope.tick())
-        scope.repeatable.discard(key)
-        scope.cancelled.discard(key)
-        self._failures.on_call()
         return scope
 
     def skip(self, key: Key) -> None:
         """Marks the names in a replayed step, or in a cursor's finished iterations, as used."""
         self._control.used |= self._closure(self._control.state.contained(str(key)))
 
-    def free(self, key: Key) -> None:
-        """Lets the body of a failed step use its names again."""
-        self._control.used -= self._closure(self._control.state.contained(str(key)))
-
     def contain(self, key: Key, keys: list[str], *, is_finished: bool) -> None:
         """Records the keys of a step's body or of another iteration. Finished code never runs again, so it needs no failures."""
         control = self._control
         if is_finished and keys:
-            self._failures.drop(self._closure(keys))
+            steps = {each.removeprefix("step:") for each in self._closure(keys) if each.startswith("step:")}
+            control.state = control.state.without(steps, "failure", "attempt", "order")
         earlier = control.state.contained(str(key))
         if key.kind == "step":  # Results that only a failed call of the step has used still belong to it.
             earlier = [each for each in earlier if each not in control.used and each not in keys]

@@ -6,11 +6,12 @@ import contextlib
 import contextvars
 import threading
 from collections.abc import Callable, Coroutine, Iterator
-from typing import Any, NoReturn, Protocol, TypeVar
+from typing import Any, NamedTuple, NoReturn, Protocol, TypeVar
 
+from .._error_text import message_of
 from .._errors import JobSuspended, PermanentError
-from .._models import Json
-from .scope import Key, Scope
+from .._models import Job, Json
+from .scope import Call, Key, Scope
 from .state import State, StateError, parse_state
 
 _T = TypeVar("_T")
@@ -21,6 +22,15 @@ _current: contextvars.ContextVar[tuple["RunControl", Scope] | None] = contextvar
 class Run(Protocol):
     """The worker's side of a run. The coroutines run on `loop`."""
 
+    skips_sleeps: bool
+
+    @property
+    def job(self) -> Job: ...
+
+    @property
+    def now_ms(self) -> int:
+        """The cluster's clock, in Unix milliseconds."""
+
     @property
     def loop(self) -> asyncio.AbstractEventLoop: ...
 
@@ -30,10 +40,17 @@ class Run(Protocol):
     @property
     def is_cancelled(self) -> bool: ...
 
+    def log_step(self, message: str) -> None: ...
+
     async def store_state(self) -> bool:
         """Returns when the cluster has stored or rejected the latest state, or False if the lease is lost."""
 
     async def enqueue(self, queue: str, job: bytes) -> Json: ...
+
+
+class FailedStep(NamedTuple):
+    name: str
+    error: BaseException
 
 
 class RunControl:
@@ -41,31 +58,44 @@ class RunControl:
 
     Attributes:
         lock: Guards this object, the scopes, and all other parts of the run.
-        failure: The error with which the attempt fails. It takes precedence over a suspension.
+        failure: A rejection, or the error of a wait's function. It takes precedence over `failed_step`.
+        failed_step: The step whose error is not final, and fails the attempt. It takes precedence over a suspension.
+        allows_inner_steps: Whether the handler has returned or waits, so that the overtaken steps run to their end.
         is_suspended: Whether the job is released, either to wait or because the worker is stopping.
         decided_sequence: The latest version of the state that records why the handler took a branch. It must be stored before
             a step acts on that decision.
         used: The keys that this run has called or skipped.
-        running: The bodies of the steps in progress.
+        calls: The pending steps of all scopes.
     """
 
     def __init__(self, run: Run, stored: object) -> None:
         self.run = run
         self.lock = threading.RLock()
         self.failure: Exception | None = None
+        self.failed_step: FailedStep | None = None
+        self.allows_inner_steps = False
         self.is_suspended = False
         self.state = State({})
         self.decided_sequence = 0
         self.root = Scope()
         self.used: set[str] = set()
-        self.running: dict[Key, Scope] = {}
+        self.calls: dict[Key, Call] = {}
         self.is_closed = False
         self.on_idle: Callable[[], None] | None = None
-        self._calls: set[concurrent.futures.Future[Any]] = set()
+        self._requests: set[concurrent.futures.Future[Any]] = set()
         try:
             self.state = parse_state(stored)
         except StateError as error:
             self.failure = PermanentError(str(error))
+
+    @property
+    def error(self) -> BaseException | None:
+        """The error with which the attempt fails, whatever the handler does."""
+        return self.failure or (self.failed_step.error if self.failed_step else None)
+
+    @property
+    def is_decided(self) -> bool:
+        return self.is_suspended or self.error is not None
 
     @property
     def scope(self) -> Scope:
@@ -94,23 +124,39 @@ class RunControl:
                 self.state, message = before, str(error)
             self.reject(message)
 
+    def log(self, key: Key, text: str) -> None:
+        self.run.log_step(f"{key.kind.capitalize()} {key.quoted} {text}")
+
     def raise_if_ended(self) -> None:
-        if self.is_closed or self.run.is_cancelled:
+        scope = self.scope
+        if self.is_closed or self.run.is_cancelled or scope.is_cancelled or scope.has_ended:
             raise asyncio.CancelledError
-        if self.failure:
-            self.interrupt(self.failure)
-        if self.is_suspended:
-            self.suspend("The job is already suspended.")
-        if self.on_idle:  # The handler has failed, and the worker only waits for the steps in progress.
+        may_finish = self.allows_inner_steps and scope.key and not scope.is_interrupted
+        if self.error is not None or ((self.is_suspended or self.root.has_ended) and not may_finish):
+            self.unwind()
+
+    def unwind(self) -> NoReturn:
+        """Stops the caller in a run that is ending. A retry loop with `except Exception` cannot catch these exceptions."""
+        if self.root.has_ended:  # asyncio would log any other exception of a task that is no longer awaited.
             self.interrupt(asyncio.CancelledError())
+        if (error := self.error) is not None:
+            self.interrupt(JobSuspended(f"The attempt has failed with {type(error).__name__}: {message_of(error)}"))
+        self.interrupt(JobSuspended("The job is already suspended."))
 
     def suspend_if_stopping(self) -> None:
         if self.run.is_stopping:
+            self.allows_inner_steps = False
             self.suspend("The worker is stopping.")
 
     def suspend(self, message: str) -> NoReturn:
         self.is_suspended = True
+        self.shield_steps()
         self.interrupt(JobSuspended(message))
+
+    def shield_steps(self) -> None:
+        """Lets the pending steps finish while the handler unwinds, except for those that it has already cancelled."""
+        for call in self.calls.values():
+            call.is_shielded |= not (call.waiter and call.waiter.cancelled())
 
     def reject(self, message: str) -> NoReturn:
         with self.lock:
@@ -118,16 +164,15 @@ class RunControl:
             self.interrupt(self.failure)
 
     def interrupt(self, error: BaseException) -> NoReturn:
-        scope: Scope | None = self.scope
-        while scope:
-            scope.is_interrupted, scope = True, scope.parent
+        for scope in self.scope.lineage():
+            scope.is_interrupted = True
         raise error
 
     def close(self) -> None:
         """Freezes the state, and cancels the tasks and threads that have outlived the handler at their next call."""
         with self.lock:
             self.is_closed = True
-            for call in list(self._calls):
+            for call in list(self._requests):
                 call.cancel()
 
     def call(self, call: Coroutine[Any, Any, _T]) -> _T:
@@ -147,6 +192,6 @@ class RunControl:
                 raise asyncio.CancelledError
             # In the handler's context, the worker's warnings would be copied to the job's log.
             future = contextvars.Context().run(lambda: asyncio.run_coroutine_threadsafe(call, self.run.loop))
-            self._calls.add(future)
-        future.add_done_callback(self._calls.discard)
+            self._requests.add(future)
+        future.add_done_callback(self._requests.discard)
         return future

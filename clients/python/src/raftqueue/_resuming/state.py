@@ -1,14 +1,14 @@
 """The form in which all clients store steps, cursors and waits in a job's `resumeState`."""
 
 import json
-from collections.abc import Callable
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from .._models import Json
 from .._options import ENCODING_ERRORS, encode
 
-Kind = Literal["step", "cursor", "wait", "failure"]
+Kind = Literal["step", "cursor", "wait", "sleep", "failure", "attempt", "order"]
 
 MAX_BYTES = 64 * 1024
 
@@ -24,9 +24,14 @@ class State:
     members: Json
     sequence: int = 0
     leased: Json = field(default_factory=dict)
+    has_new_failure: bool = False
 
     @property
     def has_progressed(self) -> bool:
+        return self.has_new_failure or self.has_new_work
+
+    @property
+    def has_new_work(self) -> bool:
         """Whether this version has a step that the state in the lease lacks, or a different cursor."""
         return any(self.members.get(section) != self.leased.get(section) for section in ("steps", "cursors"))
 
@@ -36,24 +41,25 @@ class State:
         return {"resumeState": self.members, "resumeSequence": self.sequence, "progressed": self.has_progressed}
 
     def has(self, kind: Kind, name: str) -> bool:
-        return name in self.members.get(kind + "s", ())
+        return name in self.members.get(_section_of(kind), ())
 
     def get(self, kind: Kind, name: str) -> Any:
-        return json.loads(encode(self.members[kind + "s"][name]))
+        return json.loads(encode(self.members[_section_of(kind)][name]))
 
     def with_entry(self, kind: Kind, name: str, value: object) -> "State":
         try:
             encoded = encode(value)
         except ENCODING_ERRORS as error:
             advice = "Use a JSON value" + (", or a function with a supported return annotation" if kind == "step" else "")
-            raise StateError(f"The value of the {kind} {name!r} is not valid JSON ({error}). {advice}.") from None
-        entries = self.members.get(kind + "s", {})
-        members = {**self.members, kind + "s": {**entries, name: json.loads(encoded)}}
+            subject = "error's details in the step" if kind == "failure" else kind
+            raise StateError(f"The value of the {subject} {name!r} is not valid JSON ({error}). {advice}.") from None
+        entries = self.members.get(_section_of(kind), {})
+        members = {**self.members, _section_of(kind): {**entries, name: json.loads(encoded)}}
         # A cursor is advanced often but rarely grows, so the whole state is measured only if it does.
         has_grown = name not in entries or len(encoded) > len(encode(entries[name]))
         if has_grown:
             _check_size(members, f"the {kind} {name!r}")
-        return State(members, self.sequence + 1, self.leased)
+        return State(members, self.sequence + 1, self.leased, self.has_new_failure or (kind == "failure" and name not in entries))
 
     def contained(self, key: str) -> list[str]:
         """Returns the keys that were used directly in a step's body, or in a cursor's finished iterations."""
@@ -66,13 +72,17 @@ class State:
         _check_size(state.members, f"the names in {key!r}")
         return state
 
-    def without_failures(self, keys: set[str]) -> "State":
-        failures = self.members.get("failures", {})
-        kept = {name: entries for name, entries in failures.items() if f"step:{name}" not in keys}
-        return self if len(kept) == len(failures) else self._with_section("failures", kept)
+    def without(self, names: Collection[str], *kinds: Kind) -> "State":
+        state = self
+        for section in map(_section_of, kinds):
+            entries = self.members.get(section, {})
+            if any(name in entries for name in names):
+                state = state._with_section(section, {name: entry for name, entry in entries.items() if name not in names})
+        return state
 
-    def _with_section(self, section: str, lists: Json) -> "State":
-        return State(_without_empty(self.members | {section: _without_empty(lists)}), self.sequence + 1, self.leased)
+    def _with_section(self, section: str, entries: Json) -> "State":
+        members = _without_empty(self.members | {section: _without_empty(entries)})
+        return replace(self, members=members, sequence=self.sequence + 1)
 
 
 def parse_state(stored: object) -> State:
@@ -88,6 +98,10 @@ def parse_state(stored: object) -> State:
         raise StateError("The job's resume state was not written by steps, cursors or waits. Clear it, and retry the job.")
     members = _without_empty(members)
     return State(members, leased=members)
+
+
+def _section_of(kind: Kind) -> str:
+    return kind if kind == "order" else kind + "s"
 
 
 def _without_empty(members: Json) -> Json:
@@ -110,8 +124,7 @@ def _is_failure(failure: object) -> bool:
     return (
         isinstance(failure, dict)
         and all(isinstance(failure.get(name), str) for name in ("type", "message"))
-        and isinstance(failure.get("data", {}), dict)
-        and all(_is_names(failure.get(name, [])) for name in ("lost", "optional"))
+        and isinstance(failure.get("continued", False), bool)
     )
 
 
@@ -129,6 +142,9 @@ _SECTIONS: dict[str, Callable[[object], bool]] = {
     "steps": lambda _: True,
     "cursors": lambda _: True,
     "waits": _is_wait,
-    "failures": lambda failures: isinstance(failures, list) and all(map(_is_failure, failures)),
+    "sleeps": lambda end_ms: type(end_ms) is int,
+    "failures": _is_failure,
+    "attempts": lambda count: type(count) is int and count > 0,
+    "order": lambda rank: type(rank) is int and rank > 0,
     "contains": _is_names,
 }

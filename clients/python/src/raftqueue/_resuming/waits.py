@@ -2,52 +2,37 @@
 
 import asyncio
 import contextlib
-import contextvars
 import hashlib
 import json
-import sys
 from collections.abc import Callable, Collection, Iterator
 from typing import NoReturn
 
 from .._error_text import describe
-from .._errors import JobSuspended
 from .._invocation import call_ending
 from .._models import Dependency, Json
 from .._options import ENCODING_ERRORS, encode, without_none
 from .failures import Failures
-from .names import Names
 from .run_control import RunControl
 from .scope import Key, Scope
 from .state import State, StateError
+from .suspension import Suspension
 
 _MAX_CHILDREN = 1000
 _MAX_DEPENDENCIES = 10_000
 
-has_seen_suspension: contextvars.ContextVar[bool] = contextvars.ContextVar("raftqueue_has_seen_suspension")
-"""Whether a wait has raised `JobSuspended` in this task or thread. A pool's thread, which runs unrelated calls, has no value."""
-
 
 class Waits:
-    def __init__(self, control: RunControl, names: Names, failures: Failures, dependencies: list[Dependency]) -> None:
+    def __init__(self, control: RunControl, suspension: Suspension, failures: Failures, dependencies: list[Dependency]) -> None:
         self.expired_events: set[str] = set()
-        self._control, self._names, self._failures = control, names, failures
+        self._control, self._suspension, self._failures = control, suspension, failures
         self._dependencies = tuple(dependencies)
-        self._building: set[Key] = set()
-        self._suspending: tuple[str, Json, Json] | None = None
 
     def resume(self, name: str, *, digest: str | None = None, event_id: str | None = None) -> list[Dependency] | None:
         """Returns the outcomes of a stored wait, or None if the caller has to start it."""
         control, key = self._control, Key("wait", name)
         with control.transaction():
-            self.require_sequential(key)
-            scope = self._names.claim(key)
-            if scope.key:
-                raise StateError(
-                    f"The wait {name!r} is inside the step {scope.key.name!r}, whose work it would repeat. Wait after the step."
-                )
+            scope = self._suspension.claim(key)
             if not control.state.has(*key):
-                self._failures.check_new_work(scope)
-                self._failures.check_branch()
                 return None
             wait = control.state.get(*key)
             found = self._dependencies[wait["first"] : wait["first"] + wait["count"]]
@@ -72,31 +57,32 @@ class Waits:
                     f"The wait {name!r} is for the job {event_id}, but an earlier run waited for another event. "
                     "Pass an id that job.create_external or another step has returned."
                 )
-            return self._with_recorded_failures(name, wait, list(found), is_event=event_id is not None)
+            outcomes = self._with_recorded_failures(name, wait, list(found), is_event=event_id is not None)
+            if outcomes and not wait.get("logged"):
+                control.state = control.state.with_entry("wait", name, control.state.get(*key) | {"logged": True})
+                control.log(key, _ending_text(outcomes, is_event=event_id is not None))
+            return outcomes
 
     @contextlib.contextmanager
     def building(self, name: str) -> Iterator[None]:
         """Surrounds the function that builds the list. Its error is not replayed, so it fails the attempt even if caught."""
         control, key = self._control, Key("wait", name)
         with control.lock:
-            self._building.add(key)
+            self._suspension.building.add(key)
         try:
             with control.inside(Scope(key, control.root)):
                 yield
         except Exception as error:
             with control.transaction():
-                self._failures.on_left(control.root, error)
                 # The run tests `failure` for truth, which an exception can override.
                 control.failure = control.failure or (error if call_ending(bool, error)[0] else RuntimeError(describe(error)))
             raise
         except asyncio.CancelledError:
-            with control.lock:
-                control.root.repeatable.add(key)
-                control.root.cancelled.add(key)
+            control.root.cancelled = key
             raise
         finally:
             with control.lock:
-                self._building.remove(key)
+                self._suspension.building.remove(key)
 
     def start_children(
         self, name: str, children: list[Json], digest: str | None, on_failure: str, middleware: Callable[[Json], Json]
@@ -115,8 +101,9 @@ class Waits:
             refs = [f"#{job['ref']}" for job in then]
             self._suspend(name, wait, {"then": then, "dependsOn": refs, "onDependencyFailure": on_failure})
         with control.transaction():
-            self.require_sequential(Key("wait", name))
+            self._suspension.require_sequential(Key("wait", name))
             control.raise_if_ended()
+            self._failures.mark_continued()
             self._record(name, wait)
         return []
 
@@ -128,30 +115,13 @@ class Waits:
             self.expired_events.add(event_id)
         return found[0]
 
-    def require_sequential(self, key: Key) -> None:
-        """Rejects a call from a branch that is concurrent with the wait that suspends the run."""
-        if self._suspending and not has_seen_suspension.get(False) and not _is_unwinding():
-            _reject_concurrent(self._suspending[0], key)
-
-    def release_fields(self) -> Json | None:
-        """Returns the fields of the release that starts a wait. Only they record the wait, because it may be rejected."""
-        if self._suspending is None:
-            return None
-        name, wait, fields = self._suspending
-        return fields | self._control.state.with_entry("wait", name, wait).fields
-
     def _new_wait(self, count: int) -> Json:
         return without_none(
             {"first": len(self._dependencies), "count": count, "followUps": self._control.root.follow_ups or None}
         )
 
     def _suspend(self, name: str, wait: Json, fields: Json) -> NoReturn:
-        control = self._control
-        with control.transaction():
-            self.require_sequential(Key("wait", name))
-            control.raise_if_ended()
-            if others := [*control.running, *self._building]:
-                _reject_concurrent(name, others[0])
+        with self._control.transaction():
             if wait["first"] + wait["count"] > _MAX_DEPENDENCIES:
                 raise StateError(
                     f"With the wait {name!r}, the job would have more than {_MAX_DEPENDENCIES:,} dependencies. "
@@ -161,10 +131,7 @@ class Waits:
                 encode(fields)
             except ENCODING_ERRORS as error:
                 raise StateError(f"An argument of the wait {name!r} is not valid JSON: {error}") from None
-            self._suspending = name, wait, fields
-            if has_seen_suspension.get(None) is not None:
-                has_seen_suspension.set(True)
-            control.suspend(f"The job waits for {name!r}.")
+            self._suspension.start(Key("wait", name), wait, fields, "started")
 
     def _with_recorded_failures(self, name: str, wait: Json, found: list[Dependency], *, is_event: bool) -> list[Dependency]:
         """Keeps a failure that the handler has acted on, because an operator may retry that job before the next run."""
@@ -201,19 +168,9 @@ def unreached_wait(state: State, used: Collection[str]) -> str | None:
     return None
 
 
-def _is_unwinding() -> bool:
-    """Returns whether the caller is an `except` or `finally` block that the suspension has reached, maybe from another task."""
-    error = sys.exc_info()[1]
-    while error is not None:
-        if isinstance(error, JobSuspended) or (isinstance(error, BaseExceptionGroup) and error.subgroup(JobSuspended)):
-            return True
-        error = error.__context__
-    return False
-
-
-def _reject_concurrent(name: str, other: Key) -> NoReturn:
-    raise StateError(
-        f"The wait {name!r} runs concurrently with the {other.kind} {other.name!r}, but a wait suspends the whole handler. "
-        "Await the steps first. Pass one list of children to job.wait_for_jobs, or wait for one external job with several "
-        "possible results."
-    )
+def _ending_text(outcomes: list[Dependency], *, is_event: bool) -> str:
+    if not (failed := [job for job in outcomes if not job.succeeded]):
+        return "ended"
+    if is_event:
+        return f"ended: {failed[0].error or failed[0].reason or failed[0].state}"
+    return f"ended: {len(failed)} of {len(outcomes)} jobs failed"

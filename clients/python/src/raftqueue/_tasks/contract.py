@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from types import NoneType, UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
-from .._outcomes import Reschedule
+from .._outcomes import Reschedule, Snooze
 from .conversion import Converters, lossless
 
 
@@ -25,7 +25,7 @@ class Contract:
         required = [name for name, parameter in parameters.items() if parameter.default is parameter.empty]
         returned = hints.get("return", Any)
         cases = get_args(returned) if get_origin(returned) in (Union, UnionType) else [returned]
-        results = [case for case in cases if case is not Reschedule] or [NoneType]
+        results = [case for case in cases if case not in (Reschedule, Snooze)] or [NoneType]
         dumping, loading = Converters(dumps=True), Converters(dumps=False)
         dump_arguments, self.load_arguments = (
             each.fields(arguments, required, each.of(hints.get(self._kwargs_name, Any)) if self._kwargs_name else None)

@@ -8,7 +8,7 @@ from typing import Any, Generic, ParamSpec, Protocol, TypeVar, Unpack, overload
 
 from .._errors import PermanentError
 from .._options import JobOptions, job_json
-from .._outcomes import Reschedule
+from .._outcomes import Reschedule, Snooze
 from .._running_job import RunningJob
 from .contract import Contract
 from .conversion import MismatchError
@@ -110,7 +110,7 @@ class Task(Generic[_P, _Returned, _Result]):
 
     def _dump_result(self, value: object) -> Any:
         try:
-            return value if isinstance(value, Reschedule) else self._contract.dump_result(value)
+            return value if isinstance(value, Reschedule | Snooze) else self._contract.dump_result(value)
         except (MismatchError, RecursionError) as error:
             raise PermanentError(f"Invalid result of the task {self.type!r}: {error}") from None
 

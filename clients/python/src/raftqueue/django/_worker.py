@@ -14,8 +14,9 @@ from django.utils.json import normalize_json
 
 from .._error_text import describe
 from .._errors import PermanentError
+from .._invocation import Ending, await_ending, call_ending, unwrap
 from .._job_run import Handler, JobRun
-from .._outcomes import Reschedule, deciding_error, result_error
+from .._outcomes import Reschedule, Snooze, deciding_error, is_permanent, result_error
 from .._running_job import RunningJob
 from .._worker import Worker
 from ._backend import TaskBackend, checked_backend
@@ -69,7 +70,7 @@ def _handler(task: Task, backend: TaskBackend) -> Handler:
         attempt = _Attempt(task, backend.alias, job)
         try:
             task_started.send(type(backend), task_result=attempt.result)
-            value = attempt.checked(attempt.call())
+            value = attempt.checked(call_ending(attempt.call))
         except BaseException as error:
             if failed := attempt.failed(error):
                 task_finished.send_robust(type(backend), task_result=failed)
@@ -82,7 +83,7 @@ def _handler(task: Task, backend: TaskBackend) -> Handler:
         attempt = _Attempt(task, backend.alias, job)
         try:
             await task_started.asend(type(backend), task_result=attempt.result)
-            value = attempt.checked(await attempt.call())
+            value = attempt.checked(await await_ending(attempt.call))
         except BaseException as error:
             if failed := attempt.failed(error):
                 await task_finished.asend_robust(type(backend), task_result=failed)
@@ -107,9 +108,12 @@ class _Attempt:
         context = [JobContext(task_result=self.result, job=self._job)] if task.takes_context else []
         return task.func(*context, *self.result.args, **self.result.kwargs)
 
-    def checked(self, value: object) -> Any:
+    def checked(self, ending: Ending) -> Any:
         """Raises what the worker would find only after `task_finished` has reported a success."""
-        if failure := self._job._check_return():
+        if (resumable := self._job._resumable) and resumable.error is not None:
+            raise resumable.error
+        value = unwrap(ending)
+        if failure := self._job._check_return(value):
             raise failure
         return _serializable(value)
 
@@ -124,7 +128,7 @@ class _Attempt:
         """Returns None if the task will run again."""
         if self._is_interrupted:
             return self.failed(TimeoutError())
-        if isinstance(value, Reschedule) or (self._job._resumable and self._job._resumable.is_suspended):
+        if isinstance(value, Reschedule | Snooze) or (self._job._resumable and self._job._resumable.is_suspended):
             return None
         return with_return_value(replace(self.result, status=TaskResultStatus.SUCCESSFUL, finished_at=timezone.now()), value)
 
@@ -135,11 +139,11 @@ class _Attempt:
             return None
         if self._is_interrupted:
             error = TimeoutError("The task timed out or lost its lease.")
-        elif job._resumable and job._resumable.failure:
-            error = job._resumable.failure
+        elif job._resumable and job._resumable.error is not None:
+            error = job._resumable.error
         elif job._resumable and job._resumable.is_suspended:
             return None
-        if not (isinstance(error, PermanentError) or job.cancel_requested or job.attempt >= job._attempt_limit):
+        if not (is_permanent(error) or job.cancel_requested or job.attempt >= job._attempt_limit):
             return None
         if isinstance(error, _InvalidResultError):
             error = error.original
@@ -160,7 +164,7 @@ class _InvalidResultError(PermanentError):
 
 
 def _serializable(value: object) -> Any:
-    if isinstance(value, Reschedule):
+    if isinstance(value, Reschedule | Snooze):
         return value
     try:
         value = normalize_json(value)

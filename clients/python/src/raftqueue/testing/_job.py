@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import json
+import time
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -11,6 +12,7 @@ from typing import Any, NoReturn
 
 from .._models import Dependency, Json, LogLine, parse_log
 from .._options import encode, job_json, timestamp, without_none
+from .._outcomes import deciding_error, is_permanent
 from .._running_job import RunningJob
 from .._threads import background_loop
 
@@ -30,11 +32,12 @@ class FollowUp:
 class FakeJob(RunningJob):
     """A running job without a cluster or a worker. The arguments set the attributes with the same names.
 
-    The payload passes through JSON, as it does in a cluster. Steps and cursors work. Waits and `create_external` raise
-    `RuntimeError`, because they need a `LocalNode`. Middleware does not run, and no node validates the follow-up jobs.
+    The payload passes through JSON, as it does in a cluster. Steps and cursors work, and a sleep returns at once. Waits and
+    `create_external` raise `RuntimeError`, because they need a `LocalNode`. Middleware does not run, and no node validates the
+    follow-up jobs.
 
-    Call the handler inside `with job:` to end the run as a worker does. A step that is still running is then an error, and
-    a step whose exception leaves the block runs again in the next run.
+    Call the handler inside `with job:` to end the run as a worker does. The block raises the original error of a step that has
+    failed the attempt, and rejects a step that was not awaited. `async with job:` also waits for the losers of a race.
     """
 
     def __init__(
@@ -86,13 +89,29 @@ class FakeJob(RunningJob):
         return self
 
     def __exit__(self, error_type: object, error: BaseException | None, traceback: object) -> None:
-        failure = self._check_return() if error is None else None
+        failure = self._check_return(None) if error is None else None
         if run := self._resumable:
-            run.end(error)
+            run.end(None, error)
             run.close()
-            failure = run.failure
-        if failure and failure is not error:
+            failure = run.error
+            final = error if failure is None and not run.is_suspended else failure
+            is_dead = final is not None and (is_permanent(deciding_error(final)) or self.attempt >= self._attempt_limit)
+            if is_dead and not self.cancelled:
+                run.failures.prepare_for_retry()
+        if failure is not None and failure is not error:
             raise failure
+
+    async def __aenter__(self) -> "FakeJob":
+        return self
+
+    async def __aexit__(self, error_type: object, error: BaseException | None, traceback: object) -> None:
+        if run := self._resumable:
+            run.end(None, error)
+            if run.failure or self.cancelled:
+                run.cancel_remaining_steps()
+            for call in list(run.calls.values()):
+                await asyncio.shield(asyncio.wrap_future(call.ended))
+        self.__exit__(error_type, error, traceback)
 
     @property
     def follow_ups(self) -> list[FollowUp]:
@@ -106,12 +125,12 @@ class FakeJob(RunningJob):
 
     @property
     def logs(self) -> list[LogLine]:
-        """The lines that the handler has passed to `log`. Records of the `logging` module are not captured."""
+        """The lines of `log`, and those with the level `step`. Records of the `logging` module are not captured."""
         return parse_log({"logs": [{**line, "attempt": self.attempt} for line in self._logs.batch(final=True)]}).lines
 
     @property
     def stored_state(self) -> Any:
-        """The steps, caught failures and cursor positions so far. Pass it as the `resume_state` of the next run's job."""
+        """The steps, final errors and cursor positions so far. Pass it as the `resume_state` of the next run's job."""
         return json.loads(encode(self._resume().state.members)) or None
 
     def cancel(self) -> None:
@@ -131,7 +150,8 @@ class _LocalRun:
 
     def __init__(self, job: RunningJob) -> None:
         self.is_stopping = False
-        self._job = job
+        self.skips_sleeps = True
+        self.job = job
 
     @property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -143,13 +163,22 @@ class _LocalRun:
 
     @property
     def is_cancelled(self) -> bool:
-        return self._job.cancelled
+        return self.job._cancelled
+
+    @property
+    def now_ms(self) -> int:
+        return time.time_ns() // 1_000_000
+
+    def log_step(self, message: str) -> None:
+        self.job._logs.add(message, "step")
 
     async def store_state(self) -> bool:
         return True
 
     async def enqueue(self, queue: str, job: bytes) -> NoReturn:
-        raise RuntimeError(_NEEDS_NODE)
+        # As the run's failure, the error reaches the test instead of counting as one of the step.
+        error = self.job._resume().failure = RuntimeError(_NEEDS_NODE)
+        raise error
 
 
 def _payload_of(job: Json) -> Any:

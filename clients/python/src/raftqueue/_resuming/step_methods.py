@@ -1,0 +1,62 @@
+"""The methods with which a handler calls steps."""
+
+from collections.abc import Awaitable, Callable
+from typing import Any, ParamSpec, TypeVar, overload
+
+from .resumable_run import ResumableRun
+from .step_options import StepPolicy
+from .step_result import step_result
+
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+
+
+class StepMethods:
+    _step_policy = StepPolicy()
+
+    def step(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T:
+        """Calls the function and stores its result, or returns the result that an earlier run has stored under this name.
+
+        The function runs at least once. If its return annotation includes a dataclass, a model or another type that JSON
+        lacks, the result is converted as a task's is. Otherwise it is returned as JSON returns it, so a tuple becomes a list.
+        In an `async def` handler, use `step_async`.
+
+        Raises:
+            StepError: The function's error is final, in this run or an earlier one: it is a `PermanentError` or one of the
+                step's `final_errors`, or the step or the job has no attempts left.
+            JobSuspended: The function raised another error, which fails the job's attempt, or the worker is stopping.
+            PermanentError: The name was already used, the result is not JSON, the job's state exceeds 64 KiB, or a Django
+                transaction is open.
+            asyncio.CancelledError: The handler is cancelled, for example because its lease is lost.
+        """
+        result: _T = self._resume().steps.run(name, lambda: function(*args, **kwargs), step_result(function), self._step_policy)
+        return result
+
+    @overload
+    async def step_async(
+        self, name: str, function: Callable[_P, Awaitable[_T]], /, *args: _P.args, **kwargs: _P.kwargs
+    ) -> _T: ...
+
+    @overload
+    async def step_async(self, name: str, function: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> _T: ...
+
+    async def step_async(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Like `step`, but calls the function on the event loop, and awaits its result if that is awaitable.
+
+        Concurrent calls complete in the same order in every run.
+        """
+        steps = self._resume().steps
+        return await steps.run_async(name, lambda: function(*args, **kwargs), step_result(function), self._step_policy)
+
+    def _resume(self) -> ResumableRun:
+        raise NotImplementedError
+
+
+class ConfiguredSteps(StepMethods):
+    """Calls any number of steps with the same options. `RunningJob.with_step_options` creates it."""
+
+    def __init__(self, run: ResumableRun, policy: StepPolicy) -> None:
+        self._run, self._step_policy = run, policy
+
+    def _resume(self) -> ResumableRun:
+        return self._run

@@ -1,0 +1,125 @@
+"""Runs the bodies of steps, in the caller's thread or in tasks."""
+
+import asyncio
+import math
+from collections.abc import Callable
+from typing import Any
+
+from .._invocation import await_ending, call_ending, unwrap
+from .gate import REACTION_ITERATIONS, Gate
+from .run_control import RunControl
+from .scope import Call
+from .step_calls import StepCalls
+from .step_options import StepPolicy
+from .step_result import StepResult
+
+
+class Steps:
+    def __init__(self, control: RunControl, calls: StepCalls) -> None:
+        self._control, self._calls = control, calls
+        self._gates: dict[asyncio.AbstractEventLoop, Gate] = {}  # A plain `def` handler can run event loops of its own.
+        self._stored_sequence = 0
+
+    def run(self, name: str, function: Callable[[], Any], result: StepResult, policy: StepPolicy) -> Any:
+        control = self._control
+        if _running_loop() is control.run.loop:
+            control.raise_if_ended()
+            control.reject(f"The step {name!r} would block the worker's event loop. Await the method whose name ends in _async.")
+        call = self._calls.begin(name, result, policy, is_async=False)
+        try:
+            if not call.is_replayed:
+                self._run_body(call, function)
+        except asyncio.CancelledError:
+            call.scope.cancelled = call.key
+            raise
+        finally:
+            self._calls.remove(call)
+        return self._calls.deliver(call)
+
+    async def run_async(self, name: str, function: Callable[[], Any], result: StepResult, policy: StepPolicy) -> Any:
+        call, gate = self._calls.begin(name, result, policy, is_async=True), self._gate()
+        gate.on_call()
+        try:
+            if not call.is_replayed:
+                # A task group cancels its other tasks when one of them is suspended. A step has its own task to outlast that.
+                call.task = asyncio.create_task(await_ending(self._run_body_async, call, function))
+                call.waiter = asyncio.shield(call.task)
+                unwrap(await call.waiter)
+            await gate.turn(call)
+        except asyncio.CancelledError:
+            # Later runs repeat a cancellation that an outcome has caused, but not one by a timer.
+            if not (call.is_overtaken and gate.is_reacting):
+                call.scope.cancelled = call.key
+            if call.task and not call.task.done():
+                if not call.is_shielded or call.scope.is_cancelled or self._control.run.is_cancelled:
+                    call.cancel()
+                await call.task
+            raise
+        finally:
+            self._calls.remove(call)
+            gate.leave(call)
+        with self._control.lock:
+            for other in call.scope.calls.values():
+                other.is_overtaken = other.is_async
+                gate.on_overtaken()
+        return self._calls.deliver(call)
+
+    async def after_replays(self) -> None:
+        """Returns when the handler has reacted to the stored outcomes of the steps that it has called."""
+        if "order" in self._control.state.leased:
+            await self._gate().after_replays()
+
+    def _gate(self) -> Gate:
+        if (loop := asyncio.get_running_loop()) not in self._gates:
+            self._gates[loop] = Gate()
+        return self._gates[loop]
+
+    def _run_body(self, call: Call, function: Callable[[], Any]) -> None:
+        control = self._control
+        with control.inside(call.body):
+            if self._stored_sequence < control.decided_sequence:
+                control.call(self._store(is_before_step=True))
+            call.start()
+            ending = call_ending(function)
+            for inner in self._calls.end_body(call, ending):
+                inner.ended.result()
+            if (error := self._calls.record(call, ending)) is not None:
+                self._calls.fail_attempt(call, error)
+            control.call(self._store())
+
+    async def _run_body_async(self, call: Call, function: Callable[[], Any]) -> None:
+        control = self._control
+        with control.inside(call.body):
+            await self.after_replays()
+            if self._stored_sequence < control.decided_sequence:
+                await control.call_async(self._store(is_before_step=True))
+            call.start()
+            async with asyncio.timeout(call.policy.timeout_seconds) as timeout:
+                ending = await await_ending(function)
+            if timeout.expired():  # A loop's timer can fire slightly early.
+                call.body.deadline = -math.inf
+            for inner in self._calls.end_body(call, ending):
+                await asyncio.shield(asyncio.wrap_future(inner.ended))
+            if (error := self._calls.record(call, ending)) is not None:
+                for _ in range(REACTION_ITERATIONS):  # Sibling tasks may not have called their steps yet.
+                    await asyncio.sleep(0)
+                self._calls.fail_attempt(call, error)
+            self._gate().reserve(call)
+            await control.call_async(self._store())
+
+    async def _store(self, *, is_before_step: bool = False) -> None:
+        control = self._control
+        with control.lock:
+            sequence = control.state.sequence
+        if not await control.run.store_state() or (is_before_step and control.run.is_cancelled):
+            raise asyncio.CancelledError
+        if control.failure:
+            raise control.failure
+        self._stored_sequence = max(self._stored_sequence, sequence)
+
+
+def _running_loop() -> asyncio.AbstractEventLoop | None:
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None

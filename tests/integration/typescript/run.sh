@@ -19,7 +19,7 @@ publish "$scratch/bin"
 RaftQueue__Shards=2 start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKEN"
 
 tests/scripts/typescript-client.sh "$app" >"$scratch/output" 2>&1 || abort "the package builds" "$scratch/output"
-cp tests/integration/typescript/*.{mjs,ts} "$app"
+cp -r tests/integration/typescript/{*.mjs,*.ts,resume} "$app"
 ln -s "$package"/node_modules/{@types,undici} "$app/node_modules"
 echo '{ "type": "module" }' >"$app/package.json"
 in_app openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1 \
@@ -52,7 +52,7 @@ check "the import sample has no type errors" sample_has_no_type_errors
 check "the types have every field of the OpenAPI document" types_match_the_api
 
 # The timeout also ends a file whose tests have passed, but whose process a timer or a socket keeps alive.
-in_app node --test --test-concurrency=4 --test-timeout=240000 --test-reporter=spec "$app"/*.test.mjs
+in_app node --test --test-concurrency=4 --test-timeout=240000 --test-reporter=spec "$app"/{,resume/}*.test.mjs
 status=$?
 cat "$scratch/output"
 passed=$((passed + $(awk '$2 == "pass" && NF == 3 { count = $3 } END { print count + 0 }' "$scratch/output")))

@@ -62,6 +62,9 @@ await client.work({
     async cleanup(job) {
       const stored: { at: string; ids: number[] } = await job.step("a", async () => ({ at: new Date(), ids: [1] }));
       const nothing: null = await job.step("b", () => {});
+      const isAborted: boolean = await job.step("s", ({ signal }) => signal.aborted, { finalErrors: [RangeError, "CardError"] });
+      // @ts-expect-error: a duration is a number
+      await job.sleep("s", "5s");
       const cursor = job.cursor("c", 0);
       await cursor.advance(cursor.value + 1);
       // @ts-expect-error: the cursor holds a number

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, test } from "node:test";
 import { testJob } from "raftqueue/testing";
-import { assertRejected, client, jobsIn, jobWhere, runJob, startProxy, uniqueName } from "./support.mjs";
+import { assertRejected, client, jobsIn, jobWhere, runJob, startProxy, uniqueName } from "../support.mjs";
 
 const nothing = () => {};
 const forever = () => new Promise(nothing);

@@ -13,7 +13,7 @@ import {
   uniqueName,
   uniqueNameInShardOf,
   until,
-} from "./support.mjs";
+} from "../support.mjs";
 
 const child = (payload) => ({ type: "child", payload });
 const handlers = { child: ({ payload }) => (payload === "bad" ? Promise.reject(new PermanentError("bad")) : payload) };
@@ -190,7 +190,7 @@ describe("waitForEvent", { concurrency: true }, () => {
     await client.completeJob(event.id, { result: "yes" });
     await api("POST", `jobs/${id}/retry`, {});
     await assert.rejects(result(), /dead undefined external no/);
-    const waits = { event: { first: 0, count: 1, failed: { 0: "dead" }, reason: "external", error: "no" } };
+    const waits = { event: { first: 0, count: 1, failed: { 0: "dead" }, reason: "external", logged: true, error: "no" } };
     assert.deepEqual((await client.getJob(id)).resumeState, { steps: { cancel: null }, waits });
   });
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { JobInterruptedError, PermanentError, RetryAfterError } from "raftqueue";
-import { aborted, api, client, gate, jobWhere, problem, runJob, startProxy, until } from "./support.mjs";
+import { aborted, api, client, gate, jobWhere, problem, runJob, startProxy, until } from "../support.mjs";
 
 const again = () => new RetryAfterError("again", 0);
 const stateOf = async (id) => (await client.getJob(id)).resumeState;
@@ -81,7 +81,7 @@ describe("a step", { concurrency: true }, () => {
       ]);
     });
     await assert.rejects(result(), /PermanentError: no/);
-    assert.deepEqual(await stateOf(id), { steps: { slow: "leased" } });
+    assert.deepEqual(await stateOf(id), { steps: { slow: "leased" }, order: { slow: 2 } });
   });
 
   test("does not keep concurrent code from adding a follow-up", async (t) => {
@@ -225,7 +225,7 @@ describe("a shutdown", { concurrency: true }, () => {
       );
       await Promise.all([whole, partial]);
     });
-    assert.deepEqual(state, { steps: { whole: "leased" }, cursors: { row: 5 } });
+    assert.deepEqual(state, { steps: { whole: "leased" }, cursors: { row: 5 }, order: { whole: 1 } });
   });
 
   test("causes no unhandled rejection of a step that the handler has yet to await", async (t) => {

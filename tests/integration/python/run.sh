@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/nodes.sh
 suite=tests/integration/python
 export RAFTQUEUE_SERVER="http://127.0.0.1:$port" RAFTQUEUE_TOKEN=python-suite-admin-token-0123456789
-export PYTHONPATH="$PWD/clients/python/src:$PWD/$suite" PYTHONDONTWRITEBYTECODE=1
+export PYTHONPATH="$PWD/clients/python/src:$PWD/$suite:$PWD/$suite/steps" PYTHONDONTWRITEBYTECODE=1
 unset RAFTQUEUE_TOKEN_FILE
 declare -A running=()
 
@@ -42,7 +42,7 @@ export PATH="$scratch/bin:$PATH"
 RaftQueue__Shards=4 start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKEN"
 
 # The tests mostly wait, and each uses its own queues, so the modules run concurrently.
-mapfile -t modules < <(basename -s .py "$suite"/test_*.py)
+mapfile -t modules < <(basename -s .py "$suite"/{,steps/}test_*.py)
 [ $# -gt 0 ] || set -- "${modules[@]}"
 for module in "$@"; do start "$module" timeout 600 "${PYTHON:-/usr/bin/python3}" -m unittest "$module"; done
 for module in "$@"; do check "$module" succeeds "$module" '^Ran [1-9]'; done

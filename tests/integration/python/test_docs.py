@@ -56,5 +56,6 @@ class ExampleTests(Case):
         await self.client.complete_job(approval["id"])
         self.assertEqual(["Sent to ada@example.org"], await self.result(campaign.id))
         self.assertEqual([0, 1, 2, 3, 4], await self.result(await self.client.enqueue("mail", type="remind-all")))
+        self.assertEqual("refunded", await self.result(await self.client.enqueue("mail", type="gift")))
         worker.terminate()
         await self.exits(worker)

@@ -17,6 +17,8 @@ async def resume(job: raftqueue.RunningJob) -> int:
         return 2 * number
 
     job.step("length", len)  # type: ignore[call-arg]
+    job.with_step_options(attempts=2).step("length", len)  # type: ignore[call-arg]
+    job.with_step_options(timeout="5s")  # type: ignore[arg-type]
     job.cursor("line", 0).advance("one")  # type: ignore[arg-type]
     job.wait_for_jobs("parts", [], on_failure="ignore")  # type: ignore[arg-type]
     return job.step("length", len, "text") + await job.step_async("double", double, 1) + await job.step_async("one", lambda: 1)

@@ -125,7 +125,7 @@ class FakeJob(RunningJob):
 
     @property
     def logs(self) -> list[LogLine]:
-        """The lines of `log`, and those with the level `step`. Records of the `logging` module are not captured."""
+        """The lines that the handler has passed to `log`. Records of the `logging` module are not captured."""
         return parse_log({"logs": [{**line, "attempt": self.attempt} for line in self._logs.batch(final=True)]}).lines
 
     @property
@@ -170,7 +170,7 @@ class _LocalRun:
         return time.time_ns() // 1_000_000
 
     def log_step(self, message: str) -> None:
-        self.job._logs.add(message, "step")
+        """Omits the line, whose duration would keep a test from comparing `logs`."""
 
     async def store_state(self) -> bool:
         return True

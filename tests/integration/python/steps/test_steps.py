@@ -4,11 +4,10 @@ import asyncio
 import contextlib
 import time
 
+from step_support import AT_ONCE
 from support import NEVER_AGAIN, PATIENCE_SECONDS, Case, api, first, new_name, until
 
 import raftqueue
-
-AT_ONCE = raftqueue.Backoff("fixed", base=0.001)
 
 
 def stored(job_id):
@@ -83,9 +82,9 @@ class StepTests(Case):
             await job.step_async("next", calls.append, "next")
 
         self.start(lambda job: fail_beside(both(job), job))
-        job = await self.death(await self.enqueue(max_attempts=1))
-        self.assertEqual(({"steps": {"slow": "leased"}}, []), (job.resume_state, calls))
-        self.assertIn("ValueError", job.error)
+        job = await self.job_where(await self.enqueue(retry=NEVER_AGAIN), lambda job: job["state"] == "scheduled")
+        self.assertEqual(({"slow": "leased"}, []), (job["resumeState"]["steps"], calls))
+        self.assertIn("ValueError", job["attempts"][0]["error"])
 
     async def test_a_step_that_outlasts_a_failed_handler_ends_when_the_job_is_cancelled(self):
         self.start(lambda job: fail_beside(job.step_async("endless", asyncio.Event().wait), job), lease=3)

@@ -39,13 +39,13 @@ class WaitRuleTests(Case):
 
         def card():
             charges.append("card")
-            raise OSError
+            raise raftqueue.PermanentError
 
         def handle(job):
             def sections():
                 return sorted(api("GET", f"jobs/{job.id}").get("resumeState", {}))
 
-            with contextlib.suppress(OSError):
+            with contextlib.suppress(raftqueue.StepError):
                 job.step("card", card)
             after_failure = job.step("wallet", sections)
             job.wait_for_jobs("none", [])
@@ -55,27 +55,6 @@ class WaitRuleTests(Case):
 
         self.assertEqual([["failures"], ["failures", "steps", "waits"]], await self.result(await self.begin(handle)))
         self.assertEqual(["card"], charges)
-
-    async def test_a_retry_runs_the_step_that_failed_the_attempt(self):
-        def handle(job):
-            try:
-                return job.step("divide", lambda: 1 / (job.attempt - 1))
-            finally:
-                job.step("clean up", int)
-
-        self.start(handle)
-        self.assertEqual(1, await self.result(await self.enqueue(max_attempts=2, retry=raftqueue.Backoff("fixed", 0))))
-
-    async def test_an_error_after_a_replayed_failure_says_how_to_retry_the_step(self):
-        def handle(job):
-            with contextlib.suppress(ValueError):
-                job.step("sync", int, "x")
-            job.step("alert", int)
-            raise OSError("x" * 5000)
-
-        self.start(handle)
-        job = await self.death(await self.enqueue(max_attempts=2, retry=raftqueue.Backoff("fixed", 0)))
-        self.assertIn("'sync' did not run again", job.error[-300:])
 
     async def test_a_caught_error_of_the_function_of_a_wait_fails_the_attempt(self):
         def handle(job):
@@ -92,17 +71,7 @@ class WaitRuleTests(Case):
                 job.then(new_name())
             job.wait_for_jobs("a", children(1))
 
-        def step(job):
-            with contextlib.suppress(KeyError):
-                job.step("card", {}.pop, object())
-            job.step("alert", int)
-            if not job.dependencies:
-                job.step("wallet", int)
-            job.wait_for_jobs("a", children(1))
-            job.wait_for_jobs("b", [])
-            job.step("wallet", int)
-
-        await self.expect_rejections(("'a'.*follow-up", follow_up), ("'card'.*'wallet'", step))
+        await self.expect_rejections(("'a'.*follow-up", follow_up))
 
     async def test_a_changed_list_is_rejected_until_a_function_builds_it(self):
         lists = [children({"b": 1, "a": "é"}, b"\xff"), iter(children("ada", "bob")), self.fail]

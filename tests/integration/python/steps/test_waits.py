@@ -41,7 +41,7 @@ class FanOutTests(Case):
         self.assertEqual([["succeeded", "a"], ["succeeded", "b"], ["dead", None], ["succeeded", "c"]], await self.result(job_id))
         self.assertEqual([None, "a", "b", "die", "c"], self.payloads())
         self.assertEqual(["once"], await until(lambda: self.payloads(follow_ups)))
-        self.assertEqual(3, len((await self.client.get_job_log(job_id)).lines))
+        self.assertEqual(3, [line.message for line in (await self.client.get_job_log(job_id)).lines].count("run"))
         states = [item["resumeState"] for request in proxy.sent_to("/release") for item in request.body["releases"]]
         ranges = {
             name: (wait["first"], wait["count"]) for name, wait in max((state["waits"] for state in states), key=len).items()
@@ -195,7 +195,7 @@ class EventTests(Case):
         api("POST", f"jobs/{job_id}/retry")
         job, wait = (
             await self.death(job_id),
-            {"first": 0, "count": 1, "failed": {"0": "dead"}, "reason": "external", "error": "Denied."},
+            {"first": 0, "count": 1, "failed": {"0": "dead"}, "reason": "external", "error": "Denied.", "logged": True},
         )
         self.assertEqual(
             ("dead None external Denied.", {"steps": {"cancel": 0}, "waits": {"event": wait}}), (job.error, job.resume_state)

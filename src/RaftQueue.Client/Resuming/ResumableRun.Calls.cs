@@ -89,7 +89,7 @@ internal sealed partial class ResumableRun
         }
 
         if (!_hasReturned)
-            _running.Abandon(_outcome ?? JobOutcome.Failed("cancelled"));
+            _running.Abandoned.TrySetResult(_outcome ?? JobOutcome.Failed("cancelled"));
         return true;
     }
 

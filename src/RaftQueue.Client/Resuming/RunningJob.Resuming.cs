@@ -20,7 +20,8 @@ public sealed partial class RunningJob
     /// <summary>The resume state to send, or null if the run has not changed it.</summary>
     internal UnsentState? State => Volatile.Read(ref _unsentState);
 
-    private TaskCompletionSource<JobOutcome> Abandoned =>
+    /// <summary>Completed if the run must end without its handler, which will never return.</summary>
+    internal TaskCompletionSource<JobOutcome> Abandoned =>
         LazyInitializer.EnsureInitialized(ref _abandoned, static () => new(TaskCreationOptions.RunContinuationsAsynchronously));
 
     /// <summary>
@@ -228,12 +229,6 @@ public sealed partial class RunningJob
     /// The job fails permanently.
     /// </exception>
     public Task SleepAsync(string name, TimeSpan duration) => GetOrCreateResumable().Waits.SleepAsync(name, duration);
-
-    /// <summary>Ends the run without the handler, which will never return.</summary>
-    internal void Abandon(JobOutcome outcome) => Abandoned.TrySetResult(outcome);
-
-    internal Task<Task<JobOutcome>> WhenHandledOrAbandonedAsync(Task<JobOutcome> handling) =>
-        Task.WhenAny(handling, Abandoned.Task);
 
     /// <summary>
     /// Replaces the job's resume state, for a handler that uses no steps. The state is sent within about a second, and with a

@@ -73,6 +73,21 @@ public sealed class RaceTests : ResumingFixture
     }
 
     [Fact]
+    public async Task ALoserMayBeCancelledIfThatErrorIsFinal()
+    {
+        await RunAsync(async () =>
+        {
+            using var losers = new CancellationTokenSource();
+            var options = new StepOptions { FinalErrors = [typeof(OperationCanceledException)] };
+            await Task.WhenAny(Context.StepAsync("slow", _ => Task.Delay(Timeout.Infinite, losers.Token), options), Step("fast"));
+            await losers.CancelAsync();
+            await Wait("w");
+        });
+        AssertSucceeded("fast");
+        Assert.Equal(1, Parent.Attempt);
+    }
+
+    [Fact]
     public async Task BranchesInterleaveInTheSameWayInEveryRun()
     {
         var orders = new List<string>();

@@ -80,6 +80,19 @@ public sealed class HostedBatchTests
         }
     }
 
+    [Fact]
+    public async Task AnEndlessRetryOfOneJobsStepReleasesTheOtherJobs()
+    {
+        _handle = async jobs =>
+        {
+            while (true)
+                await Record.ExceptionAsync(() => jobs[0].Context.StepAsync("a", () => throw new IOException()));
+        };
+        FakeQueue queue = QueueOf("aa");
+        await RunAsync(queue, maxSize: 2, outcomes: 1);
+        Assert.Equal((1, 1), (queue.Calls("nack").Count, queue.Calls("release").Count));
+    }
+
     private static FakeQueue QueueOf(string types) =>
         new([.. types.Select((_, i) => $"{i + 1}")]) { TypeOf = fence => $"{types[(int)fence - 1]}" };
 

@@ -35,7 +35,17 @@ internal sealed class ResizeHandler : IJobHandler<Resize>
         Thumbnail thumbnail = await context.StepAsync("resize", () =>
             Task.FromResult(new Thumbnail($"{(job as Crop)?.Width}-{job.File}"))
         );
-        await context.StepAsync("upload", () => Task.CompletedTask);
+        try
+        {
+            var full = new PermanentFailureException("full") { Details = JsonText.From(507, AppJson.Default.Int32) };
+            await context.StepAsync("upload", _ => throw full, new StepOptions { FinalErrors = [typeof(IOException)] });
+        }
+        catch (StepException error)
+        {
+            await context.SleepAsync("pause", TimeSpan.FromMilliseconds(100));
+            Console.WriteLine($"replayed: {error.StepName} {error.ErrorType} {error.Message} {error.Details?.Text}");
+        }
+
         context.Then(new Notify("follow-up"));
         context.Outcome = JobOutcome.Done(JsonText.From(thumbnail, AppJson.Default.Thumbnail));
     }

@@ -92,7 +92,7 @@ internal sealed class JobBatcher<TItem>(
         StepGate.EnterHandler();
         try
         {
-            await handle(batch.Members.ConvertAll(member => member.Item), batch.Cancellation.Token).ConfigureAwait(false);
+            await HandleAsync(batch.Members, batch.Cancellation.Token).ConfigureAwait(false);
             batch.Members.ForEach(member => member.SetResult());
         }
         catch (Exception exception)
@@ -121,13 +121,22 @@ internal sealed class JobBatcher<TItem>(
             member.Job.Resumable?.ForgetNames();
             discardOutcome?.Invoke(member.Item);
             member.CancellationToken.ThrowIfCancellationRequested();
-            await handle([member.Item], member.CancellationToken).ConfigureAwait(false);
+            await HandleAsync([member], member.CancellationToken).ConfigureAwait(false);
             member.SetResult();
         }
         catch (Exception exception)
         {
             member.SetException(exception);
         }
+    }
+
+    /// <summary>Calls the handler. If one job abandons the call, the others must not wait for it forever.</summary>
+    private async Task HandleAsync(List<Member> members, CancellationToken cancellationToken)
+    {
+        Task call = handle(members.ConvertAll(member => member.Item), cancellationToken);
+        if (await Task.WhenAny([call, .. members.Select(member => member.Job.Abandoned.Task)]).ConfigureAwait(false) != call)
+            throw new JobInterruptedException("The batch handler keeps calling the steps of a run that has ended.");
+        await call.ConfigureAwait(false);
     }
 
     private sealed class Member(TItem item, RunningJob job, CancellationToken cancellationToken)

@@ -197,7 +197,7 @@ internal sealed partial class JobRunner(
             StepGate.EnterHandler();
             Task<JobOutcome> handling = handler(running, cancellationToken);
             if (!handling.IsCompleted)
-                handling = await running.WhenHandledOrAbandonedAsync(handling).ConfigureAwait(false);
+                handling = await Task.WhenAny(handling, running.Abandoned.Task).ConfigureAwait(false);
             outcome = await handling.ConfigureAwait(false);
             if (running.FindResumable() is { } returned)
                 outcome = await returned.FinishAsync(outcome, hasThrown: false).ConfigureAwait(false);

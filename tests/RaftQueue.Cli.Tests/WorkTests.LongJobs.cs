@@ -15,11 +15,13 @@ public sealed partial class WorkTests
     {
         const string State =
             """{"steps":{"count":800,"notify":null},"cursors":{"line":300},"waits":{"w":{"first":0,"count":8}}"""
-            + ""","failures":{"card":[{"type":"OSError","message":"declined"}]},"contains":{"cursor:line":["step:notify"]}}""";
+            + ""","order":{"count":1},"attempts":{"ship":2},"sleeps":{"pause":1797336000000}"""
+            + ""","failures":{"card":{"type":"OSError","message":"declined"}},"contains":{"cursor:line":["step:notify"]}}""";
         string id = await EnqueueDyingAsync("resumed");
         await WorkAsync("resumed", $"""test -f "$RAFTQUEUE_STATE" && ! test -s "$RAFTQUEUE_STATE" && save '{State}'; exit 1""");
         Assert.Matches(
-            "step: +count = 800\nstep: +notify\ncursor: +line = 300\nwait: +w, for 8 jobs\ncaught: +card: declined\n",
+            "step: +count = 800\nstep: +notify\ncursor: +line = 300\nwait: +w, for 8 jobs\n"
+                + "retrying: +ship, after 2 failed attempts\nsleep: +pause, until 2026-12-.*\nfailed: +card: OSError: declined\n",
             (await cluster.CommandAsync("job", id)).Ok()
         );
 

@@ -27,6 +27,8 @@ export function shortId(id) {
 /** Abbreviates the job ID in the error of a job that ended because of a dependency. */
 export const withShortId = (error) => error.replace(/(?<=^dependency )[0-9a-v]{26}\b/, shortId);
 
+export const withoutTerminalCodes = (text) => text.replace(/\u001b\[[0-9;?]*[A-Za-z]/g, '');
+
 export const capital = (word) => word[0].toUpperCase() + word.slice(1);
 
 /** @type {[unit: string, ms: number][]} */

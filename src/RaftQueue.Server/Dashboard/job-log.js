@@ -1,12 +1,13 @@
 // A job's log by attempt, and the notice for a job that workers release instead of running it.
 import { html, useEffect, useMemo, useRef } from './lib/preact.js';
 import { useLive } from './api.js';
-import { dateTime, plural } from './format.js';
+import { dateTime, plural, withoutTerminalCodes } from './format.js';
+import { parseStepLine } from './history/step-lines.js';
 import { Failure } from './parts.js';
+import { endedInSleep } from './resume/sleep.js';
 
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
 const severities = { warn: 'warning', warning: 'warning', error: 'error', critical: 'error', fatal: 'error' };
-const terminalCodes = /\u001b\[[0-9;?]*[A-Za-z]/g;
 
 /** Splits the lines by attempt. A retry or a reschedule reuses the numbers, so such attempts are separated by their starts. */
 function byAttempt(lines, job) {
@@ -25,8 +26,8 @@ function byAttempt(lines, job) {
   return groups;
 }
 
-/** The log card. It is omitted if the job has logged nothing or the token may not read payloads. */
-export function JobLog({ job, path }) {
+/** Polls the log of a job. `data` is null if the job has not run or the token may not read payloads. */
+export function useJobLog(job, path) {
   const mayHaveLog = !job.payloadHidden && job.attempts.length > 0;
   const { data, error, refresh } = useLive(mayHaveLog ? `${path}/logs` : null, 60_000);
   const shownVersion = useRef(job.version);
@@ -35,14 +36,19 @@ export function JobLog({ job, path }) {
     if (shownVersion.current !== job.version) refresh();
     shownVersion.current = job.version;
   }, [job.version]);
-  if (error?.code === 'job_not_found') return null;
-  if (!error && !data?.logs.length && !data?.dropped) return null;
+  return error?.code === 'job_not_found' ? { data: null, error: null } : { data, error };
+}
+
+/** The log card, without the lines that the timeline shows. It is omitted if there is nothing else to show. */
+export function JobLog({ job, log: { data, error } }) {
+  const lines = useMemo(() => data?.logs.filter((line) => !parseStepLine(line)) ?? [], [data]);
+  if (!error && lines.length === 0 && !data?.dropped) return null;
   return html`
     <section class="card">
       <h2>Log <small>${job.state === 'leased' ? 'live, oldest first' : 'oldest first'}</small></h2>
       <${Failure} error=${error} />
       ${data?.dropped > 0 && html`<p class="quiet">${plural(data.dropped, 'earlier line')} did not fit in the log.</p>`}
-      ${data?.logs.length > 0 && html`<${Lines} lines=${data.logs} job=${job} />`}
+      ${lines.length > 0 && html`<${Lines} lines=${lines} job=${job} />`}
     </section>`;
 }
 
@@ -66,7 +72,7 @@ function Lines({ lines, job }) {
         ({ at, level, message }) => html`
         <div class="log-line" data-severity=${severities[level.toLowerCase()]}>
           <time datetime=${at} title=${at}>${clock.format(new Date(at))}</time>
-          <span>${level !== 'info' && html`<b>${level} </b>`}${message.replace(terminalCodes, '')}</span>
+          <span>${level !== 'info' && html`<b>${level} </b>`}${withoutTerminalCodes(message)}</span>
         </div>`,
       )}
     </section>`,
@@ -79,6 +85,6 @@ function Lines({ lines, job }) {
 /** Explains why a waiting job has not run, if the worker that leased it last gave a reason for releasing it. */
 export function ReleaseNotice({ job }) {
   const last = job.attempts.findLast(({ outcome }) => outcome !== 'running');
-  if (job.finishedAt || job.state === 'leased' || !last?.reason) return null;
+  if (job.finishedAt || job.state === 'leased' || !last?.reason || endedInSleep(last)) return null;
   return html`<p class="notice" role="status">This job was released ${plural(last.count, 'time')}. ${last.reason}</p>`;
 }

@@ -2,6 +2,9 @@
 // properties and drops duplicate ones.
 const marks = /"(?:[^"\\]|\\.)*"|[{}[\],:]/g;
 
+/** The source of a regular expression that matches only valid JSON strings. */
+export const stringPattern = /"(?:[^"\\\x00-\x1f]|\\["\\/bfnrt]|\\u[0-9a-fA-F]{4})*"/.source;
+
 /** Returns the direct children of an object or array, each as [name, text]. */
 export function inside(text) {
   const values = [];

@@ -9,7 +9,7 @@ public sealed partial class FlowTests
     private const string ImportSteps = """
         "steps":{"count":12345678901234567890,"__proto__":null,
           "inspect":{"columns":["customer","street","postcode","city","country"],"encoding":"utf-8","separator":";"}},
-        "failures":{"card":[{"type":"OSError","message":"declined"}]},"contains":{"step:inspect":["step:count"]},
+        "failures":{"card":{"type":"OSError","message":"declined"}},"contains":{"step:inspect":["step:count"]},
         "cursors":{"line":800}
         """;
 

@@ -10,7 +10,7 @@ namespace RaftQueue.Dashboard.Tests;
 /// <summary>Opens the dashboard after a workload has run. The node runs in this process, so that a day takes seconds.</summary>
 [Trait("Category", "Long")]
 [Collection(InChromium.Name)]
-public sealed class HistoryTests : IAsyncLifetime
+public sealed partial class HistoryTests : IAsyncLifetime
 {
     /// <summary>09:00 in the browser's time zone.</summary>
     private static readonly DateTimeOffset Start = new(2026, 12, 1, 8, 0, 0, TimeSpan.Zero);

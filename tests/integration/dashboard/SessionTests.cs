@@ -65,6 +65,31 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
     }
 
     [Fact]
+    public async Task ATokenWithoutPayloadsSeesASleepButNoSteps()
+    {
+        JsonElement job = await cluster.PostAsync("v1/queues/trials/jobs", """{"type":"Trial"}""");
+        JsonElement leased = (await cluster.PostAsync("v1/leases", """{"queues":["trials"]}""")).GetProperty("jobs")[0];
+        JsonElement token = leased.GetProperty("lease").GetProperty("token");
+        const string Line = """{"level":"step","message":"Sleep \"trial\" started for 3600000 ms"}""";
+        await cluster.PostAsync(
+            "v1/leases/extend",
+            $$"""{"extends":[{"token":"{{token}}","leaseMs":60000,"logs":[{{Line}}]}]}"""
+        );
+        await cluster.PostAsync(
+            "v1/leases/release",
+            $$"""{"releases":[{"token":"{{token}}","reason":"Sleeping: \"trial\"","delayMs":3600000}]}"""
+        );
+        string secret = await cluster.CreateTokenAsync("trial-viewer", ["read"], "trials");
+        await chromium.VisitAsync(cluster.Http(1), $"jobs/{job.GetProperty("id")}", async page =>
+        {
+            await SignInAsync(page, secret);
+            await Expect(page.GetByLabel("Current sleep")).ToContainTextAsync("Sleeping trial");
+            await Expect(page.GetByLabel("Timeline").Locator("li > span")).ToHaveTextAsync(["Attempt 1", "Next"]);
+            await Expect(page.GetByText("steps and log are hidden because")).ToBeVisibleAsync();
+        });
+    }
+
+    [Fact]
     public async Task AnOperatorIsOfferedOnlyChangesThatItMayMakeAndThatKeepHiddenPayloads()
     {
         string id = await CreateDeadJobAndScheduleAsync("shop");

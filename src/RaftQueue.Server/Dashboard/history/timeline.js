@@ -1,6 +1,12 @@
-// A job's waits, attempts and backoffs on one time axis.
-import { html } from '../lib/preact.js';
-import { dateTime, duration } from '../format.js';
+// A job's waits, attempts, backoffs and steps on one time axis.
+import { html, useState } from '../lib/preact.js';
+import { count, dateTime, duration, plural, withoutTerminalCodes } from '../format.js';
+import { endedInSleep } from '../resume/sleep.js';
+import { stepsOf } from './step-lines.js';
+
+const foldedSteps = 20;
+const foldedErrors = 10;
+const maxSummaryLength = 160;
 
 const runs = { succeeded: 'succeeded after', failed: 'failed after', expired: 'lease expired after', running: 'running for' };
 const hasFailed = (attempt) => ['failed', 'expired'].includes(attempt?.outcome);
@@ -16,7 +22,9 @@ function pauseOf(job, before, next, to) {
   }
   if (!next && (job.state === 'blocked' || job.external)) return whole('idle', 'blocked for');
   const idle = job.dependencies?.length > 0 ? 'blocked or not due for' : 'not due for';
-  const delay = hasFailed(before) ? { kind: 'backoff', text: 'backoff' } : { kind: 'idle', text: idle };
+  const delay = hasFailed(before)
+    ? { kind: 'backoff', text: 'backoff' }
+    : { kind: 'idle', text: endedInSleep(before) ? 'sleep of' : idle };
   const due = Math.max(from, Date.parse(job.runAt));
   if (next && due > to) return hasFailed(before) ? whole('backoff', 'backoff and wait') : whole('idle', 'started after');
   const ready = Math.min(due, to);
@@ -42,22 +50,59 @@ function rowsOf(job, now) {
   return segments.length > 0 ? [...rows, { title: job.finishedAt ? 'Until the end' : 'Next', segments }] : rows;
 }
 
-export function Timeline({ job }) {
-  const rows = rowsOf(job, Date.now());
+export function Timeline({ job, log }) {
+  const now = Date.now();
+  const rows = rowsOf(job, now);
   if (rows.length === 0) return null;
   const [start, end] = [rows[0].segments[0].from, rows.at(-1).segments.at(-1).to];
-  const widthOf = (ms) => (99.4 * ms) / Math.max(1, end - start);
+  const xOf = (time) => 99.4 * Math.min(1, Math.max(0, time - start) / Math.max(1, end - start));
   const bar = ({ kind, from, to }) =>
-    html`<rect class=${kind} x=${widthOf(from - start)} width=${Math.max(0.6, widthOf(to - from))} height="1" />`;
+    html`<rect class=${kind} x=${xOf(from)} width=${Math.max(0.6, xOf(to) - xOf(from))} height="1" />`;
+  const draw = (segments) =>
+    html`<svg viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">${segments.map(bar)}</svg>`;
+  const steps = log ? stepsOf(log, job, now) : [];
   const row = ({ title, segments }) => html`
     <li>
       <span>${title}</span>
-      <svg viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">${segments.map(bar)}</svg>
+      ${draw(segments)}
       <small>${segments.map(({ text, from, to }) => `${text} ${duration(to - from)}`).join(', ')}</small>
     </li>`;
   return html`
     <section class="card timeline" aria-label="Timeline">
       <h2>Timeline <small>${duration(end - start)} from ${dateTime(start)}</small></h2>
       <ol>${rows.map(row)}</ol>
+      ${steps.length > 0 && html`<${Steps} steps=${steps} dropped=${log.dropped} draw=${draw} />`}
     </section>`;
+}
+
+/** A long list is folded to its latest entries and its latest errors. */
+function Steps({ steps, dropped, draw }) {
+  const [isExpanded, setExpanded] = useState(false);
+  const earlierErrors = steps.slice(0, -foldedSteps).filter(({ error }) => error);
+  const folded = [...earlierErrors.slice(-foldedErrors), ...steps.slice(-foldedSteps)];
+  const row = (step) => html`
+    <li key=${step.key}>
+      <span class="name" title=${step.name}>${step.name}</span>
+      ${draw([step])}
+      <small title="Started ${dateTime(step.from)}">${step.text}</small>
+      ${step.error && html`<${StepError} ...${step} />`}
+    </li>`;
+  return html`
+    <h3>Steps</h3>
+    ${dropped > 0 && html`<p class="quiet">Some steps may be missing, because the log dropped ${plural(dropped, 'line')}.</p>`}
+    ${
+      folded.length < steps.length &&
+      html`<p class="quiet">${!isExpanded && 'Only the latest steps and errors are shown. '}<button type="button" class="small"
+        onClick=${() => setExpanded(!isExpanded)}>${isExpanded ? 'Show fewer' : `Show all ${count(steps.length)}`}</button></p>`
+    }
+    <ol class="steps" aria-label="Steps">${(isExpanded ? steps : folded).map(row)}</ol>`;
+}
+
+function StepError({ name, kind, error }) {
+  const text = withoutTerminalCodes(error).trim();
+  const [first] = text.split('\n');
+  const summary = first.length > maxSummaryLength ? `${first.slice(0, maxSummaryLength)}…` : first;
+  if (summary === text) return html`<div class="step-error ${kind}">${text}</div>`;
+  return html`<details class="step-error ${kind}"><summary>${summary}</summary><pre tabindex="0"
+    aria-label="Error of ${name}">${text}</pre></details>`;
 }

@@ -1,40 +1,52 @@
-// Shows the resume state of a job: its finished steps, cursors and waits if a client library wrote it, and otherwise its JSON.
+// Shows the resume state of a job: its steps, cursors, sleeps and waits if a client library wrote it, and otherwise its JSON.
 import { html, useMemo } from '../lib/preact.js';
 import { change } from '../api.js';
 import { stateCounts } from '../flow/parts.js';
-import { count } from '../format.js';
+import { count, dateTime, plural } from '../format.js';
 import { compact, inside, pretty } from '../json.js';
 import { Action } from '../parts.js';
 import { may } from '../session.js';
 
 const maxInlineLength = 60;
-const sectionNames = ['steps', 'cursors', 'waits', 'failures', 'contains'];
 
 const isObject = (value) => typeof value === 'object' && value !== null && !Array.isArray(value);
-const isFailureList = (list) => Array.isArray(list) && ['type', 'message'].every((key) => typeof list.at(-1)?.[key] === 'string');
-const isRange = (wait) => Number.isInteger(wait?.first) && Number.isInteger(wait.count);
+
+/** The sections that the client libraries write, each with a check for the entries that are interpreted here. */
+const entryChecks = {
+  steps: () => true,
+  cursors: () => true,
+  contains: () => true,
+  order: Number.isInteger,
+  attempts: Number.isInteger,
+  sleeps: (end) => typeof end === 'number' && !Number.isNaN(new Date(end).getTime()),
+  waits: (wait) => Number.isInteger(wait?.first) && Number.isInteger(wait.count),
+  failures: (failure) => typeof failure?.type === 'string' && typeof failure.message === 'string',
+};
+const isSection = ([name, entries]) =>
+  Object.hasOwn(entryChecks, name) && isObject(entries) && Object.values(entries).every(entryChecks[name]);
 
 /**
- * Returns the sections of a job's state, or null if it has none or another shape. Steps and cursors are [name, JSON text],
- * failures are [name, last error], and waits are [name, dependencies]. The dependencies of a wait for no jobs are null.
+ * Returns the sections of a job's state, or null if it has none or another shape. Each is a list of [name, value]. The value is
+ * JSON text for steps, cursors and failures, a count for attempts, and the end in Unix milliseconds for sleeps. For a wait, it is
+ * the dependencies, or null if the wait is for no jobs.
  *
- * @returns {{ steps: string[][], cursors: string[][], failures: string[][], waits: [string, any[] | null][] } | null}
+ * @returns {Record<'steps' | 'cursors' | 'failures' | 'attempts' | 'sleeps' | 'waits', any[]> | null}
  */
 export function sectionsOf({ resumeState, dependencies = [] }) {
   const state = JSON.parse(resumeState ?? 'null');
-  const isSection = ([name, entries]) => sectionNames.includes(name) && isObject(entries);
-  if (!isObject(state) || !Object.entries(state).every(isSection) || !Object.values(state.waits ?? {}).every(isRange))
-    return null;
-  if (!Object.values(state.failures ?? {}).every(isFailureList)) return null;
-  const { steps = '{}', cursors = '{}' } = Object.fromEntries(inside(resumeState).map(([name, json]) => [name, compact(json)]));
+  if (!isObject(state) || !Object.entries(state).every(isSection)) return null;
+  const texts = Object.fromEntries(inside(resumeState));
+  const entriesAsText = (section) => inside(compact(texts[section] ?? '{}'));
   return {
-    steps: inside(steps),
-    cursors: inside(cursors),
+    steps: entriesAsText('steps'),
+    cursors: entriesAsText('cursors'),
+    failures: entriesAsText('failures'),
+    attempts: Object.entries(state.attempts ?? {}),
+    sleeps: Object.entries(state.sleeps ?? {}),
     waits: Object.entries(state.waits ?? {}).map(([name, { first, count }]) => [
       name,
       count === 0 ? null : dependencies.slice(first, first + count),
     ]),
-    failures: Object.entries(state.failures ?? {}).map(([name, list]) => [name, `${list.at(-1).type}: ${list.at(-1).message}`]),
   };
 }
 
@@ -47,7 +59,7 @@ export function ResumeState({ job, path, refresh }) {
   };
   const question = {
     title: 'Clear the resume state?',
-    text: 'The next run will start over. It will repeat the finished steps, and enqueue the jobs of its waits again.',
+    text: 'The next run will start over. It will repeat the finished steps and sleeps, and enqueue the jobs of its waits again.',
     yes: 'Clear state',
   };
   const values = (entries) => entries.map(([name, json]) => [name, html`<${Value} name=${name} json=${json} />`]);
@@ -58,8 +70,11 @@ export function ResumeState({ job, path, refresh }) {
         sections
           ? html`
           <${Section} title="Finished steps" rows=${values(sections.steps)} />
-          <${Section} title="Caught failures" rows=${sections.failures} />
+          <${Section} title="Failed steps" rows=${sections.failures.map(([name, json]) => [name, failureOf(name, json)])} />
+          <${Section} title="Steps to retry"
+            rows=${sections.attempts.map(([name, failures]) => [name, plural(failures, 'failed attempt')])} />
           <${Section} title="Cursors" rows=${values(sections.cursors)} />
+          <${Section} title="Sleeps" rows=${sections.sleeps.map(([name, end]) => [name, `until ${dateTime(end)}`])} />
           <${Section} title="Waits" rows=${sections.waits.map(([name, jobs]) => [name, summaryOf(jobs)])} />`
           : html`<pre tabindex="0" aria-label="Resume state as JSON">${pretty(job.resumeState)}</pre>`
       }
@@ -70,6 +85,12 @@ export function ResumeState({ job, path, refresh }) {
         html`<${Action} kind="danger" press=${clear} question=${question}>Clear resume state<//>`
       }
     </section>`;
+}
+
+function failureOf(name, json) {
+  const { type, message } = JSON.parse(json);
+  const { details } = Object.fromEntries(inside(json));
+  return html`${type}: ${message}${details && html`<div><${Value} name=${name} json=${details} /></div>`}`;
 }
 
 function summaryOf(jobs) {

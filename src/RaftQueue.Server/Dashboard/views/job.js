@@ -6,11 +6,12 @@ import { FlowSummary, JobLinks, relativesOf, useFlowOfJob } from '../flow/parts.
 import { attemptOfLimit, count, dateTime, duration, headline, plural, shortId, withShortId } from '../format.js';
 import { Explanation } from '../history/lost-jobs.js';
 import { Timeline } from '../history/timeline.js';
-import { JobLog, ReleaseNotice } from '../job-log.js';
+import { JobLog, ReleaseNotice, useJobLog } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
 import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
 import { ExternalButtons } from '../resume/external.js';
+import { CurrentSleep, earlyRunQuestion } from '../resume/sleep.js';
 import { ResumeState } from '../resume/state.js';
 import { CurrentWait, openWaitOf } from '../resume/waits.js';
 import { isAccessible, may } from '../session.js';
@@ -44,10 +45,10 @@ export function Job({ id }) {
     <${Failure} error=${error} />
     <${LastFailure} job=${job} />
     <${CurrentWait} job=${job} flow=${flow.data} />
+    <${CurrentSleep} job=${job} />
     <${FlowSummary} job=${job} flow=${flow} refresh=${refresh} />
     <${ReleaseNotice} job=${job} />
-    <${Timeline} job=${job} />
-    <${JobLog} key=${job.id} job=${job} path=${path} />
+    <${TimelineAndLog} key=${job.id} job=${job} path=${path} />
     <div class="columns">
       <${Facts} job=${job} flow=${flow.data} />
       <div>
@@ -67,6 +68,11 @@ export function Job({ id }) {
         <${Attempts} job=${job} />
       </div>
     </div>`;
+}
+
+function TimelineAndLog({ job, path }) {
+  const log = useJobLog(job, path);
+  return html`<${Timeline} job=${job} log=${log.data} /><${JobLog} job=${job} log=${log} />`;
 }
 
 /** Whether the job's last attempt failed and the next one has not started. A manual retry resets the attempt count. */
@@ -135,8 +141,13 @@ function Buttons({ job, path, refresh }) {
     text: 'The job was completed with an error. It will wait for another event, which may let the jobs that depend on it run.',
     yes: 'Reopen job',
   };
+  const runNow = act('PATCH', path, { delayMs: 0 });
+  const early = earlyRunQuestion(job);
   return html`
-    ${job.state === 'scheduled' && html`<${Action} key="now" kind="main" press=${act('PATCH', path, { delayMs: 0 })}>Run now<//>`}
+    ${
+      job.state === 'scheduled' &&
+      html`<${Action} key="now" kind=${early ? 'plain' : 'main'} press=${runNow} question=${early}>Run now<//>`
+    }
     ${
       (job.state === 'dead' || job.state === 'cancelled') &&
       html`<${Action} key="retry" kind="main" press=${retry} question=${reopen}>Retry<//>`
@@ -216,7 +227,8 @@ const QueueOfJob = ({ id, queue }) => (isAccessible(queue) ? html`<a href=${to('
 
 const HiddenPayload = () => html`
   <section class="card"><h2>Payload</h2>
-    <p class="quiet">The payload, result, resume state and headers are hidden because this token may not read payloads.</p>
+    <p class="quiet">The payload, result, resume state, headers, steps and log are hidden${' '}
+      because this token may not read payloads.</p>
   </section>`;
 
 /** Shows indented JSON, or plain text if the value is a JSON string. */

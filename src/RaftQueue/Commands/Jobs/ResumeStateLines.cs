@@ -8,7 +8,7 @@ namespace RaftQueue.Commands;
 internal static class ResumeStateLines
 {
     /// <summary>
-    /// Returns one line for each step, cursor, wait and caught failure if the state has the shape that the client libraries
+    /// Returns one line for each step, cursor, sleep, wait and failure if the state has the shape that the client libraries
     /// write, and otherwise one line with its JSON.
     /// </summary>
     public static IReadOnlyList<(string Name, string? Value)> Of(JsonText? state)
@@ -21,15 +21,17 @@ internal static class ResumeStateLines
             (string Name, string? Value)[] lines =
             [
                 .. from member in document.RootElement.EnumerateObject()
-                where member.Name != "contains"
+                where member.Name is not ("contains" or "order")
                 from entry in member.Value.EnumerateObject()
                 select Line(member.Name, entry),
             ];
             return lines.Length > 0 ? lines : Raw(json);
         }
-        catch (Exception exception) when (exception is InvalidOperationException or KeyNotFoundException or FormatException)
+        catch (Exception exception)
+            when (exception is InvalidOperationException or KeyNotFoundException or FormatException or ArgumentOutOfRangeException
+            )
         {
-            // JsonElement throws these exceptions for a value of another shape, and any JSON value is a valid state.
+            // These exceptions indicate a value of another shape, and any JSON value is a valid state.
             return Raw(json);
         }
     }
@@ -43,7 +45,12 @@ internal static class ResumeStateLines
             "steps" => ("step", $"{entry.Name} = {entry.Value.GetRawText()}"),
             "cursors" => ("cursor", $"{entry.Name} = {entry.Value.GetRawText()}"),
             "waits" => ("wait", $"{entry.Name}, for {Words.Count(entry.Value.GetProperty("count").GetInt64(), "job")}"),
-            "failures" => ("caught", $"{entry.Name}: {entry.Value.EnumerateArray().Last().GetProperty("message").GetString()}"),
+            "sleeps" => (
+                "sleep",
+                $"{entry.Name}, until {Times.Text(DateTimeOffset.UnixEpoch.AddMilliseconds(entry.Value.GetDouble()))}"
+            ),
+            "attempts" => ("retrying", $"{entry.Name}, after {Words.Count(entry.Value.GetInt64(), "failed attempt")}"),
+            "failures" => ("failed", $"{entry.Name}: {entry.Value.GetProperty("type")}: {entry.Value.GetProperty("message")}"),
             _ => throw new FormatException($"The client libraries do not write {kind}."),
         };
 }

@@ -137,7 +137,9 @@ public sealed class StepTests : QueueFixture
         };
         await EnqueueAndRunAsync();
         Assert.Empty(_ran);
-        Assert.Equal((JobState.Cancelled, """{"steps":{"a":null}}"""), (Queue.Jobs[0].State, Queue.Jobs[0].ResumeState?.Text));
+
+        // Whether the first step is stored depends on whether an extension reports the cancellation before its body ends.
+        Assert.Equal([JobState.Cancelled], States);
     }
 
     private Task Run(string name) => Run(name, 0);

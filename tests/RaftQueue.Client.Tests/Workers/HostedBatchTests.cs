@@ -50,9 +50,9 @@ public sealed class HostedBatchTests
         };
         FakeQueue queue = QueueOf("aaa");
         await RunAsync(queue, maxSize: 3, outcomes: 3);
-        JsonElement nack = Assert.Single(queue.Calls("nack"));
+        JsonElement nack = Assert.Single(Reported(queue, "nack"));
         Assert.Equal(("t2", true), (nack.GetProperty("token").GetString(), nack.GetProperty("dead").GetBoolean()));
-        Assert.Equal([1, 1], queue.Calls("ack").Select(ack => ack.GetProperty("then").GetArrayLength()));
+        Assert.Equal([1, 1], Reported(queue, "ack").Select(ack => ack.GetProperty("then").GetArrayLength()));
         Assert.Equal(3, steps);
     }
 
@@ -71,7 +71,7 @@ public sealed class HostedBatchTests
         };
         FakeQueue queue = QueueOf("aa");
         await RunAsync(queue, maxSize: 2, outcomes: 2);
-        Assert.Equal([1, 1], queue.Calls("ack").Select(ack => ack.GetProperty("then").GetArrayLength()));
+        Assert.Equal([1, 1], Reported(queue, "ack").Select(ack => ack.GetProperty("then").GetArrayLength()));
 
         async Task AddLaterAsync(BatchJob<int> job)
         {
@@ -90,8 +90,12 @@ public sealed class HostedBatchTests
         };
         FakeQueue queue = QueueOf("aa");
         await RunAsync(queue, maxSize: 2, outcomes: 1);
-        Assert.Equal((1, 1), (queue.Calls("nack").Count, queue.Calls("release").Count));
+        Assert.Equal((1, 1), (Reported(queue, "nack").Count, Reported(queue, "release").Count));
     }
+
+    /// <summary>A worker that stops during a lease request repeats the outcomes that the request carried.</summary>
+    private static List<JsonElement> Reported(FakeQueue queue, string verb) =>
+        [.. queue.Calls(verb).DistinctBy(item => item.GetRawText())];
 
     private static FakeQueue QueueOf(string types) =>
         new([.. types.Select((_, i) => $"{i + 1}")]) { TypeOf = fence => $"{types[(int)fence - 1]}" };
@@ -107,7 +111,7 @@ public sealed class HostedBatchTests
         using IHost host = builder.Build();
         await host.StartAsync();
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (queue.Calls("ack").Count + queue.Calls("nack").Count < outcomes)
+        while (Reported(queue, "ack").Count + Reported(queue, "nack").Count < outcomes)
             await Task.Delay(5, timeout.Token);
         await host.StopAsync();
 

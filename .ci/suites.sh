@@ -94,6 +94,7 @@ suite resume            program $integration/resume/run.sh              soak
 suite tour              program $integration/tour/run.sh                soak
 suite site              -       $integration/site/run.sh                soak
 suite programs          program "$integration/conformance/run.sh --scenario generated_programs --programs 300" soak
+suite temporal          -       $integration/conformance/temporal/run.sh soak
 suite import-current    program $integration/import/current.sh          soak
 suite dotnet-apps       program $integration/dotnet-apps/run.sh         soak
 suite node-apps         program $integration/node-apps/run.sh           soak

@@ -4,10 +4,12 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Conformance;
 
-internal sealed class DeclinedException(int code) : Exception("declined")
-{
-    public int Code { get; } = code;
-}
+// The names of these types are part of a program's result, which is the same in every language.
+internal sealed class Declined(string message) : PermanentFailureException(message);
+
+internal sealed class Invalid(string message) : Exception(message);
+
+internal sealed class Unavailable(string message) : Exception(message);
 
 /// <summary>Sends the effects of a program to the suite's driver, which responds on standard input.</summary>
 internal static class Driver
@@ -36,7 +38,9 @@ internal static class Driver
         return response.Error switch
         {
             null => response.Value ?? default,
-            "declined" => throw new DeclinedException(402),
+            nameof(Declined) => throw new Declined(label) { Details = JsonText.From(new { Code = 402 }) },
+            nameof(Invalid) => throw new Invalid(label),
+            nameof(Unavailable) => throw new Unavailable(label),
             _ => throw new IOException(response.Error),
         };
     }

@@ -16,10 +16,16 @@ internal sealed record Operation(
     string? Key = null,
     bool Shared = false,
     long? TimeoutMs = null,
+    long DurationMs = 0,
+    int? Attempts = null,
+    bool FinalErrors = false,
     Operation[]? Body = null,
-    Operation[]? Catch = null,
+    CatchClause[]? Catches = null,
+    Operation[]? Finally = null,
     Operation[][]? Branches = null
 );
+
+internal sealed record CatchClause(string? Type, Operation[] Body, bool Rethrow);
 
 internal sealed class ProgramHandler : IJobHandler<HandlerProgram>
 {
@@ -56,7 +62,9 @@ internal sealed class Interpreter(HandlerProgram program, JobContext context)
             case "ask":
                 return await Driver.AskAsync(context, label);
             case "step":
-                return await context.StepAsync(name, () => RunAsync(operation.Body!, path));
+                Type[] finalErrors = operation.FinalErrors ? [typeof(Invalid)] : [];
+                var stepOptions = new StepOptions { Attempts = operation.Attempts, FinalErrors = finalErrors };
+                return await context.StepAsync(name, _ => RunAsync(operation.Body!, path), stepOptions);
             case "loop":
                 for (JobCursor<int> i = context.Cursor(name, 0); i.Value < operation.Count; i.Advance(i.Value + 1))
                     await RunAsync(operation.Body!, $"{path}.{i.Value}");
@@ -83,21 +91,37 @@ internal sealed class Interpreter(HandlerProgram program, JobContext context)
             case "event":
                 JobDependency outcome = await context.WaitForEventAsync(name, _eventIds[name]);
                 return new object?[] { $"{outcome.State}".ToLowerInvariant(), outcome.Reason, outcome.Error, outcome.Result };
+            case "sleep":
+                await context.SleepAsync(name, TimeSpan.FromMilliseconds(operation.DurationMs));
+                return null;
             case "try":
-                try
-                {
-                    return new object[] { "ok", await RunAsync(operation.Body!, path) };
-                }
-                catch (DeclinedException declined) when (declined.Code == 402)
-                {
-                    return new object[] { "caught", await RunAsync(operation.Catch!, path) };
-                }
+                return await TryAsync(operation, path);
             case "all":
                 return await Task.WhenAll(operation.Branches!.Select(branch => RunAsync(branch, path)));
             case "race":
                 return await await Task.WhenAny(operation.Branches!.Select(branch => RunAsync(branch, path)));
             default:
                 throw new ArgumentException($"Unknown operation: {operation.Op}.");
+        }
+    }
+
+    private async Task<object[]> TryAsync(Operation operation, string path)
+    {
+        try
+        {
+            return ["ok", await RunAsync(operation.Body!, path)];
+        }
+        catch (StepException error)
+            when (operation.Catches!.FirstOrDefault(each => each.Type is null || each.Type == error.ErrorType) is { } clause)
+        {
+            List<object?> value = await RunAsync(clause.Body, path);
+            if (clause.Rethrow)
+                throw;
+            return [new object?[] { error.StepName, error.ErrorType, error.Message, error.Details }, value];
+        }
+        finally
+        {
+            await RunAsync(operation.Finally!, path);
         }
     }
 

@@ -73,7 +73,7 @@ def run_all(arguments):
 
     def run(scenario, language, *extra):
         title = f"{language}: {scenario.__name__}"
-        trial = Trial(f"{language}.{scenario.__name__}", programs[language], cluster, arguments.scratch, ports)
+        trial = Trial(language, scenario.__name__, programs[language], cluster, arguments.scratch, ports)
         try:
             summary = scenario(trial, *extra)
             return f"ok      {title}" + (f" ({summary})" if isinstance(summary, str) else "")

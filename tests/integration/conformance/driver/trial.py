@@ -22,11 +22,12 @@ def milliseconds(timestamp):
 
 
 class Trial:
-    def __init__(self, name, command, cluster, directory, ports):
+    def __init__(self, language, scenario, command, cluster, directory, ports):
         self.cluster = cluster
-        self._name = name
+        self.language = language
+        self._name = f"{language}.{scenario}"
         self._command = command
-        self._directory = directory / name
+        self._directory = directory / self._name
         self._directory.mkdir()
         self._ports = ports
         self._programs = []

@@ -11,10 +11,20 @@ import threading
 import raftqueue
 
 
-class Declined(Exception):
-    def __init__(self):
-        super().__init__("declined")
-        self.code = 402
+class Declined(raftqueue.PermanentError):
+    def __init__(self, message):
+        super().__init__(message, details={"code": 402})
+
+
+class Invalid(Exception):
+    pass
+
+
+class Unavailable(Exception):
+    pass
+
+
+ERRORS = {"Declined": Declined, "Invalid": Invalid, "Unavailable": Unavailable, "Crash": RuntimeError}
 
 
 class Driver:
@@ -28,7 +38,8 @@ class Driver:
 
     def ask(self, job, label, argument):
         ticket = next(self._tickets)
-        future = self._pending[ticket] = concurrent.futures.Future()
+        future = concurrent.futures.Future()
+        self._pending[ticket] = future, label
         self._emit("ask", id=job.id, fence=job.fence, label=label, argument=argument, ticket=ticket)
         return future
 
@@ -36,9 +47,9 @@ class Driver:
         # A daemon thread that holds the lock of a buffered stream would abort the interpreter's shutdown.
         with open(0, "rb", buffering=0, closefd=False) as lines:
             for response in map(json.loads, lines):
-                future = self._pending.pop(response["ticket"])
+                future, label = self._pending.pop(response["ticket"])
                 if "error" in response:
-                    future.set_exception(Declined() if response["error"] == "declined" else RuntimeError("crash"))
+                    future.set_exception(ERRORS[response["error"]](label))
                 else:
                     future.set_result(response.get("value"))
 
@@ -57,7 +68,8 @@ class AsyncInterpreter:
             case "ask":
                 return await self.ask(label)
             case "step":
-                return await self.step(name, lambda: self.block(op["body"], path))
+                steps = job.with_step_options(attempts=op.get("attempts"), final_errors=[Invalid] if "finalErrors" in op else [])
+                return await self.step(steps, name, lambda: self.block(op["body"], path))
             case "loop":
                 cursor = job.cursor(name, 0)
                 while cursor.value < op["count"]:
@@ -74,22 +86,33 @@ class AsyncInterpreter:
             case "external":
                 options = {"unique": op.get("key"), "expire_after": op["timeoutMs"] / 1000 if "timeoutMs" in op else None}
                 self.event_ids[name] = await self.create_external(name, options | ({"shared": True} if op.get("shared") else {}))
-                await self.step(f"{name}-send", lambda: self.ask(name, self.event_ids[name]))
+                await self.step(job, f"{name}-send", lambda: self.ask(name, self.event_ids[name]))
             case "event":
                 event = job.wait_for_event(name, self.event_ids[name])
                 return [event.state, event.reason, event.error, event.result]
+            case "sleep":
+                await self.sleep(name, op["durationMs"] / 1000)
             case "try":
-                try:
-                    return ["ok", await self.block(op["body"], path)]
-                except Declined as error:
-                    if error.code != 402:
-                        raise
-                    return ["caught", await self.block(op["catch"], path)]
+                return await self.try_catch(op, path)
             case "all" | "race":
                 return await self.branch([self.block(branch, path) for branch in op["branches"]], is_race=op["op"] == "race")
             case _:
                 raise raftqueue.PermanentError(f"Unknown operation: {op}")
         return None
+
+    async def try_catch(self, op, path):
+        try:
+            return ["ok", await self.block(op["body"], path)]
+        except raftqueue.StepError as error:
+            for clause in op["catches"]:
+                if clause["type"] in (None, error.type):
+                    value = await self.block(clause["body"], path)
+                    if clause["rethrow"]:
+                        raise
+                    return [[error.step, error.type, error.message, error.details], value]
+            raise
+        finally:
+            await self.block(op["finally"], path)
 
     async def children(self, label):
         return [raftqueue.NewJob(row, type="child") for row in await self.ask(label)]
@@ -101,8 +124,11 @@ class AsyncInterpreter:
                 await asyncio.wait([response])
         return response.result()
 
-    async def step(self, name, body):
-        return await self.job.step_async(name, body)
+    async def step(self, steps, name, body):
+        return await steps.step_async(name, body)
+
+    async def sleep(self, name, seconds):
+        await self.job.sleep_async(name, seconds)
 
     async def wait_lazily(self, name, children):
         return await self.job.wait_for_jobs_async(name, children)
@@ -121,8 +147,11 @@ class BlockingInterpreter(AsyncInterpreter):
     async def ask(self, label, argument=None):
         return self.driver.ask(self.job, label, argument).result()
 
-    async def step(self, name, body):
-        return self.job.step(name, lambda: complete(body()))
+    async def step(self, steps, name, body):
+        return steps.step(name, lambda: complete(body()))
+
+    async def sleep(self, name, seconds):
+        self.job.sleep(name, seconds)
 
     async def wait_lazily(self, name, children):
         return self.job.wait_for_jobs(name, lambda: complete(children()))

@@ -1,12 +1,12 @@
 // Runs the generated handler programs through the public API. ../README.md describes their operations.
 import { createInterface } from "node:readline";
+import { PermanentError, StepError } from "raftqueue";
 
 export const emit = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
 
-class Declined extends Error {
-  name = "Declined";
-  code = 402;
-}
+class Declined extends PermanentError {}
+class Invalid extends Error {}
+class Unavailable extends Error {}
 
 /** The functions that receive the driver's responses, by ticket. */
 const resolvers = [];
@@ -24,13 +24,15 @@ async function ask({ id, fence }, label, argument = null) {
   const { value, error } = await new Promise((resolve) => {
     emit("ask", { id, fence, label, argument, ticket: resolvers.push(resolve) - 1 });
   });
-  if (error) throw error === "declined" ? new Declined(error) : new Error(error);
+  if (error === "Declined") throw new Declined(label, { details: { code: 402 } });
+  if (error) throw new { Invalid, Unavailable, Crash: Error }[error](label);
   return value;
 }
 
 const operations = {
   ask: ({ label }, { job }) => ask(job, label),
-  step: ({ name, body }, context) => context.job.step(name, () => runBlock(body, context)),
+  step: ({ name, body, attempts, finalErrors }, context) =>
+    context.job.step(name, () => runBlock(body, context), { attempts, finalErrors: finalErrors ? [Invalid] : [] }),
   async loop({ name, count, body }, context) {
     const cursor = context.job.cursor(name, 0);
     while (cursor.value < count) {
@@ -56,12 +58,18 @@ const operations = {
     const { state, reason = null, error = null, result = null } = await job.waitForEvent(name, events.get(name));
     return [state, reason, error, result];
   },
+  sleep: ({ name, durationMs }, { job }) => job.sleep(name, durationMs),
   async try(operation, context) {
     try {
       return ["ok", await runBlock(operation.body, context)];
     } catch (error) {
-      if (error.name !== "Declined" || error.code !== 402) throw error;
-      return ["caught", await runBlock(operation.catch, context)];
+      const clause = error instanceof StepError && operation.catches.find(({ type }) => type === null || type === error.type);
+      if (!clause) throw error;
+      const value = await runBlock(clause.body, context);
+      if (clause.rethrow) throw error;
+      return [[error.step, error.type, error.message, error.details ?? null], value];
+    } finally {
+      await runBlock(operation.finally, context);
     }
   },
   all: ({ branches }, context) => Promise.all(branches.map((block) => runBlock(block, context))),

@@ -1,17 +1,19 @@
 """Ordinary handlers that would succeed with missing or wrong work if a worker only skipped their stored steps."""
 
+from trial import HOUR_MS
 from waiting import expect, require
 
-from . import model
 from .comparison import is_rejected
-from .syntax import ask, event, external, loop, race, step, then, try_catch, wait
-from .world import STOP, Execution, World
+from .execution import STOP, Execution
+from .responses import OUTCOMES, respond
+from .syntax import ask, catch, event, external, loop, race, sleep, step, then, try_catch, wait
+from .world import World
 
 
 def changing(label, *responses):
     """Responds to a label with each of the responses in turn, and then keeps repeating the last."""
     remaining = iter(responses)
-    return lambda asked: next(remaining, responses[-1]) if asked == label else model.respond(asked)
+    return lambda asked, call: next(remaining, responses[-1]) if asked == label else respond(asked, call)
 
 
 def expect_rejected(job, name):
@@ -25,19 +27,32 @@ def follow_ups_in_cursor_loop(t):
     expect("the iterations", list(mailing.asks), ["pause .0"])
 
 
-def caught_step_failure(t):
-    """The card would be accepted the second time."""
+def compensation(t):
+    """Shipping would succeed the second time."""
 
-    def payment(*body):
-        return Execution(body, respond=changing("card", {"error": "declined"}, {"value": "paid"}))
+    def order(error, *catches):
+        body = [step("charge", ask("charge")), try_catch([step("ship", ask("ship"))], *catches)]
+        return Execution(body, respond=changing("ship", {"error": error}, {"value": "shipped"}))
 
-    card = step("card", ask("card"))
-    caught = payment(try_catch([card], [step("wallet", ask("wallet"))]), wait("ship", "rows"))
-    uncaught = payment(card, wait("ship", "rows"))
-    kept, retried = World(t).run(caught, uncaught)
-    expect("the calls of the card and the wallet", [len(caught.asks[label]) for label in ("card", "wallet")], [1, 1])
-    expect("the branch", kept["result"][0], ["caught", [["wallet"]]])
-    expect("the attempts and the payment without a catch", (retried["attempt"], retried["result"][0]), (2, ["paid"]))
+    def summary(job, execution):
+        return job["state"], {label: len(asks) for label, asks in execution.asks.items()}
+
+    world, refund = World(t), catch(step("refund", ask("refund")), rethrow=True)
+    transient, refunded, uncaught = order("Unavailable", refund), order("Declined", refund), order("Declined")
+    shipped = "succeeded", {"charge": 1, "ship": 2}
+    first, *dead = world.run(transient, refunded, uncaught)
+    expect("the order after a transient error", summary(first, transient), shipped)
+    expect("the states after a final error", [job["state"] for job in dead], ["dead", "dead"])
+    expect("a retry after the refund", summary(world.retry(refunded), refunded), ("dead", {"charge": 1, "ship": 1, "refund": 1}))
+    expect("a retry without a refund", summary(world.retry(uncaught), uncaught), shipped)
+
+
+def sleep_is_not_pulled_ahead(t):
+    t.worker(types=["program", "task"], options={"pullAheadMs": 3 * HOUR_MS})
+    sleeping = t.enqueue(job_type="program", body=[sleep("hour") | {"durationMs": HOUR_MS}])
+    before = t.await_state(sleeping, "scheduled")
+    t.expect_one_attempt(t.enqueue(options={"delayMs": 2 * HOUR_MS}))
+    expect("the sleeping job", t.cluster.job(sleeping), before)
 
 
 def children_from_changing_rows(t):
@@ -93,12 +108,13 @@ def timeout_or_rejection(t):
         t.cluster.call("POST", f"/v1/jobs/{event_id}/retry", {})
     t.cluster.call("POST", f"/v1/jobs/{last}/complete", {})
     *_, ignored, rejected, _ = t.await_state(execution.id, "succeeded")["result"]
-    expect("the outcomes", (ignored[:2], rejected), (["dead", "expired"], model.OUTCOMES["reject"]))
+    expect("the outcomes", (ignored[:2], rejected), (["dead", "expired"], OUTCOMES["reject"]))
 
 
 SCENARIOS = [
     follow_ups_in_cursor_loop,
-    caught_step_failure,
+    compensation,
+    sleep_is_not_pulled_ahead,
     children_from_changing_rows,
     racing_waits,
     event_of_another_job,

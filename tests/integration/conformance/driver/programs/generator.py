@@ -1,6 +1,6 @@
 """Generates a handler program from a seed.
 
-The first word of a label selects the response to it; see `model.respond`. A `pause` has no effect, and only marks a position.
+The first word of a label selects the response to it; see responses.py. A `pause` has no effect, and only marks a position.
 """
 
 import itertools
@@ -8,11 +8,13 @@ import random
 from dataclasses import dataclass
 
 from .model import Model
-from .syntax import ask, event, external, loop, repeat, step, then, together, try_catch, wait
+from .syntax import ask, catch, event, external, loop, race, repeat, sleep, step, then, together, try_catch, wait
 
 # The cost of a program grows with the square of its positions.
 POSITIONS = range(10, 31)
 MAX_DEPTH = 3
+
+_WAITS = "wait", "event", "sleep"
 
 # Each has a sequential meaning that a worker cannot preserve across an interruption.
 MISTAKES = [
@@ -23,9 +25,10 @@ MISTAKES = [
     loop("m", 2, ask("pause m$"), wait("m-constant", "rows m$", lazy=True)),
     step("m", ask("work m"), wait("m", "rows m")),
     step("m", then("mail")),
+    step("m", ask("work m"), sleep("m")),
     together([wait("m1", "rows m1")], [wait("m2", "rows m2")]),
 ]
-SEEDS_PER_MISTAKE = 6
+SEEDS_PER_MISTAKE = 15
 
 
 @dataclass(frozen=True)
@@ -37,28 +40,30 @@ class Program:
     has_mistake: bool
 
 
-def generate(seed):
+def generate(seed, *, with_races=True):
     rng = random.Random(seed)
     body = []
     while len(Model(body).positions) not in POSITIONS:
-        body = _Generator(rng).block(set(), depth=0)
+        body = _Generator(rng, with_races).block(set(), depth=0)
     has_mistake = seed % SEEDS_PER_MISTAKE == 0
     if has_mistake:
-        body.insert(rng.randrange(len(body)), MISTAKES[seed // SEEDS_PER_MISTAKE % len(MISTAKES)])
+        pauses = [index for index, each in enumerate(body) if each.get("label", "").startswith("pause")]
+        body.insert(rng.choice(pauses), MISTAKES[seed // SEEDS_PER_MISTAKE % len(MISTAKES)])
     return Program(f"--scenario generated_programs --seed {seed} --programs 1", body, has_mistake)
 
 
 class _Generator:
     """Follows the rules for handlers in docs/guides/long-jobs.md. `banned` has the operations that the context rules out."""
 
-    def __init__(self, rng):
+    def __init__(self, rng, with_races):
         self._rng = rng
+        self._with_races = with_races
         self._numbers = itertools.count()
 
     def block(self, banned, depth):
-        kinds = ["work", "work", "then", "wait", "event"]
+        kinds = ["work", "flaky", "then", "wait", "event", "sleep", *(["race"] if self._with_races else [])]
         if depth < MAX_DEPTH:
-            kinds += ["step", "loop", "loop", "repeat", "try", "all"]
+            kinds += ["step", "loop", "loop", "repeat", "try", "try", "try", "all"]
         length = self._rng.randint(1, 2) if depth else self._rng.randint(2, 4)
         body = [ask(self._name("pause"))]
         for kind in self._rng.choices([kind for kind in kinds if kind not in banned], k=length):
@@ -68,7 +73,7 @@ class _Generator:
     def _operations(self, kind, banned, depth):
         rng, name = self._rng, self._name(kind)
         match kind:
-            case "work":
+            case "work" | "flaky":
                 return [step(name, ask(name))]
             case "then":
                 return [then(name)]
@@ -77,20 +82,61 @@ class _Generator:
             case "event":
                 name = self._name(rng.choice(["approve", "reject"]))
                 return [external(name), ask(self._name("pause")), event(name)]
+            case "sleep":
+                return [sleep(name)]
             case "step":
-                return [step(name, *self.block({"then", "wait", "event"}, depth))]
+                return [step(name, *self.block((banned - {"loop"}) | {"then", *_WAITS}, depth))]
             case "loop":
-                inner = self.block(banned | {"then"}, depth) if rng.random() < 0.7 else []
+                inner = self.block(banned | {"then", "race"}, depth) if rng.random() < 0.7 else []
                 return [loop(name, rng.randint(1, 3), *inner, ask(self._name("work")))]
             case "repeat":
                 return [repeat(2, *self.block(banned, depth))]
             case "try":
-                failing = step(name, ask(self._name(rng.choice(["decline", "decline", "work"]))))
-                if rng.random() < 0.3:
-                    failing = step(self._name("step"), *self._operations("work", banned, depth), failing)
-                return [try_catch([failing], self.block(banned, depth))]
+                return [self._try(banned, depth)]
+            case "race":
+                return self._race()
             case "all":
-                return [together(*(self.block(banned | {"wait", "event", "loop"}, depth) for _ in range(2)))]
+                # The languages differ in when a failed branch ends the whole, and concurrent steps share the job's attempts.
+                banned = banned | {"loop", "race", "throw", "exhaust", *_WAITS}
+                return [together(*(self.block(banned, depth) for _ in range(2)))]
+
+    def _try(self, banned, depth):
+        """Returns a fallback, a compensation, a branch on the error's type, a cleanup, or a combination of them."""
+        rng, may_throw = self._rng, "throw" not in banned
+        body = [*(self.block(banned - {"throw"}, depth) if rng.random() < 0.4 else []), self._failing_step(banned)]
+        types = rng.sample(["Declined", "Invalid", "Unavailable"], rng.choice([0, 0, 1, 2]))
+        if not may_throw or rng.random() < 0.75:
+            types.append(None)
+        catches = [catch(*self.block(banned, depth), error_type=each, rethrow=may_throw and rng.random() < 0.3) for each in types]
+        # The end of every run enters a `finally` block, so that must begin with a step.
+        cleanup = [self._step(rng.choice(["work", "flaky"])), ask(self._name("pause"))] if rng.random() < 0.4 else []
+        return try_catch(body, *catches, finally_=cleanup)
+
+    def _failing_step(self, banned):
+        choices = [
+            ("work", {}),
+            ("flaky", {}),
+            ("flaky", {"attempts": 2, "finalErrors": True}),
+            ("decline", {}),
+            ("decline", {"attempts": 3}),
+            ("invalid", {"finalErrors": True}),
+            ("invalid", {"attempts": 2}),
+            ("broken", {"attempts": 3}),
+            *([] if "exhaust" in banned else [("broken", {})]),
+        ]
+        kind, options = self._rng.choice(choices)
+        failing = self._step(kind, **options)
+        return step(self._name("step"), self._step("work"), failing) if self._rng.random() < 0.3 else failing
+
+    def _race(self):
+        rng, loser = self._rng, self._step("slow")
+        winner = [self._step(kind) for kind in rng.choice([["work"], ["work"], ["work", "work"], ["decline"]])]
+        contest = try_catch([race(*rng.sample([winner, [loser]], 2))], catch(self._step("work")))
+        return [contest, ask(loser["name"].replace("slow", "decided"))]
+
+    def _step(self, kind, **options):
+        name = self._name(kind)
+        return step(name, ask(name), **options)
 
     def _name(self, word):
         return f"{word} {next(self._numbers)}$"

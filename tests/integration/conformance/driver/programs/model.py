@@ -1,25 +1,12 @@
-"""What a program does as plain sequential code, in which a step is a function call and a cursor is a loop variable."""
+"""What a program does as sequential code, in which a step is a call with retries and a cursor is a loop variable.
 
+temporal.py verifies this model against Temporal.
+"""
+
+from collections import Counter
 from dataclasses import dataclass, replace
 
-OUTCOMES = {"approve": ["succeeded", None, None, "yes"], "reject": ["dead", "external", "no", None]}
-
-
-def kind_of(label):
-    return label.split()[0]
-
-
-def respond(label):
-    """Returns the response to a label, which is the same in every run."""
-    match kind_of(label):
-        case "decline":
-            return {"error": "declined"}
-        case "rows":
-            return {"value": [f"{label} a", f"{label} b"]}
-        case "empty":
-            return {"value": []}
-        case _:
-            return {"value": label}
+from .responses import MAX_ATTEMPTS, OUTCOMES, kind_of, respond
 
 
 @dataclass(frozen=True)
@@ -34,82 +21,154 @@ class Progress:
         return Progress(self.done | other.done, self.recorded | other.recorded, self.stored | other.stored)
 
 
-class _DeclinedError(Exception):
-    pass
+class _RequestError(Exception):
+    """Its arguments are the error's type and the label."""
+
+
+@dataclass
+class StepError(Exception):
+    step: str
+    type: str
+    label: str
+
+    @property
+    def fields(self):
+        return [self.step, self.type, self.label, {"code": 402} if self.type == "Declined" else None]
 
 
 class Model:
-    """Runs a program. `positions` maps each label at which the program can be interrupted to its progress there."""
+    """Runs a program, which ends with a `result` or an `error`.
+
+    Attributes:
+        positions: The progress at each label at which the program can be interrupted.
+        guarded: The positions from which an error would reach a `finally` block without passing through a step.
+        calls: How often each effect is requested.
+        awaited_effects: All effects except the losers of races.
+        failed: The effects whose errors became final.
+        continued: The failed effects after which a step, a wait or a sleep started, or a cursor advanced.
+        timeline: The first words of the lines that the job's log must have.
+    """
 
     def __init__(self, body):
-        self.positions = {}
+        self.positions, self.calls = {}, Counter()
+        self.guarded, self.failed, self.continued, self.timeline = set(), set(), set(), set()
         self.follow_ups, self.children, self.events = [], [], 0
+        self.result = self.error = None
         self._progress = Progress()
-        self.result = self._block(body, "")
-        self.effects = self._progress.done
+        try:
+            self.result = self._block(body, "", False)
+        except StepError as error:
+            self.error, self.follow_ups = error, []
+        self.awaited_effects = self._progress.done
 
-    def _block(self, body, path):
-        return [self._run(operation, path) for operation in body]
+    def _block(self, body, path, is_guarded):
+        return [self._run(operation, path, is_guarded) for operation in body]
 
-    def _run(self, operation, path):
+    def _run(self, operation, path, is_guarded):
         name, label = (operation.get(field, "").replace("$", path) for field in ("name", "label"))
+        if is_guarded and label:
+            self.guarded.add(label)
+        if operation["op"] in ("step", "wait", "external", "sleep"):
+            self.continued |= self.failed
         match operation["op"]:
             case "ask":
-                return self._ask(label, is_effect=kind_of(label) != "pause")
+                return self._ask(label, is_effect=kind_of(label) not in ("pause", "decided"))
             case "step":
-                self._store(effect for effect in self._progress.done if kind_of(effect) == "decline")
-                value = self._block(operation["body"], path)
-                self._store(self._progress.done)
-                return value
+                return self._step(operation, name, path)
             case "loop":
                 for index in range(operation["count"]):
-                    self._block(operation["body"], f"{path}.{index}")
+                    self._block(operation["body"], f"{path}.{index}", is_guarded)
                     self._progress = replace(self._progress, recorded=self._progress.done)
+                    self.continued |= self.failed
             case "repeat":
-                return [self._block(operation["body"], f"{path}.{index}") for index in range(operation["count"])]
+                return [self._block(operation["body"], f"{path}.{index}", is_guarded) for index in range(operation["count"])]
             case "then":
                 self.follow_ups.append(label)
             case "wait":
                 if rows := self._ask(label, is_effect=operation["lazy"]):
                     self.children += rows
-                    self._store(self._progress.done)
+                    self._store(f'Wait "{name}" started', f'Wait "{name}" ended')
                 return rows
             case "external":
                 self.events += 1
                 self._ask(name, is_effect=True)
-                self._store(self._progress.done)
+                self._store(f'Step "{name}-send" succeeded after')
             case "event":
+                self._store(f'Wait "{name}" started', f'Wait "{name}" ended')
                 return OUTCOMES[kind_of(name)]
+            case "sleep":
+                self._store(f'Sleep "{name}" started for')
             case "try":
-                try:
-                    return ["ok", self._block(operation["body"], path)]
-                except _DeclinedError:
-                    return ["caught", self._block(operation["catch"], path)]
+                return self._try(operation, path, is_guarded)
             case "all":
-                return self._branches(operation["branches"], path)
+                return self._all(operation["branches"], path, is_guarded)
+            case "race":
+                return self._race(operation["branches"], path, is_guarded)
             case unknown:
-                raise ValueError(f"{unknown} has no sequential meaning")
+                raise ValueError(f"Unknown operation: {unknown}")
         return None
 
-    def _branches(self, branches, path):
+    def _step(self, operation, name, path):
+        for _ in range(operation.get("attempts", MAX_ATTEMPTS)):
+            try:
+                value = self._block(operation["body"], path, False)
+            except StepError as inner:
+                error = replace(inner, step=name)
+                break
+            except _RequestError as failure:
+                error = StepError(name, *failure.args)
+                if error.type == "Declined" or (error.type == "Invalid" and operation.get("finalErrors")):
+                    break
+            else:
+                self._store(f'Step "{name}" succeeded after')
+                return value
+        self.failed.add(error.label)
+        self._store(f'Step "{name}" failed permanently after')
+        raise error
+
+    def _try(self, operation, path, is_guarded):
+        is_inside_guarded = is_guarded or bool(operation["finally"])
+        try:
+            return ["ok", self._block(operation["body"], path, is_inside_guarded)]
+        except StepError as error:
+            for clause in operation["catches"]:
+                if clause["type"] in (None, error.type):
+                    value = self._block(clause["body"], path, is_inside_guarded)
+                    if clause["rethrow"]:
+                        raise
+                    return [error.fields, value]
+            raise
+        finally:
+            self._block(operation["finally"], path, is_guarded)
+
+    def _all(self, branches, path, is_guarded):
         """A position in one branch implies no progress in the others."""
         start = end = self._progress
         values = []
         for branch in branches:
             self._progress = start
-            values.append(self._block(branch, path))
+            values.append(self._block(branch, path, is_guarded))
             end |= self._progress
         self._progress = end
         return values
 
+    def _race(self, branches, path, is_guarded):
+        """The loser also runs, but nothing waits for it."""
+        winner, loser = sorted(branches, key=lambda branch: kind_of(branch[0]["name"]) == "slow")
+        start = self._progress
+        self._block(loser, path, is_guarded)
+        self._progress = start
+        return self._block(winner, path, is_guarded)
+
     def _ask(self, label, *, is_effect):
-        self.positions[label] = self._progress
+        self.positions.setdefault(label, self._progress)
         if is_effect:
+            self.calls[label] += 1
             self._progress |= Progress(done=frozenset([label]))
-        if "error" in (response := respond(label)):
-            raise _DeclinedError
+        if "error" in (response := respond(label, self.calls[label])):
+            raise _RequestError(response["error"], label)
         return response["value"]
 
-    def _store(self, effects):
-        effects = frozenset(effects)
-        self._progress |= Progress(recorded=effects, stored=effects)
+    def _store(self, *lines):
+        self.timeline.update(lines)
+        self._progress |= Progress(recorded=self._progress.done, stored=self._progress.done)

@@ -5,8 +5,8 @@ def ask(label):
     return {"op": "ask", "label": label}
 
 
-def step(name, *body):
-    return {"op": "step", "name": name, "body": body}
+def step(name, *body, **options):
+    return {"op": "step", "name": name, "body": body} | options
 
 
 def loop(name, count, *body):
@@ -33,8 +33,16 @@ def event(name):
     return {"op": "event", "name": name}
 
 
-def try_catch(body, catch):
-    return {"op": "try", "body": body, "catch": catch}
+def sleep(name):
+    return {"op": "sleep", "name": name, "durationMs": 20}
+
+
+def try_catch(body, *catches, finally_=()):
+    return {"op": "try", "body": body, "catches": catches, "finally": finally_}
+
+
+def catch(*body, error_type=None, rethrow=False):
+    return {"type": error_type, "body": body, "rethrow": rethrow}
 
 
 def together(*branches):

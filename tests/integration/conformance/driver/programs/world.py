@@ -3,34 +3,16 @@
 import signal
 import threading
 import time
-from collections import defaultdict
-from collections.abc import Callable
-from dataclasses import dataclass, field
 
 from waiting import until
 
-from . import model
-
-STOP, FAILURE, LOST_LEASE = INTERRUPTIONS = "a stop", "a failure", "a lost lease"
+from .execution import FAILURE, LOST_LEASE, STOP
+from .responses import MAX_ATTEMPTS, kind_of
 
 # Jobs that wait for a stop keep their slots.
 CONCURRENCY = 256
-MAX_ATTEMPTS = 5
 
 _COMPLETIONS = {"approve": {"result": "yes"}, "reject": {"error": "no"}}
-
-
-@dataclass
-class Execution:
-    """One job that runs a program, and is interrupted when it first reaches `position`. `asks` has its events by label."""
-
-    body: list
-    interruption: str | None = None
-    position: str | None = None
-    respond: Callable[[str], dict] = model.respond
-    id: str | None = None
-    interrupted_fence: int | None = None
-    asks: dict = field(default_factory=lambda: defaultdict(list))
 
 
 class World:
@@ -57,9 +39,14 @@ class World:
         """Returns the finished jobs. A single restart of the worker interrupts all executions that ask for a stop."""
         self.start(*executions)
         jobs = [self._await_end(each, or_parked=True) for each in executions]
-        if self._parked:
+        if not all(jobs):
             self._restart_worker()
         return [job or self._await_end(each) for job, each in zip(jobs, executions, strict=True)]
+
+    def retry(self, execution):
+        """Retries a dead job as an operator would, and returns it when it has finished again."""
+        self._trial.cluster.call("POST", f"/v1/jobs/{execution.id}/retry", {})
+        return self._await_end(execution)
 
     def clear(self):
         """Deletes the finished jobs, so that a long run needs constant memory."""
@@ -99,25 +86,17 @@ class World:
         if event["event"] != "ask":
             return
         with self._lock:
-            execution, label, ticket = self._executions[event["id"]], event["label"], {"ticket": event["ticket"]}
+            execution, label = self._executions[event["id"]], event["label"]
             interruption = None
             if label == execution.position and not execution.interrupted_fence:
-                interruption = execution.interruption
-            if interruption == FAILURE:
-                self._worker.send(ticket | {"error": "crash"})
-            elif interruption == STOP:
-                self._parked.append(ticket | self._perform(execution, event))
-            else:
-                if interruption == LOST_LEASE:  # The handler continues, but the cluster stores nothing more, as after a crash.
-                    release = {"token": self._tokens[execution.id], "delayMs": 500}
-                    self._trial.cluster.call("POST", "/v1/leases/release", {"releases": [release]})
-                self._worker.send(ticket | self._perform(execution, event))
-            if interruption:
-                execution.interrupted_fence = event["fence"]
-
-    def _perform(self, execution, event):
-        label = event["label"]
-        execution.asks[label].append(event)
-        if completion := _COMPLETIONS.get(model.kind_of(label)):
-            self._trial.cluster.call("POST", f"/v1/jobs/{event['argument']}/complete", completion)
-        return execution.respond(label)
+                interruption, execution.interrupted_fence = execution.interruption, event["fence"]
+            if interruption == LOST_LEASE:  # The handler continues, but the cluster stores nothing more, as after a crash.
+                release = {"token": self._tokens[execution.id], "delayMs": 500}
+                self._trial.cluster.call("POST", "/v1/leases/release", {"releases": [release]})
+            if interruption != FAILURE and (completion := _COMPLETIONS.get(kind_of(label))):
+                self._trial.cluster.call("POST", f"/v1/jobs/{event['argument']}/complete", completion)
+            for response in execution.on_ask(event, {"error": "Crash"} if interruption == FAILURE else None):
+                if interruption == STOP:
+                    self._parked.append(response)
+                else:
+                    self._worker.send(response)

@@ -1,0 +1,61 @@
+"""One run of a program to its end, as a job or as a Temporal workflow."""
+
+import itertools
+from collections import defaultdict
+
+from waiting import expect, require
+
+from . import responses
+
+STOP, FAILURE, LOST_LEASE = INTERRUPTIONS = "a stop", "a failure", "a lost lease"
+
+
+class Execution:
+    """The program is interrupted when it first reaches `position`. `asks` has its requests by label."""
+
+    def __init__(self, body, interruption=None, position=None, respond=responses.respond):
+        self.body, self.interruption, self.position = body, interruption, position
+        self.id = self.interrupted_fence = None
+        self.asks = defaultdict(list)
+        self._respond = respond
+        self._numbers = itertools.count()
+        self._held = []
+
+    def on_ask(self, event, response=None):
+        """Records a request, and returns the responses that are now due."""
+        label = event["label"]
+        self.asks[label].append(event | {"number": next(self._numbers)})
+        pending = [*self._held, (event, response or self._respond(label, len(self.asks[label])))]
+        self._held, due = [], []
+        for request, value in pending:
+            if responses.awaited_label(request["label"]) in (None, *self.asks):
+                due.append(value | {"ticket": request["ticket"]})
+            elif self._is_interrupted(request):  # This run may never decide its race, and the worker waits for the loser.
+                due.append({"error": "Crash", "ticket": request["ticket"]})
+            else:
+                self._held.append((request, value))
+        return due
+
+    def check_effects(self, model):
+        expect("the labels that only the program or only the model reached", set(self.asks) ^ set(model.positions), set())
+        for label, calls in model.calls.items():
+            asks, allowed = self.asks[label], self._allowed_calls(model, label, calls)
+            require(f"{label!r} is called {allowed} times ({len(asks)} calls)", len(asks) in allowed)
+            for earlier in model.positions[label].done:
+                is_ordered = all(self.asks[earlier][end]["number"] < asks[end]["number"] for end in (0, -1))
+                require(f"{earlier!r} precedes {label!r}", is_ordered)
+
+    def _allowed_calls(self, model, label, calls):
+        allowed = {calls}
+        if self.interruption == FAILURE and calls == responses.MAX_ATTEMPTS:
+            allowed.add(calls - 1)  # A step has the attempts that its job has left.
+        if any(map(self._is_interrupted, self.asks[label])):
+            # Each effect directly precedes a position that is stored, so a stop repeats only a loser that `on_ask` has failed.
+            progress = model.positions[self.position]
+            protected = {STOP: model.awaited_effects, FAILURE: progress.recorded, LOST_LEASE: progress.stored}
+            if label not in protected[self.interruption]:
+                allowed.add(calls + 1)
+        return allowed
+
+    def _is_interrupted(self, request):
+        return self.interrupted_fence is not None and request["fence"] == self.interrupted_fence

@@ -76,7 +76,7 @@ internal sealed partial class RunWaits(ResumableRun run)
                 if (isNew)
                     document = document with { Sleeps = document.Sleeps.With(name, nowMs + durationMs) };
                 TimeSpan delay = TimeSpan.FromMilliseconds(isNew ? durationMs : Math.Max(0, endMs - nowMs));
-                Suspend(call, new JobOutcome.Return(delay, $"Sleeping: \"{name}\"", Started: true), document);
+                Suspend(call, new JobOutcome.Return(delay, $"Sleeping: {ChildDigest.Quote(name)}", Started: true), document);
                 if (isNew)
                     run.Log.SleepStarted(name, durationMs);
                 return null;

@@ -213,8 +213,12 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
     }
 
     /// <summary>Progress resets the job's failures. A sibling's final error does not count, so that all fail together.</summary>
-    private bool IsLastAttemptOfJob() =>
-        run.Job.MaxAttempts == 1 || (run.Job.Failures + 1 >= run.Job.MaxAttempts && !_hadProgressed && !run.HasFinishedWork);
+    private bool IsLastAttemptOfJob()
+    {
+        bool hasInnerCalls = _step.UsedKeys.Count > 0;
+        bool hasProgressed = hasInnerCalls ? run.HasProgressed : _hadProgressed || run.HasFinishedWork;
+        return (hasProgressed ? 0 : run.Job.Failures) + 1 >= run.Job.MaxAttempts;
+    }
 
     private ResumeDocument Complete(ResumeDocument document, string subject)
     {

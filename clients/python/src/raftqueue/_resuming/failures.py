@@ -33,8 +33,9 @@ class Failures:
         classes: tuple[type[BaseException], ...] = (PermanentError, *call.policy.final_errors)
         error = deciding_error(error, classes)
         job, state = self._control.run.job, self._control.state
-        # Another step's final error does not count here, so that all steps that fail together in the last attempt are final.
-        is_last = job.failures + 1 >= job.max_attempts and not call.follows_progress and not state.has_new_work
+        # A sibling's final error does not count here, so that all steps that fail together in the last attempt are final.
+        has_progressed = state.has_progressed if call.body.keys else call.follows_progress or state.has_new_work
+        is_last = job.failures + 1 >= job.max_attempts and not has_progressed
         is_exhausted = call.policy.attempts is not None and self._attempts(call) >= call.policy.attempts
         return error if issubclass(type(error), classes) or is_exhausted or is_last or job.max_attempts == 1 else None
 

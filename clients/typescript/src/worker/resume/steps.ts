@@ -146,7 +146,10 @@ class StepAttempt {
   /** The final error of a concurrent step does not count as progress here, so that all steps of a last attempt are final. */
   get #isLastAttemptOfJob(): boolean {
     const { failures, maxAttempts } = this.#run.inputs.job;
-    return (this.#followsProgress || this.#run.state.hasNewResults ? 0 : failures) + 1 >= maxAttempts;
+    const { state } = this.#run;
+    const hasInnerCalls = this.#scope.uses.length > 0;
+    const hasProgressed = hasInnerCalls ? state.hasProgressed : this.#followsProgress || state.hasNewResults;
+    return (hasProgressed ? 0 : failures) + 1 >= maxAttempts;
   }
 
   get #needsRank(): boolean {

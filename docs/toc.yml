@@ -144,3 +144,4 @@
         - href: decisions/0036-replace-stuck-processes.md
         - href: decisions/0037-leases-share-entries.md
         - href: decisions/0038-statistics-are-derived.md
+        - href: decisions/0039-steps-follow-temporal.md

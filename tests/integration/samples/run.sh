@@ -72,6 +72,24 @@ export_runs() {
 }
 check "the web application runs an export" export_runs
 
+order_is() { # order_is ID EFFECT…: the saga has had exactly these effects
+  [ "$(sed -n "s/^Order $1 is //p" "$scratch/saga.log" | xargs)" = "${*:2}" ]
+}
+
+saga_ships_or_refunds() {
+  local shipped refunded
+  tests/scripts/build.sh samples/saga >"$scratch/output" || return 1
+  start saga dotnet run --no-build -c Release --project samples/saga
+  read -r shipped refunded < <(grep '^raftqueue enqueue' samples/saga/README.md | bash | xargs)
+  prints '"state":"succeeded"' curl -fsS "$node/v1/jobs/$shipped" &&
+    prints '"state":"dead"' curl -fsS "$node/v1/jobs/$refunded" &&
+    raftqueue job retry "$refunded" >"$scratch/output" &&
+    prints '"state":"dead"' curl -fsS "$node/v1/jobs/$refunded" &&
+    [ "$(curl -fsS "$node/v1/jobs/$refunded/logs" | jq -r '.logs[].message' | grep -c '^Step "ship"')" = 1 ] &&
+    order_is 1 reserved charged shipped && order_is 2 reserved charged refunded restocked
+}
+check "the saga ships one order and undoes the other, which a retry does not ship" saga_ships_or_refunds
+
 pages_are() { # pages_are JQ-CONDITION: tests the list of the crawler's jobs
   curl -fsS "$node/v1/jobs?queue=pages" >"$scratch/output" && jq -e ".jobs | $1" "$scratch/output" >/dev/null
 }

@@ -50,6 +50,20 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public void ASleepingJobIsNeverPulledAhead()
+    {
+        using var shard = new Shard();
+        shard.Enqueue("q", new PlainJob());
+        shard.Run(CommandType.Release, Bodies.Release(shard.Lease("q"), delayMs: 100, started: true));
+        Assert.False(shard.Store.CanLease("q"u8, 1000));
+        shard.Enqueue("q", new PlainJob { DelayMs = 500 });
+        Assert.Single(shard.Lease("q", 2, pullAheadMs: 1000));
+        shard.Now += 100;
+        shard.Run(CommandType.Reschedule, Bodies.Reschedule(shard.Lease("q"), delayMs: 100));
+        Assert.Single(shard.Lease("q", 2, pullAheadMs: 1000));
+    }
+
+    [Fact]
     public void ALeaseExpiresOnTimeWithoutATick()
     {
         using var shard = new Shard();

@@ -113,7 +113,7 @@ public sealed partial class JobModel
         TakeSlot(next);
         next.Version++;
         if (next.RunAt > Now)
-            next.State = JobState.Scheduled;
+            (next.State, next.IsSleeping) = (JobState.Scheduled, false);
         else
             AppendToReady(next);
         OnJobChanged(next);
@@ -155,7 +155,7 @@ public sealed partial class JobModel
                 yield break;
             ModelJob job = _jobs[sequence];
             bool wouldOvertake = job is { Group: not null, HasGroupSlot: false } && skipped.Contains(job.Group);
-            if (!wouldOvertake && CouldStart(job))
+            if (!wouldOvertake && !job.IsSleeping && CouldStart(job))
                 yield return job;
             else
                 skipped.Add(job.Group);

@@ -223,6 +223,7 @@ public sealed partial class JobModel
             if (delayMs == 0 && job.BorrowsGroupSlot)
                 LeaveGroup(job);
             WaitUntil(job, runAt, retry: false);
+            job.IsSleeping = started && delayMs > 0;
             job.IsReleasedHead = delayMs > 0 || !job.BorrowsGroupSlot;
         }
         else

@@ -493,6 +493,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
 
         job.State = JobState.Scheduled;
         job.Retrying = retry;
+        job.IsSleeping = false;
     }
 
     private void TakeKey(ModelJob job)

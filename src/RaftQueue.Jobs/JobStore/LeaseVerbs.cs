@@ -237,6 +237,8 @@ internal sealed class LeaseVerbs(
         // block jobs of the group that are already due.
         if (!isWait && isDelayed && item.DelayMs is null or 0 && job.BorrowsGroupSlot)
             states.Groups.LeaveGroup(queue, slot, ref job);
+        if (!isWait && item is { Started: true, DelayMs: > 0 })
+            job.Set(JobFlags.Returned);
         if (isWait && _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None)
             states.Await(queue, slot, ref job);
         else if (isDelayed || isWait)

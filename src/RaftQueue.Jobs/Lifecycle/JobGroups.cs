@@ -166,9 +166,9 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
 
     /// <summary>
     /// Finds the earliest scheduled job that can be leased before it is due. The job must be due no later than
-    /// <paramref name="until"/>, and must not be held back by its group or a limit. <paramref name="skipped"/> collects the group
-    /// of each skipped job, so that later jobs of that group do not overtake it. <paramref name="entry"/> is the last job
-    /// examined.
+    /// <paramref name="until"/>, and must neither sleep nor be held back by its group or a limit. <paramref name="skipped"/>
+    /// collects the group of each skipped job, so that later jobs of that group do not overtake it. <paramref name="entry"/> is
+    /// the last job examined.
     /// </summary>
     public bool TryFirstAhead(QueueState queue, long until, ref TreeEntry entry, ref List<long?>? skipped)
     {
@@ -191,7 +191,7 @@ internal sealed class JobGroups(ShardState state, StateChanges states) : JobStor
                 group is null
                 || job.Has(JobFlags.HasGroupSlot)
                 || (IsOpen(queue, group.Value) && skipped?.Contains(group) != true);
-            if (hasTurn && states.Limited.HasCapacity(job))
+            if (hasTurn && !job.Has(JobFlags.Returned) && states.Limited.HasCapacity(job))
                 return true;
             (skipped ??= []).Add(group);
         }

@@ -34,7 +34,7 @@ internal sealed class StateChanges : JobStorePart
             case JobState.Scheduled:
                 DueTree tree = job.Has(JobFlags.Retrying) ? queue.Retries : queue.Scheduled;
                 tree.Remove(_timers, job.RunAt, job.Sequence, slot);
-                job.Clear(JobFlags.Retrying);
+                job.Clear(JobFlags.Retrying | JobFlags.Returned);
                 break;
             case JobState.Ready when queue.Record.JobsInSubqueues > 0 && Turns.TryLeave(queue, slot, ref job, usesTurn):
                 break;

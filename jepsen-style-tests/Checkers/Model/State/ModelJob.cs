@@ -332,6 +332,9 @@ public sealed class ModelJob
 
     public bool Retrying { get; set; }
 
+    /// <summary>Whether the job, if it is scheduled, waits for a delay that its handler has asked for.</summary>
+    public bool IsSleeping { get; set; }
+
     public bool IsRemoved { get; set; }
 
     public long? DiesAt { get; set; }

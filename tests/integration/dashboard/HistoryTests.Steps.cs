@@ -116,7 +116,8 @@ public sealed partial class HistoryTests
         JsonNode? resumeState = JsonNode.Parse(
             $$$"""
             {"failures":{"card":{"type":"Declined","message":"no funds","details":12345678901234567890,"continued":true}},
-             "attempts":{"ship":2},"order":{"card":1},"sleeps":{"trial":{{{Start.AddDays(1).ToUnixTimeMilliseconds()}}} }}
+             "attempts":{"ship":2},"order":{"card":1},"holds":{"card":[1,5]},
+             "sleeps":{"trial":{{{Start.AddDays(1).ToUnixTimeMilliseconds()}}} }}
             """
         );
         await SendAsync(

@@ -17,6 +17,7 @@ const entryChecks = {
   cursors: () => true,
   contains: () => true,
   order: Number.isInteger,
+  holds: Array.isArray,
   attempts: Number.isInteger,
   sleeps: (end) => typeof end === 'number' && !Number.isNaN(new Date(end).getTime()),
   waits: (wait) => Number.isInteger(wait?.first) && Number.isInteger(wait.count),

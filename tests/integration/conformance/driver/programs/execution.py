@@ -20,6 +20,7 @@ class Execution:
         self._respond = respond
         self._numbers = itertools.count()
         self._held = []
+        self._has_failed_loser = False
 
     def on_ask(self, event, response=None):
         """Records a request, and returns the responses that are now due."""
@@ -31,6 +32,7 @@ class Execution:
             if responses.awaited_label(request["label"]) in (None, *self.asks):
                 due.append(value | {"ticket": request["ticket"]})
             elif self._is_interrupted(request):  # This run may never decide its race, and the worker waits for the loser.
+                self._has_failed_loser = True
                 due.append({"error": "Crash", "ticket": request["ticket"]})
             else:
                 self._held.append((request, value))
@@ -47,13 +49,13 @@ class Execution:
 
     def _allowed_calls(self, model, label, calls):
         allowed = {calls}
-        if self.interruption == FAILURE and calls == responses.MAX_ATTEMPTS:
+        interruption = FAILURE if self.interruption == STOP and self._has_failed_loser else self.interruption
+        if interruption == FAILURE and calls == responses.MAX_ATTEMPTS:
             allowed.add(calls - 1)  # A step has the attempts that its job has left.
-        if any(map(self._is_interrupted, self.asks[label])):
-            # Each effect directly precedes a position that is stored, so a stop repeats only a loser that `on_ask` has failed.
+        # Each effect directly precedes a position that is stored, so a stop repeats none of them.
+        if interruption != STOP and any(map(self._is_interrupted, self.asks[label])):
             progress = model.positions[self.position]
-            protected = {STOP: model.awaited_effects, FAILURE: progress.recorded, LOST_LEASE: progress.stored}
-            if label not in protected[self.interruption]:
+            if label not in (progress.recorded if interruption == FAILURE else progress.stored):
                 allowed.add(calls + 1)
         return allowed
 

@@ -43,7 +43,6 @@ class Model:
         positions: The progress at each label at which the program can be interrupted.
         guarded: The positions from which an error would reach a `finally` block without passing through a step.
         calls: How often each effect is requested.
-        awaited_effects: All effects except the losers of races.
         failed: The effects whose errors became final.
         continued: The failed effects after which a step, a wait or a sleep started, or a cursor advanced.
         timeline: The first words of the lines that the job's log must have.
@@ -59,7 +58,6 @@ class Model:
             self.result = self._block(body, "", False)
         except StepError as error:
             self.error, self.follow_ups = error, []
-        self.awaited_effects = self._progress.done
 
     def _block(self, body, path, is_guarded):
         return [self._run(operation, path, is_guarded) for operation in body]

@@ -149,6 +149,10 @@ class JobRun:
     def log_step(self, message: str) -> None:
         self.job._logs.add(message, "step")
 
+    def interrupt_handler(self) -> None:
+        if call := self._call:
+            self.loop.call_soon_threadsafe(call.cancel)
+
     async def store_state(self) -> bool:
         if not await self._lease.store_state():
             self._lose()

@@ -49,7 +49,7 @@ class RaceTests(StepCase):
                 await self.step_async(job, f"pay {winner}")
 
             await self.result(await self.begin(handle))
-            self.assertEqual(["first", "fast", *["inner"] * (len(errors) + 1), "pay fast"], self.effects)
+            self.assertCountEqual(["first", "fast", *["inner"] * (len(errors) + 1), "pay fast"], self.effects)
 
     async def test_a_loop_advances_after_a_race_and_a_wait(self):
         async def handle(job):

@@ -24,6 +24,7 @@ class Failures:
     def __init__(self, control: RunControl) -> None:
         self._control = control
         self._delivered: list[str] = []
+        self._pending_at: dict[str, set[str]] = {}  # The steps that were pending when each failure was delivered.
         self._originals: dict[str, BaseException] = {}
 
     def final_error(self, call: Call, error: BaseException) -> BaseException | None:
@@ -35,13 +36,15 @@ class Failures:
         job, state = self._control.run.job, self._control.state
         # A sibling's final error does not count here, so that all steps that fail together in the last attempt are final.
         has_progressed = state.has_progressed if call.body.keys else call.follows_progress or state.has_new_work
-        is_last = job.failures + 1 >= job.max_attempts and not has_progressed
+        is_last = self._control.has_fatal_error or (job.failures + 1 >= job.max_attempts and not has_progressed)
         is_exhausted = call.policy.attempts is not None and self._attempts(call) >= call.policy.attempts
         return error if issubclass(type(error), classes) or is_exhausted or is_last or job.max_attempts == 1 else None
 
     def add(self, call: Call, error: BaseException) -> str:
         """Records a final error, and returns its text for the job's log."""
         name, record = call.key.name, _record_of(error)
+        if any(name in pending and self._is_continued(failed) for failed, pending in self._pending_at.items()):
+            record["continued"] = True  # The handler may already have compensated for this step too.
         self._control.state = self._control.state.with_entry("failure", name, record)
         inner = find_step_error(error)
         self._originals[name] = error if inner is None else self._originals.get(inner.step, error)
@@ -51,7 +54,9 @@ class Failures:
         if call.policy.attempts is not None:
             self._control.state = self._control.state.with_entry("attempt", call.key.name, self._attempts(call))
 
-    def deliver(self, name: str, record: Json) -> StepError:
+    def deliver(self, call: Call, record: Json) -> StepError:
+        name, enclosing = call.key.name, set(call.scope.lineage())
+        self._pending_at[name] = {key.name for key, other in self._control.calls.items() if other.body not in enclosing}
         self._delivered.append(name)
         return StepError(name, record["type"], record["message"], record.get("details"))
 
@@ -59,8 +64,8 @@ class Failures:
         """Returns the state in which the handler has acted on every error that it has received."""
         state = self._control.state
         self._delivered = [name for name in self._delivered if state.has("failure", name)]
-        for name in self._delivered:
-            if not self._is_continued(name):
+        for name in set(self._delivered).union(*(self._pending_at[name] for name in self._delivered)):
+            if state.has("failure", name) and not self._is_continued(name):
                 state = state.with_entry("failure", name, state.get("failure", name) | {"continued": True})
         return state
 
@@ -72,7 +77,8 @@ class Failures:
         """Lets an operator's retry of the dead job run the failed steps again, unless the handler has acted on their errors."""
         state = self._control.state
         unhandled = {name for name in state.members.get("failures", ()) if not self._is_continued(name)}
-        self._control.state = state.without(unhandled, "failure", "order").without(state.members.get("attempts", ()), "attempt")
+        state = state.without(unhandled, "failure", "order", "hold")
+        self._control.state = state.without(state.members.get("attempts", ()), "attempt")
 
     def note_for(self, error: BaseException, *, is_dead: bool) -> str:
         """Explains the error with which the attempt fails."""

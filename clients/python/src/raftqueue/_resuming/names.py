@@ -47,7 +47,7 @@ class Names:
         control = self._control
         if is_finished and keys:
             steps = {each.removeprefix("step:") for each in self._closure(keys) if each.startswith("step:")}
-            control.state = control.state.without(steps, "failure", "attempt", "order")
+            control.state = control.state.without(steps, "failure", "attempt", "order", "hold")
         earlier = control.state.contained(str(key))
         if key.kind == "step":  # Results that only a failed call of the step has used still belong to it.
             earlier = [each for each in earlier if each not in control.used and each not in keys]

@@ -7,7 +7,7 @@ from typing import TypeVar
 from .._errors import PermanentError
 from .._invocation import Ending
 from .._models import Json
-from .._outcomes import Reschedule, Snooze
+from .._outcomes import Reschedule, Snooze, deciding_error, is_permanent
 from .cursor import Cursor
 from .events import Events
 from .failures import Failures
@@ -55,6 +55,7 @@ class ResumableRun(RunControl):
             if self.is_closed or self.is_decided:
                 return
             self.allows_inner_steps = error is None
+            self.has_fatal_error = error is not None and is_permanent(deciding_error(error))
             if error is None:
                 try:
                     self.root.require_awaited("the handler")

@@ -16,6 +16,8 @@ from .state import State, StateError, parse_state
 
 _T = TypeVar("_T")
 
+_MAX_REFUSED_CALLS = 10_000
+
 _current: contextvars.ContextVar[tuple["RunControl", Scope] | None] = contextvars.ContextVar("raftqueue_scope", default=None)
 
 
@@ -42,6 +44,9 @@ class Run(Protocol):
 
     def log_step(self, message: str) -> None: ...
 
+    def interrupt_handler(self) -> None:
+        """Cancels the handler's task without changing the run's outcome. Thread-safe."""
+
     async def store_state(self) -> bool:
         """Returns when the cluster has stored or rejected the latest state, or False if the lease is lost."""
 
@@ -62,6 +67,7 @@ class RunControl:
         failed_step: The step whose error is not final, and fails the attempt. It takes precedence over a suspension.
         allows_inner_steps: Whether the handler has returned or waits, so that the overtaken steps run to their end.
         is_suspended: Whether the job is released, either to wait or because the worker is stopping.
+        has_fatal_error: Whether the handler has ended with an error that makes the job dead.
         decided_sequence: The latest version of the state that records why the handler took a branch. It must be stored before
             a step acts on that decision.
         used: The keys that this run has called or skipped.
@@ -75,6 +81,7 @@ class RunControl:
         self.failed_step: FailedStep | None = None
         self.allows_inner_steps = False
         self.is_suspended = False
+        self.has_fatal_error = False
         self.state = State({})
         self.decided_sequence = 0
         self.root = Scope()
@@ -82,6 +89,7 @@ class RunControl:
         self.calls: dict[Key, Call] = {}
         self.is_closed = False
         self.on_idle: Callable[[], None] | None = None
+        self._refused_calls = 0
         self._requests: set[concurrent.futures.Future[Any]] = set()
         try:
             self.state = parse_state(stored)
@@ -128,12 +136,27 @@ class RunControl:
         self.run.log_step(f"{key.kind.capitalize()} {key.quoted} {text}")
 
     def raise_if_ended(self) -> None:
-        scope = self.scope
-        if self.is_closed or self.run.is_cancelled or scope.is_cancelled or scope.has_ended:
+        if self.is_abandoned(scope := self.scope):
             raise asyncio.CancelledError
-        may_finish = self.allows_inner_steps and scope.key and not scope.is_interrupted
-        if self.error is not None or ((self.is_suspended or self.root.has_ended) and not may_finish):
+        if self.must_unwind(scope):
+            self._refused_calls += 1
+            if self._refused_calls % _MAX_REFUSED_CALLS == 0:
+                self._cancel_retry_loop(scope)
             self.unwind()
+
+    def is_abandoned(self, scope: Scope) -> bool:
+        return self.is_closed or self.run.is_cancelled or scope.is_cancelled or scope.has_ended
+
+    def must_unwind(self, scope: Scope) -> bool:
+        may_finish = self.allows_inner_steps and scope.key and not scope.is_interrupted
+        return self.error is not None or ((self.is_suspended or self.root.has_ended) and not may_finish)
+
+    def _cancel_retry_loop(self, scope: Scope) -> None:
+        """`gather(…, return_exceptions=True)` catches every exception of a step, but not the cancellation of its caller."""
+        if scope.key and scope.key in self.calls:
+            self.calls[scope.key].cancel()
+        else:
+            self.run.interrupt_handler()
 
     def unwind(self) -> NoReturn:
         """Stops the caller in a run that is ending. A retry loop with `except Exception` cannot catch these exceptions."""

@@ -56,6 +56,7 @@ class Scope:
     key: Key | None = None
     parent: "Scope | None" = None
     clock: int = 0
+    step_count: int = 0
     keys: dict[Key, int] = field(default_factory=dict)
     calls: dict[Key, "Call"] = field(default_factory=dict)
     cursors: dict[Key, Iteration] = field(default_factory=dict)
@@ -125,6 +126,9 @@ class Call:
 
     Attributes:
         called_at: A tick of `scope`.
+        position: The `step_count` of `scope`, including this call.
+        hold_calls: How many later calls in `scope` must precede the delivery of the outcome.
+        hold_until: When the outcome is delivered without those calls, in monotonic seconds.
         follows_progress: Whether the run had reset the job's failures before the call.
         has_overlapped: Whether a call that neither encloses this one nor is inside it was pending at the same time.
         is_overtaken: Whether the outcome of another step of `scope` was delivered since the call.
@@ -140,6 +144,10 @@ class Call:
     policy: StepPolicy
     is_async: bool
     called_at: int
+    position: int
+    created_at: float = field(default_factory=time.monotonic)
+    hold_calls: int = 0
+    hold_until: float = 0
     is_replayed: bool = False
     follows_progress: bool = False
     has_overlapped: bool = False

@@ -8,7 +8,7 @@ from typing import Any, Literal
 from .._models import Json
 from .._options import ENCODING_ERRORS, encode
 
-Kind = Literal["step", "cursor", "wait", "sleep", "failure", "attempt", "order"]
+Kind = Literal["step", "cursor", "wait", "sleep", "failure", "attempt", "order", "hold"]
 
 MAX_BYTES = 64 * 1024
 
@@ -71,6 +71,11 @@ class State:
         state = self._with_section("contains", self.members.get("contains", {}) | {key: keys})
         _check_size(state.members, f"the names in {key!r}")
         return state
+
+    def with_holds(self, holds: Json) -> "State":
+        """Omits the holds if they would take space that results may need."""
+        state = self._with_section("holds", self.members.get("holds", {}) | holds)
+        return state if len(encode(state.members)) <= MAX_BYTES // 2 else self
 
     def without(self, names: Collection[str], *kinds: Kind) -> "State":
         state = self
@@ -146,5 +151,6 @@ _SECTIONS: dict[str, Callable[[object], bool]] = {
     "failures": _is_failure,
     "attempts": lambda count: type(count) is int and count > 0,
     "order": lambda rank: type(rank) is int and rank > 0,
+    "holds": lambda hold: isinstance(hold, list) and len(hold) == 2 and all(type(each) is int and each >= 0 for each in hold),
     "contains": _is_names,
 }

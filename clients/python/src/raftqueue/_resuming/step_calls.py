@@ -12,6 +12,7 @@ from .._outcomes import Reschedule, Snooze
 from .._tasks.conversion import Convert, MismatchError
 from .failures import Failures, summary_of
 from .gate import after_reaction
+from .holds import read_hold, record_holds
 from .names import Names
 from .run_control import FailedStep, RunControl
 from .scope import Call, Key, Scope
@@ -26,13 +27,16 @@ class StepCalls:
     def __init__(self, control: RunControl, names: Names, failures: Failures, suspension: Suspension) -> None:
         self._control, self._names, self._failures, self._suspension = control, names, failures, suspension
 
-    def begin(self, name: str, result: StepResult, policy: StepPolicy, *, is_async: bool) -> Call:
+    def begin(self, name: str, result: StepResult, policy: StepPolicy, *, is_async: bool, is_detached: bool = False) -> Call:
         """Returns a pending call, which the caller must pass to `remove`."""
         control, key = self._control, Key("step", name)
         with control.transaction():
             self._suspension.require_sequential(key)
             scope, state = self._names.claim(key), control.state
-            call = Call(key, scope, Scope(key, scope), result, policy, is_async, scope.tick())
+            scope.step_count += 1
+            call = Call(key, scope, Scope(key, scope), result, policy, is_async, scope.tick(), scope.step_count)
+            if is_async:
+                read_hold(control, call)
             if state.has(*key) or state.has("failure", name):
                 call.is_replayed = True
                 call.read_outcome(state)
@@ -42,6 +46,8 @@ class StepCalls:
                 control.suspend_if_stopping()
                 self._failures.mark_continued()
                 call.follows_progress = state.has_progressed
+                if is_detached:
+                    record_holds(control, call)
             enclosing = set(scope.lineage())
             for other in control.calls.values() if is_async else ():
                 if other.is_async and other.body not in enclosing:
@@ -61,7 +67,7 @@ class StepCalls:
         if call.failure is None:
             return self._convert(call, call.result.load, call.value)
         with self._control.lock:
-            raise self._failures.deliver(call.key.name, call.failure)
+            raise self._failures.deliver(call, call.failure)
 
     def end_body(self, call: Call, ending: Ending) -> list[Call]:
         """Returns the inner steps for which the step must wait, because a replay of its outcome skips them."""
@@ -108,7 +114,7 @@ class StepCalls:
         with control.transaction():
             self._failures.count_attempt(call)
             self._log(call, "failed", f": {summary_of(error)}")
-            if control.failed_step or (control.root.has_ended and not control.is_suspended):
+            if control.failed_step or self._suspension.outlasts_failures or (control.root.has_ended and not control.is_suspended):
                 self._warn(call, error)
             else:
                 control.failed_step = FailedStep(call.key.name, error)

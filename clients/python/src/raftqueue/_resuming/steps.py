@@ -7,6 +7,7 @@ from typing import Any
 
 from .._invocation import await_ending, call_ending, unwrap
 from .gate import REACTION_ITERATIONS, Gate
+from .holds import is_held
 from .run_control import RunControl
 from .scope import Call
 from .step_calls import StepCalls
@@ -37,8 +38,9 @@ class Steps:
         return self._calls.deliver(call)
 
     async def run_async(self, name: str, function: Callable[[], Any], result: StepResult, policy: StepPolicy) -> Any:
-        call, gate = self._calls.begin(name, result, policy, is_async=True), self._gate()
-        gate.on_call()
+        control, gate = self._control, self._gate()
+        call = self._calls.begin(name, result, policy, is_async=True, is_detached=control.scope not in gate.active_scopes)
+        gate.activate(call.scope)
         try:
             if not call.is_replayed:
                 # A task group cancels its other tasks when one of them is suspended. A step has its own task to outlast that.
@@ -46,32 +48,37 @@ class Steps:
                 call.waiter = asyncio.shield(call.task)
                 unwrap(await call.waiter)
             await gate.turn(call)
+            with control.lock:
+                if is_held(control, call):  # A shutdown has ended the hold, and the outcome would select the wrong branch.
+                    control.suspend_if_stopping()
         except asyncio.CancelledError:
             # Later runs repeat a cancellation that an outcome has caused, but not one by a timer.
             if not (call.is_overtaken and gate.is_reacting):
                 call.scope.cancelled = call.key
             if call.task and not call.task.done():
-                if not call.is_shielded or call.scope.is_cancelled or self._control.run.is_cancelled:
+                if not call.is_shielded or call.scope.is_cancelled or control.run.is_cancelled:
                     call.cancel()
                 await call.task
             raise
         finally:
             self._calls.remove(call)
             gate.leave(call)
-        with self._control.lock:
+        gate.activate(call.scope)
+        with control.lock:
             for other in call.scope.calls.values():
                 other.is_overtaken = other.is_async
                 gate.on_overtaken()
         return self._calls.deliver(call)
 
-    async def after_replays(self) -> None:
+    async def after_replays(self, *, is_body: bool = False) -> None:
         """Returns when the handler has reacted to the stored outcomes of the steps that it has called."""
         if "order" in self._control.state.leased:
-            await self._gate().after_replays()
+            await self._gate().after_replays(is_body=is_body)
+            self._gate().activate(self._control.scope)
 
     def _gate(self) -> Gate:
         if (loop := asyncio.get_running_loop()) not in self._gates:
-            self._gates[loop] = Gate()
+            self._gates[loop] = Gate(lambda call: is_held(self._control, call) and not self._control.run.is_stopping)
         return self._gates[loop]
 
     def _run_body(self, call: Call, function: Callable[[], Any]) -> None:
@@ -90,7 +97,7 @@ class Steps:
     async def _run_body_async(self, call: Call, function: Callable[[], Any]) -> None:
         control = self._control
         with control.inside(call.body):
-            await self.after_replays()
+            await self.after_replays(is_body=True)
             if self._stored_sequence < control.decided_sequence:
                 await control.call_async(self._store(is_before_step=True))
             call.start()
@@ -103,7 +110,9 @@ class Steps:
             if (error := self._calls.record(call, ending)) is not None:
                 for _ in range(REACTION_ITERATIONS):  # Sibling tasks may not have called their steps yet.
                     await asyncio.sleep(0)
-                self._calls.fail_attempt(call, error)
+                # The error has become final if the handler has ended the job meanwhile.
+                if not control.has_fatal_error or self._calls.record(call, ending) is not None:
+                    self._calls.fail_attempt(call, error)
             self._gate().reserve(call)
             await control.call_async(self._store())
 

@@ -172,6 +172,9 @@ class _LocalRun:
     def log_step(self, message: str) -> None:
         """Omits the line, whose duration would keep a test from comparing `logs`."""
 
+    def interrupt_handler(self) -> None:
+        """Does nothing, because the handler runs in the test's own task."""
+
     async def store_state(self) -> bool:
         return True
 

@@ -1,0 +1,121 @@
+"""The handler continues while a step is still pending."""
+
+import asyncio
+import contextlib
+
+from step_support import StepCase
+
+from raftqueue import NewJob, PermanentError, Snooze, StepError
+from raftqueue.testing import FakeJob
+
+
+class PendingStepTests(StepCase):
+    def step_after(self, event, job, name, *errors):
+        async def body():
+            await event.wait()
+            return self.act(name, *errors)
+
+        return asyncio.create_task(job.step_async(name, body))
+
+    async def beat(self, job, *errors, fails_first=False):
+        may_fail = asyncio.Event()
+        if fails_first:
+            may_fail.set()
+        steps = [self.step_after(may_fail, job, "down", *errors), asyncio.create_task(self.step_async(job, "b"))]
+        await next(asyncio.as_completed(steps))
+        may_fail.set()
+
+    async def test_a_loser_that_always_fails_does_not_prevent_a_sleep(self):
+        for fails_first in (False, True):
+
+            async def handle(job, fails_first=fails_first):
+                await self.beat(job, *[OSError()] * 99, fails_first=fails_first)
+                await job.sleep_async("pause", 0.001)
+                await self.step_async(job, "end")
+                return job.attempt
+
+            self.assertLessEqual(await self.result(await self.begin(handle, max_attempts=9)), 4)
+            self.assertEqual(1, self.effects.count("end"))
+
+    async def test_only_a_wait_for_an_event_yields_to_the_error_of_a_loser(self):
+        for outcome, suspend in [
+            ("released", lambda job, _: job.wait_for_jobs("wait", [NewJob(external=True)])),
+            ("released", lambda job, _: Snooze(3600)),
+            ("failed", lambda job, event_id: job.wait_for_event("wait", event_id)),
+        ]:
+
+            async def handle(job, suspend=suspend):
+                event_id = await job.create_external_async("event")
+                await self.beat(job, OSError())
+                return suspend(job, event_id)
+
+            job_id = await self.begin(handle)
+            job = await self.job_where(job_id, lambda job: any(each["outcome"] != "running" for each in job["attempts"]))
+            self.assertEqual(outcome, job["attempts"][0]["outcome"])
+
+    async def test_a_timer_that_has_beaten_a_step_wins_in_later_runs(self):
+        for errors in ([], [OSError()]):
+            is_late = asyncio.Event()
+
+            async def handle(job, errors=errors, is_late=is_late):
+                done, _ = await asyncio.wait([self.step_after(is_late, job, "work", *errors)], timeout=0.2)
+                await self.step_async(job, "in time" if done else "late")
+                is_late.set()
+                await job.sleep_async("pause", 0.001)
+
+            await self.result(await self.begin(handle))
+            self.assertEqual(["late", *["work"] * (len(errors) + 1)], self.effects)
+
+    async def test_a_hold_expires_if_the_code_has_changed(self):
+        async with FakeJob(resume_state={"steps": {"a": 7}, "order": {"a": 1}, "holds": {"a": [1, 0]}}) as job:
+            self.assertEqual(7, await job.step_async("a", int))
+
+    async def test_a_throttled_fan_out_stores_no_holds(self):
+        slots = asyncio.Semaphore(4)
+
+        async def item(job, index):
+            async with slots:
+                await job.step_async(str(index), asyncio.sleep, index % 3 / 1000)
+
+        async with FakeJob() as job:
+            await asyncio.gather(*(item(job, index) for index in range(200)))
+        self.assertEqual({"steps", "order"}, set(job.stored_state))
+
+    async def test_a_retry_runs_a_failed_sibling_only_if_it_was_not_compensated(self):
+        for error, compensates in [(PermanentError(), True), (OSError(), True), (OSError(), False)]:
+
+            async def handle(job, error=error, compensates=compensates):
+                may_fail = asyncio.Event()
+                try:
+                    await asyncio.gather(self.step_async(job, "a", PermanentError()), self.step_after(may_fail, job, "b", error))
+                except StepError:
+                    if compensates:
+                        await self.step_async(job, "undo")
+                    raise
+                finally:
+                    may_fail.set()
+
+            job = await self.death(await self.begin(handle))
+            if compensates:
+                await self.death(self.retry(job.id))
+                self.assertEqual(["a", "undo", "b"], self.effects)
+            else:
+                self.assertNotIn("failures", job.raw.get("resumeState") or {})
+
+    async def test_an_inner_final_error_gives_the_enclosing_step_new_attempts(self):
+        def outer(job):
+            with contextlib.suppress(StepError):
+                self.step(job, "inner", OSError(), OSError())
+            return self.act("outer", OSError())
+
+        await self.result(await self.begin(lambda job: job.step("outer", outer, job), max_attempts=2))
+        self.assertEqual(["inner", "inner", "outer", "outer"], self.effects)
+
+    async def test_a_retry_loop_that_gathers_exceptions_ends(self):
+        async def loop(job):
+            while await asyncio.gather(self.step_async(job, "a", OSError()), return_exceptions=True) != ["a"]:
+                pass
+            return job.attempt
+
+        for handler in (loop, lambda job: job.step_async("outer", loop, job)):
+            self.assertEqual(2, await self.result(await self.begin(handler)))

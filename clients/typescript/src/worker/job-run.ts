@@ -25,6 +25,7 @@ import {
   type Outcome,
 } from "./outcome-action.js";
 import { snapshotResult } from "./results.js";
+import { tolerateUnhandled } from "./resume/unhandled.js";
 import { isPermanent } from "./resume/step-errors.js";
 import { watchHandler } from "./stuck.js";
 
@@ -94,7 +95,7 @@ export class JobRun {
     const { logger, stopping } = this.#worker;
     if (this.#handling && code !== "shutdown" && !this.#controller.signal.aborted)
       this.#cleanups.push(watchHandler(this.#worker, this.#job, code, this.#handling));
-    this.#controller.abort(new JobAbortedError(code));
+    this.#controller.abort(tolerateUnhandled(new JobAbortedError(code)));
     if (code === "cancelled") {
       this.#isCancelRequested = true;
       return;

@@ -37,15 +37,26 @@ describe("a race", { concurrency: true }, () => {
     assert.deepEqual(winners, ["a3", "a3"]);
   });
 
-  test("fails the attempt instead of sleeping if the loser fails", async (t) => {
+  test("sleeps although the loser fails, and calls it again later", async (t) => {
     const body = failing(new Error("down"), 1);
-    const { id, attempt } = await runToEnd(t, ({ step, sleep }) => race(step, body).then(() => sleep("s", 1)));
+    const { id } = await runToEnd(t, ({ step, sleep }) => race(step, body).then(() => sleep("s", 1)));
     const expected = [
       'Step "slow" failed after N ms: Error: down',
-      'Step "slow" succeeded after N ms',
       'Sleep "s" started for 1 ms',
+      'Step "slow" succeeded after N ms',
     ];
-    assert.deepEqual([attempt, (await timelineOf(id)).slice(1)], [2, expected]);
+    assert.deepEqual((await timelineOf(id)).slice(1), expected);
+  });
+
+  test("fails the attempt instead of waiting for an event if the loser fails", async (t) => {
+    const codes = [];
+    await runToEnd(t, async ({ step, createExternal, waitForEvent }) => {
+      if (codes.length > 0) return;
+      const id = await createExternal("e", { timeoutMs: 1_000 });
+      await race(step, failing(new Error("down")));
+      await waitForEvent("w", id).catch(({ code }) => codes.push(code));
+    });
+    assert.deepEqual(codes, ["retrying"]);
   });
 
   test("only logs the error of a loser after the handler has returned", async (t) => {

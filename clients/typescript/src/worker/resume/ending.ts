@@ -1,5 +1,7 @@
 import { JobInterruptedError, PermanentError, StepError } from "../../errors.js";
 import type { Scopes } from "./scopes.js";
+import { isPermanent } from "./step-errors.js";
+import { tolerateUnhandled } from "./unhandled.js";
 
 /** Code that keeps making calls after its run has ended is taken for an endless retry loop, with or without a delay. */
 const MAX_LATE_CALLS = 10_000;
@@ -18,6 +20,10 @@ interface Reason {
 /** Records why a run must end, so that catching the error does not change that. */
 export class Ending {
   isFinished = false;
+  /** Whether a sleep or a wait for children is about to end the run, even if an overtaken step fails. */
+  ignoresStepErrors = false;
+  /** Such a failure still decides the run if it stops the handler before the suspension does. */
+  #ignored: Reason | undefined;
   readonly #scopes: Scopes;
   readonly #stopping: AbortSignal;
   readonly #signal: AbortSignal;
@@ -44,6 +50,10 @@ export class Ending {
     return this.isFinished || (this.#hasFailed && this.#reason!.source === "library");
   }
 
+  get hasHandlerFailedPermanently(): boolean {
+    return this.#reason?.source === "handler" && isPermanent(this.#reason.error);
+  }
+
   get #hasFailed(): boolean {
     return this.#reason !== undefined && !(this.#reason.error instanceof JobInterruptedError);
   }
@@ -54,14 +64,16 @@ export class Ending {
   }
 
   failHandler(error: unknown): void {
-    this.#reason ??= { error, source: "handler", control: new JobInterruptedError("ended") };
+    this.#reason ??= this.#ignored ?? { error, source: "handler", control: new JobInterruptedError("ended") };
   }
 
   /** Fails the attempt with an error that is not final, unless the handler has ended. Returns the error for the step's caller. */
   failStep(step: string, error: unknown): unknown {
     if (this.#scopes.handler.hasEnded) return this.interrupt(new JobInterruptedError("ended"));
     const control = new JobInterruptedError("retrying", { cause: error });
-    if (!this.#hasFailed) this.#reason = { error, source: "step", step, control };
+    const reason: Reason = { error, source: "step", step, control };
+    if (this.ignoresStepErrors && !this.hasBegun) return this.interrupt((this.#ignored ??= reason).control);
+    if (!this.#hasFailed) this.#reason = reason;
     return this.interrupt();
   }
 
@@ -97,19 +109,23 @@ export class Ending {
   /** Marks the calling code as incomplete, and returns the error with which to stop it. */
   interrupt(error: unknown = this.#reason ? (this.#reason.control ?? this.#reason.error) : this.#signal.reason): unknown {
     for (const scope of [this.#scopes.handler, ...this.#scopes.enclosing]) scope.interruption ??= { error };
-    return error;
+    return tolerateUnhandled(error);
   }
 
   /** Makes a call for the handler. The call of an endless retry loop never completes, and the run ends without that code. */
   expose<T>(call: () => Promise<T>): Promise<T> {
     const scope = this.#scopes.current;
-    if ((scope.interruption || scope.hasEnded) && this.#countLateCall()) {
-      if (scope.interruption) scope.abandon?.(scope.interruption.error);
+    const stop = scope.interruption ?? scope.timeout;
+    if ((stop || scope.hasEnded) && this.#countLateCall()) {
+      if (stop) scope.abandon?.(stop.error);
       return new Promise(() => {});
     }
     const exposed: Promise<T> = new Promise<T>((resolve) => resolve(call())).catch((error) => {
       // The handler may await this call later or never. That must not crash the process, and these errors are already recorded.
-      if (this.hasBegun || error instanceof StepError || error instanceof JobInterruptedError) exposed.catch(() => {});
+      if (this.hasBegun || error instanceof StepError || error instanceof JobInterruptedError) {
+        tolerateUnhandled(error);
+        exposed.catch(() => {});
+      }
       throw error;
     });
     return exposed;

@@ -1,7 +1,8 @@
 import { StepError } from "../../errors.js";
 import { truncate } from "../../wire.js";
 import { describeError } from "../logging.js";
-import { describe, type ResumeState, type StoredFailure } from "./state.js";
+import type { Scopes } from "./scopes.js";
+import { describe, nameOf, type ResumeState, type StoredFailure } from "./state.js";
 import { findStepError, isPermanent } from "./step-errors.js";
 
 /** Leaves room for a note in the job's error, which is truncated. */
@@ -10,11 +11,14 @@ const MAX_HEADLINE_BYTES = 2_000;
 /** The final errors of steps that one run has given to its handler. */
 export class Failures {
   readonly #state: ResumeState;
-  readonly #delivered = new Set<string>();
+  readonly #scopes: Scopes;
+  /** The tick of each delivery, by step. */
+  readonly #delivered = new Map<string, number>();
   /** The stacks of the errors that became final in this run, by step. */
   readonly #stacks = new Map<string, string>();
 
-  constructor(state: ResumeState) {
+  constructor(state: ResumeState, scopes: Scopes) {
+    this.#scopes = scopes;
     this.#state = state;
   }
 
@@ -27,17 +31,34 @@ export class Failures {
 
   /** Builds the error from the stored record, so that it is the same in every run. */
   deliver(name: string, failure: StoredFailure): StepError {
-    this.#delivered.add(name);
+    this.#delivered.set(name, this.#scopes.tick());
     return new StepError(name, failure.type, failure.message, failure.details);
   }
 
   /** Records that the handler has acted on the errors that it has received, so that they are never forgotten. */
   markContinued(state = this.#state): void {
-    for (const name of this.#delivered) {
-      const failure = this.#get(name);
-      if (!failure) this.#delivered.delete(name);
-      else if (!failure.continued) state.set("failures", name, { ...failure, continued: true });
+    let latest = 0;
+    for (const [name, tick] of this.#delivered) {
+      if (this.#mark(name, state)) latest = tick;
+      else this.#delivered.delete(name);
     }
+    if (latest > 0) this.markPending(latest, state);
+  }
+
+  /** The handler may also have compensated for the steps that were pending when it received an error at `tick`. */
+  markPending(tick: number, state = this.#state): void {
+    for (const step of this.#scopes.concurrentSteps) {
+      if (step.startedAt > tick) continue;
+      step.isContinued = true;
+      this.#mark(nameOf(step.key!), state);
+    }
+  }
+
+  /** Returns whether the step has a failure. */
+  #mark(name: string, state: ResumeState): boolean {
+    const failure = this.#get(name);
+    if (failure && !failure.continued) state.set("failures", name, { ...failure, continued: true });
+    return failure !== undefined;
   }
 
   /** Lets an operator's retry run the failed steps again, unless the handler has acted on their errors. */
@@ -61,7 +82,7 @@ export class Failures {
           "error is final: throw a PermanentError, or set the step's attempts or finalErrors option.",
       );
     }
-    const caught = [...this.#delivered].findLast((name) => this.#get(name));
+    const caught = [...this.#delivered.keys()].findLast((name) => this.#get(name));
     if (caught === undefined) return text;
     return withNote(
       text,

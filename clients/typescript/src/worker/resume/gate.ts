@@ -7,9 +7,10 @@ import type { ResumeState } from "./state.js";
  */
 export class Gate {
   /** Sorted by rank. */
-  readonly #queue: { rank: number; deliver(): void }[] = [];
+  readonly #queue: { rank: number; isHeld: boolean; deliver(): void }[] = [];
   readonly #highestStoredRank: number;
   readonly #afterReplays: (() => void)[] = [];
+  readonly #waits: (() => void)[] = [];
   #highestRank: number;
   #isDelivering = false;
 
@@ -26,19 +27,37 @@ export class Gate {
     return ++this.#highestRank;
   }
 
-  /** Resolves when the handler may receive the stored outcome with this rank. */
-  turnOf(rank: number): Promise<void> {
+  /** Resolves when the handler may receive the stored outcome with this rank. A hold also delays the higher ranks. */
+  turnOf(rank: number, hold?: Promise<void>): Promise<void> {
     return new Promise((deliver) => {
-      this.#queue.splice(this.#queue.findLastIndex((entry) => entry.rank <= rank) + 1, 0, { rank, deliver });
+      const queued = { rank, isHeld: hold !== undefined, deliver };
+      void hold?.then(() => {
+        queued.isHeld = false;
+        return this.#deliverAll();
+      });
+      this.#queue.splice(this.#queue.findLastIndex((entry) => entry.rank <= rank) + 1, 0, queued);
       void this.#deliverAll();
     });
   }
 
-  /** Resolves when the handler has yielded, and no outcome of an earlier run is queued. */
+  /** Resolves when the handler has yielded, and no outcome of an earlier run is ready. */
   afterReplays(): Promise<void> {
+    return this.#join(this.#afterReplays);
+  }
+
+  /** A stored wait returns after the stored outcomes, and before new steps start. */
+  turnOfWait(): Promise<void> {
+    return this.#join(this.#waits);
+  }
+
+  get #nextReadyRank(): number {
+    return this.#queue[0]?.isHeld === false ? this.#queue[0].rank : Infinity;
+  }
+
+  #join(waiters: (() => void)[]): Promise<void> {
     if (!this.mayReplay) return Promise.resolve();
     return new Promise((resolve) => {
-      this.#afterReplays.push(resolve);
+      waiters.push(resolve);
       void this.#deliverAll();
     });
   }
@@ -46,11 +65,11 @@ export class Gate {
   async #deliverAll(): Promise<void> {
     if (this.#isDelivering) return;
     this.#isDelivering = true;
-    while (this.#queue.length + this.#afterReplays.length > 0) {
+    while (this.#nextReadyRank < Infinity || this.#waits.length + this.#afterReplays.length > 0) {
       await nextTurn();
-      const isReplay = (this.#queue[0]?.rank ?? Infinity) <= this.#highestStoredRank;
-      if (isReplay || this.#afterReplays.length === 0) this.#queue.shift()!.deliver();
-      else for (const resolve of this.#afterReplays.splice(0)) resolve();
+      const waiters = this.#waits.length > 0 ? this.#waits : this.#afterReplays;
+      if (waiters.length > 0 && this.#nextReadyRank > this.#highestStoredRank) for (const resolve of waiters.splice(0)) resolve();
+      else if (this.#nextReadyRank < Infinity) this.#queue.shift()!.deliver();
     }
     this.#isDelivering = false;
   }

@@ -7,6 +7,7 @@ import { Gate } from "./gate.js";
 import { Names } from "./names.js";
 import type { Scope, Scopes } from "./scopes.js";
 import { describeKey, nameOf, type Key, type Kind, type ResumeState } from "./state.js";
+import { tolerateUnhandled } from "./unhandled.js";
 import type { StateKeeper, StateWriter } from "./writer.js";
 
 export interface RunInputs {
@@ -28,6 +29,8 @@ export class Resumption {
   readonly gate: Gate;
   /** The wait or sleep that ends the run, until the handler can see that. A call in the meantime is concurrent with it. */
   suspending: Key | undefined;
+  /** The digest that a replayed wait is computing, during which the handler has not caught up with the last run. */
+  pendingDigest: Promise<unknown> | undefined;
 
   constructor(
     readonly inputs: RunInputs,
@@ -37,7 +40,7 @@ export class Resumption {
   ) {
     this.state = writer.state;
     this.names = new Names(this.state);
-    this.failures = new Failures(this.state);
+    this.failures = new Failures(this.state, scopes);
     this.gate = new Gate(this.state);
     writer.onError = (error) => ending.fail(error);
   }
@@ -79,7 +82,8 @@ export class Resumption {
     const scope = this.scopes.current;
     if (scope.interruption) throw scope.interruption.error;
     if (this.ending.isFinished || this.ending.decision?.source === "step") throw this.ending.interrupt();
-    if (scope.hasEnded) throw new JobInterruptedError("ended");
+    if (scope.timeout) throw scope.timeout.error;
+    if (scope.hasEnded) throw tolerateUnhandled(new JobInterruptedError("ended"));
     if (this.suspending && !scope.key) throw this.rejectConcurrent(key, this.suspending);
     if (!scope.key?.startsWith("wait:")) return scope;
     throw this.ending.reject(
@@ -110,6 +114,12 @@ export class Resumption {
         "Await every call. To limit a step's time, set its timeoutMs option.",
       );
     }
+  }
+
+  /** Resolves when a stored wait or sleep may return. */
+  async replayWait(): Promise<void> {
+    await this.gate.turnOfWait();
+    this.scopes.handler.beginReaction();
   }
 
   /** Adds a line to the job's log, in the format that the dashboard's timeline parses. */

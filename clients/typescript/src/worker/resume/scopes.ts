@@ -1,5 +1,5 @@
 import type { AsyncLocalStorage } from "node:async_hooks";
-import { deferred, nextTurn } from "../../async.js";
+import { deferred, nextTurn, onNextTurn } from "../../async.js";
 import type { Key } from "./state.js";
 
 /** The code of a handler, of one call of a step, or of a function that builds the list of a wait. */
@@ -21,6 +21,21 @@ export class Scope {
   hasOverlapped = false;
   /** The error that stopped this code. If the code catches it, its work is incomplete and must not be stored. */
   interruption: { error: unknown } | undefined;
+  /** The signal of a step's body, from which those of its inner steps derive. */
+  signal: AbortSignal | undefined;
+  ownTimeout: { error: unknown } | undefined;
+  /** Whether the handler has acted on another step's error while this step was pending. */
+  isContinued = false;
+  isReplay = false;
+  readonly calledAtMs = performance.now();
+  /** This step's position among the `stepCalls` of its parent. */
+  callNumber = 0;
+  stepCalls = 0;
+  /** The functions that release this code's held steps, with the value of `stepCalls` that each awaits. */
+  readonly holds = new Map<() => void, number>();
+  /** Whether this code has called a step or received an outcome, and has not yielded since. */
+  isReacting = false;
+  isDraining = false;
 
   /** Only the handler has no key. */
   constructor(
@@ -38,6 +53,19 @@ export class Scope {
     return [...this.running].find((inner) => !inner.isStep || inner.startedAt > this.deliveredAt)?.key;
   }
 
+  /** Set once this step or an enclosing one has timed out. */
+  get timeout(): { error: unknown } | undefined {
+    return this.parent?.timeout ?? this.ownTimeout;
+  }
+
+  beginReaction(): void {
+    if (this.isReacting) return;
+    this.isReacting = true;
+    // A tick that a microtask schedules runs after all microtasks, but before any timer.
+    const schedule: (callback: () => void) => void = globalThis.process?.nextTick ?? onNextTurn;
+    queueMicrotask(() => schedule(() => (this.isReacting = false)));
+  }
+
   isInside(outer: Scope): boolean {
     return this.parent !== undefined && (this.parent === outer || this.parent.isInside(outer));
   }
@@ -52,7 +80,10 @@ export class Scope {
   /** Waits until the pending steps have ended, and their branches have reacted. A later run would repeat their work. */
   async awaitSteps(): Promise<void> {
     if (this.running.size === 0) return;
+    this.isDraining = true;
+    for (const release of this.holds.keys()) release();
     for (const inner of this.running) if (inner.isStep) await inner.closed.promise;
+    this.isDraining = false;
     await nextTurn();
   }
 
@@ -85,6 +116,12 @@ export class Scopes {
   /** The caller's scope. Without `AsyncLocalStorage`, all code counts as the handler's. */
   get current(): Scope {
     return (storage && this.enclosing.at(-1)) ?? this.handler;
+  }
+
+  /** The pending steps that do not enclose the caller. */
+  get concurrentSteps(): Scope[] {
+    const { enclosing } = this;
+    return [...this.#pendingSteps].filter((step) => !enclosing.includes(step));
   }
 
   /** Begins a call inside the current scope, which is pending until `close`. */

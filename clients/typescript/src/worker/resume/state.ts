@@ -2,7 +2,7 @@ import { PermanentError } from "../../errors.js";
 import { byteLength, stringifyStored } from "../../wire.js";
 
 const MAX_BYTES = 64 * 1024;
-const SECTIONS = ["steps", "cursors", "waits", "sleeps", "failures", "attempts", "order", "contains"] as const;
+const SECTIONS = ["steps", "cursors", "waits", "sleeps", "failures", "attempts", "order", "holds", "contains"] as const;
 
 export type Section = (typeof SECTIONS)[number];
 export type Kind = "step" | "cursor" | "wait" | "sleep";
@@ -68,6 +68,10 @@ export class ResumeState {
     return this.#hasNewFailure || this.hasNewResults;
   }
 
+  get isHalfFull(): boolean {
+    return this.#bytes > MAX_BYTES / 2;
+  }
+
   has(section: Section, name: string): boolean {
     return this.#sections[section].has(name);
   }
@@ -81,7 +85,7 @@ export class ResumeState {
 
   /** Deletes everything about a step except its result. */
   deleteStepHistory(name: string): void {
-    for (const section of ["failures", "attempts", "order"] as const) this.delete(section, name);
+    for (const section of ["failures", "attempts", "order", "holds"] as const) this.delete(section, name);
   }
 
   /** Returns a copy of a value, or `undefined` if there is none. */
@@ -179,7 +183,8 @@ function isState(value: unknown): value is Partial<Record<Section, object>> {
   const all = (section: Section, isEntry: (entry: unknown) => boolean) => Object.values(value[section] ?? {}).every(isEntry);
   const hasKeys = all("contains", (keys) => Array.isArray(keys) && keys.every((key) => typeof key === "string"));
   const hasNumbers = (["sleeps", "attempts", "order"] as const).every((section) => all(section, Number.isInteger));
-  return hasKeys && hasNumbers && all("failures", isFailure) && all("waits", isRange);
+  const hasHolds = all("holds", (hold) => Array.isArray(hold) && hold.length === 2 && hold.every(Number.isInteger));
+  return hasKeys && hasHolds && hasNumbers && all("failures", isFailure) && all("waits", isRange);
 }
 
 function isFailure(value: unknown): boolean {

@@ -1,11 +1,13 @@
 import { after, nextTurn, onAbort } from "../../async.js";
 import { JobInterruptedError } from "../../errors.js";
 import type { StepContext, StepOptions } from "../../types/steps.js";
+import { holdOf, recordCall } from "./holds.js";
 import { requireValidStep } from "./options.js";
 import type { Resumption } from "./resumption.js";
 import type { Scope } from "./scopes.js";
 import { describeKey, nameOf, type Key, type StoredFailure } from "./state.js";
 import { isDeclaredFinal, isPermanent, recordOf } from "./step-errors.js";
+import { tolerateUnhandled } from "./unhandled.js";
 
 const MAX_STACK_LENGTH = 2_000;
 
@@ -23,13 +25,20 @@ export async function runStep(run: Resumption, name: string, action: StepAction,
     run.recordBranch(() => failures.markContinued());
   }
   const scope = scopes.open(key);
+  scope.isReplay = isStored;
   try {
+    recordCall(run, scope);
     if (!isStored) await new StepAttempt(run, scope, options).run(action);
     const rank = state.get("order", name) as number | undefined;
+    const hold = holdOf(run, scope);
     // Without a rank, the step still stays pending while the other steps of its race are called.
-    await (rank === undefined ? undefined : run.gate.turnOf(rank));
+    await (rank === undefined ? hold : run.gate.turnOf(rank, hold));
+    // After a hold that was cut short, the outcome could send the handler into the wrong branch.
+    if (hold) ending.throwIfEnding();
+    scope.parent!.beginReaction();
     scope.parent!.deliveredAt = scopes.tick();
     const failure = state.get("failures", name) as StoredFailure | undefined;
+    if (failure?.continued) run.recordBranch(() => failures.markPending(scopes.tick()));
     if (failure) throw failures.deliver(name, failure);
     return state.get("steps", name);
   } finally {
@@ -61,8 +70,10 @@ class StepAttempt {
     if (gate.mayReplay) await gate.afterReplays();
     if (writer.hasUnsavedBranch) await writer.save();
     if (inputs.signal.aborted || ending.stopsCalledSteps) ending.throwIfEnding();
+    this.#throwIfEnclosingTimedOut();
     this.#startedAt = performance.now();
     const outcome = await this.#run.scopes.within(this.#scope, () => this.#runBody(action));
+    this.#throwIfEnclosingTimedOut();
     if ("result" in outcome) this.#recordResult(outcome.result);
     else await this.#recordError(outcome.error);
     await writer.save();
@@ -78,38 +89,49 @@ class StepAttempt {
   async #runBody(action: StepAction): Promise<{ result: unknown } | { error: unknown }> {
     const { ending, inputs } = this.#run;
     const scope = this.#scope;
+    const stopTimeout = this.#startTimeout();
     let outcome;
     try {
-      outcome = { result: await this.#withTimeout((context) => scope.call(() => action(context))) };
+      outcome = { result: await scope.call(() => action({ signal: scope.signal! })) };
       // The step may have returned early because it saw the signal.
       if (inputs.signal.aborted || ending.isFinished) ending.throwIfEnding();
-      this.#run.requireComplete(scope);
+      if (!scope.timeout) this.#run.requireComplete(scope);
     } catch (error) {
       if (error instanceof JobInterruptedError) ending.interrupt(error);
       else if (inputs.signal.aborted || ending.isFinished) ending.interrupt();
       outcome = { error };
     }
     await scope.end();
+    stopTimeout();
     if (scope.interruption) throw scope.interruption.error;
-    return outcome;
+    // A late result may be partial, and a late error is usually caused by the signal.
+    return scope.timeout ?? outcome;
   }
 
-  async #withTimeout(action: StepAction): Promise<unknown> {
-    const { signal } = this.#run.inputs;
+  /** That timeout is the error of the enclosing step, so this step records nothing. */
+  #throwIfEnclosingTimedOut(): void {
+    const { timeout } = this.#scope.parent!;
+    if (timeout) throw timeout.error;
+  }
+
+  /** Gives the step its signal, and returns a function that cancels the timeout. */
+  #startTimeout(): () => void {
+    const scope = this.#scope;
+    const outer = (scope.signal = scope.parent!.signal ?? this.#run.inputs.signal);
     const { timeoutMs } = this.#options;
-    if (timeoutMs === undefined) return action({ signal });
+    if (timeoutMs === undefined) return () => {};
     const controller = new AbortController();
-    const message = `The ${describeKey(this.#key)} timed out after ${timeoutMs} ms.`;
-    const cancel = after(timeoutMs, () => controller.abort(new DOMException(message, "TimeoutError")));
-    const unsubscribe = onAbort(signal, () => controller.abort(signal.reason));
-    try {
-      return await action({ signal: controller.signal });
-    } finally {
+    scope.signal = controller.signal;
+    const cancel = after(timeoutMs, () => {
+      const error = new DOMException(`The ${describeKey(this.#key)} timed out after ${timeoutMs} ms.`, "TimeoutError");
+      scope.ownTimeout = { error };
+      controller.abort(tolerateUnhandled(error));
+    });
+    const unsubscribe = onAbort(outer, () => controller.abort(outer.reason));
+    return () => {
       cancel();
       unsubscribe();
-      // A late result may be partial, and a late error is usually caused by the signal.
-      controller.signal.throwIfAborted();
-    }
+    };
   }
 
   #recordResult(result: unknown): void {
@@ -132,19 +154,24 @@ class StepAttempt {
         // The inner failures are kept, because an operator's retry may run this body again after it has compensated for them.
         names.contain(this.#key, this.#scope);
         this.#recordEnd();
-        state.addFailure(this.#name, record);
+        state.addFailure(this.#name, this.#scope.isContinued ? { ...record, continued: true } : record);
       });
       return this.#log("failed permanently", `${summary}\n${failures.keepStack(this.#name, error).slice(0, MAX_STACK_LENGTH)}`);
     }
     if (attempts !== Infinity) this.#run.change(() => state.set("attempts", this.#name, attempt));
     this.#log("failed", summary);
-    // The handler may not have called the other steps of its Promise.all yet.
-    await nextTurn();
+    // The handler may not have called the other steps of its Promise.all yet, or may still be replaying its way to a sleep.
+    do {
+      await this.#run.pendingDigest;
+      await nextTurn();
+      await this.#run.gate.afterReplays();
+    } while (this.#run.pendingDigest);
     throw ending.failStep(this.#name, error);
   }
 
   /** The final error of a concurrent step does not count as progress here, so that all steps of a last attempt are final. */
   get #isLastAttemptOfJob(): boolean {
+    if (this.#run.ending.hasHandlerFailedPermanently) return true;
     const { failures, maxAttempts } = this.#run.inputs.job;
     const { state } = this.#run;
     const hasInnerCalls = this.#scope.uses.length > 0;
@@ -153,7 +180,8 @@ class StepAttempt {
   }
 
   get #needsRank(): boolean {
-    return this.#scope.hasOverlapped && !this.#run.state.has("order", this.#name);
+    const { state } = this.#run;
+    return (this.#scope.hasOverlapped || state.has("holds", this.#name)) && !state.has("order", this.#name);
   }
 
   #recordEnd(): void {

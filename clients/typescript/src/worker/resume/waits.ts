@@ -6,7 +6,7 @@ import { encodeFollowUp, MAX_FOLLOW_UPS, prepareFollowUp, requireEncodable } fro
 import { digestOf, type EncodedChild } from "./digest.js";
 import type { Resumption } from "./resumption.js";
 import { describeKey, nameOf, type Key, type WaitRange } from "./state.js";
-import type { Suspension } from "./suspension.js";
+import type { Start, Suspension } from "./suspension.js";
 
 const MAX_DEPENDENCIES = 10_000;
 const MAX_ERROR_BYTES = 4 * 1024;
@@ -59,7 +59,9 @@ export class Waits {
     const encoded: EncodedChild[] = ending.orFail(() => jobs.map((job) => encodeFollowUp(job.queue, job)));
     const digest = isFunction ? undefined : digestOf(encoded);
     if (range) {
-      if (range.digest === (await digest)) return this.#outcomes(key, range);
+      this.#run.pendingDigest = digest;
+      if (range.digest === (await digest!.finally(() => (this.#run.pendingDigest = undefined))))
+        return this.#outcomes(key, range);
       throw ending.reject(`The jobs of ${describeKey(key)} differ from those of an earlier run.`, USE_FUNCTION);
     }
     if (jobs.length === 0) {
@@ -78,7 +80,7 @@ export class Waits {
 
   async forEvent(name: string, id: string): Promise<Dependency> {
     const { key, range, followUps } = this.#claim(name);
-    if (!range) return this.#suspend(key, 1, followUps, async () => ({ dependsOn: [id], onDependencyFailure: "run" }));
+    if (!range) return this.#suspend(key, 1, followUps, async () => ({ dependsOn: [id], onDependencyFailure: "run" }), true);
     const dependencies = await this.#load(key, range);
     if (dependencies.length !== 1 || dependencies[0]!.id !== id) {
       throw this.#run.ending.reject(
@@ -125,16 +127,23 @@ export class Waits {
     return list;
   }
 
-  async #suspend(key: Key, count: number, followUps: number | undefined, plan: () => Promise<Wait>): Promise<never> {
+  async #suspend(
+    key: Key,
+    count: number,
+    followUps: number | undefined,
+    plan: () => Promise<Wait>,
+    isEvent = false,
+  ): Promise<never> {
     this.#requireWithinLimits(key, count);
-    return this.#suspension.suspend(key, async () => {
+    const planStart = async (): Promise<Start> => {
       const { digest, children, ...fields } = await plan();
       return (state) => {
         state.set("waits", nameOf(key), { first: this.#dependencies.length, count, digest, followUps });
         this.#run.log(key, "started");
         return { ...fields, then: children };
       };
-    });
+    };
+    return this.#suspension.suspend(key, planStart, isEvent);
   }
 
   #requireWithinLimits(key: Key, count: number): void {
@@ -188,7 +197,7 @@ export class Waits {
       this.#run.change(() => this.#run.state.set("waits", nameOf(key), { ...range, logged: true }));
       this.#run.log(key, problem ? `ended: ${problem}` : "ended");
     }
-    await this.#run.gate.afterReplays();
+    await this.#run.replayWait();
   }
 
   #record(key: Key, range: WaitRange): void {

@@ -116,16 +116,22 @@ internal sealed class JobHandlers
             CallHandlerAsync
         );
         JobOutcome? outcome = null;
+        bool isPermanent = false;
         try
         {
             await handle().ConfigureAwait(false);
             return outcome = context.Outcome;
         }
+        catch (Exception exception) when (PermanentFailureException.IsPermanent(exception))
+        {
+            isPermanent = true;
+            throw;
+        }
         finally
         {
             // The steps that are still running may use the scope's services.
             if (running.Resumable is { } resumable)
-                await resumable.CloseAsync(outcome).ConfigureAwait(false);
+                await resumable.CloseAsync(outcome, isPermanent).ConfigureAwait(false);
         }
 
         // Middleware may catch the handler's exception or call the handler again. Keep only the follow-up jobs of the last call

@@ -7,6 +7,13 @@ internal sealed partial class ResumableRun
     private volatile bool _hasReturned;
     private volatile bool _hasFailed;
     private bool _isShownToMiddleware;
+    private JobOutcome? _loserFailure;
+
+    /// <summary>Whether the handler has ended with an error that leaves no attempts for its pending steps.</summary>
+    public bool HasFailedPermanently { get; private set; }
+
+    /// <summary>Whether the run was decided by a step that failed after the handler had reached a wait or sleep.</summary>
+    public bool HasOnlyLoserFailed => _outcome is not null && ReferenceEquals(_outcome, _loserFailure);
 
     /// <summary>Whether the handler has ended for the caller. The losers of a race may still run their inner steps.</summary>
     private bool IsCallerClosed => _hasFailed || (_hasReturned && (Scope == _handlerScope || Scope.IsInterrupted));
@@ -19,6 +26,7 @@ internal sealed partial class ResumableRun
         {
             if (_outcome is not JobOutcome.Failure { Final: true })
                 _outcome = new JobOutcome.Failure(error, Delay: null, Final: true) { Exception = exception };
+            Holds.EndAll();
             return Interrupt(exception);
         }
     }
@@ -29,6 +37,7 @@ internal sealed partial class ResumableRun
         lock (Lock)
         {
             _outcome ??= outcome;
+            Holds.EndAll();
             return Interrupt(
                 _outcome switch
                 {
@@ -43,10 +52,22 @@ internal sealed partial class ResumableRun
     }
 
     /// <summary>Ends the run at a step's error that is not final, unless the handler has ended without that step.</summary>
-    public Exception FailAttempt(string name, Exception error) =>
-        _hasReturned || _hasFailed
-            ? Interrupt(new JobInterruptedException($"Step \"{name}\" failed after the handler had ended."))
-            : End(StepFailures.Retry(name, error));
+    public Exception FailAttempt(string name, Exception error)
+    {
+        if (_hasReturned || _hasFailed)
+            return Interrupt(new JobInterruptedException($"Step \"{name}\" failed after the handler had ended."));
+        JobOutcome failure = StepFailures.Retry(name, error);
+        if (_outcome is null && Waits.IsPreparingSince(_handlerScope, time: 0) && _handlerScope.FindUnawaitedStep() is null)
+            _loserFailure = failure;
+        return End(failure);
+    }
+
+    /// <summary>Lets a suspension replace a loser's failure. A later run calls that step again. Requires the lock.</summary>
+    public void DiscardLoserFailure()
+    {
+        if (HasOnlyLoserFailed)
+            _outcome = null;
+    }
 
     /// <summary>Unwinds the handler if it must not begin further work.</summary>
     public void ThrowIfEnding()
@@ -93,13 +114,15 @@ internal sealed partial class ResumableRun
 
     /// <summary>Records the handler's end, and waits for its steps, which must not overlap with their repetition.</summary>
     /// <param name="handlerOutcome">The outcome, or null if the handler has thrown an exception.</param>
-    public Task CloseAsync(JobOutcome? handlerOutcome)
+    /// <param name="isPermanent">Whether the handler has thrown an exception that makes the job dead.</param>
+    public Task CloseAsync(JobOutcome? handlerOutcome, bool isPermanent = false)
     {
         lock (Lock)
         {
             if (handlerOutcome is null or JobOutcome.Failure)
             {
                 _hasFailed = true;
+                HasFailedPermanently |= _outcome is null && (isPermanent || handlerOutcome is JobOutcome.Failure { Final: true });
             }
             else if (!_hasReturned && !_hasFailed && _outcome is null)
             {
@@ -107,6 +130,7 @@ internal sealed partial class ResumableRun
                 _ = RejectUnawaitedStep(_handlerScope) ?? Waits.RejectUnawaited();
             }
 
+            Holds.EndIn(_handlerScope);
             return _handlerScope.WhenStepsEndAsync();
         }
     }
@@ -114,7 +138,8 @@ internal sealed partial class ResumableRun
     /// <summary>Returns the outcome to report for a handler that has ended.</summary>
     public async Task<JobOutcome> FinishAsync(JobOutcome handlerOutcome, bool hasThrown)
     {
-        await CloseAsync(hasThrown ? null : handlerOutcome).ConfigureAwait(false);
+        await CloseAsync(hasThrown ? null : handlerOutcome, handlerOutcome is JobOutcome.Failure { Final: true })
+            .ConfigureAwait(false);
         lock (Lock)
         {
             if (_outcome is null && handlerOutcome.IsSuccess)

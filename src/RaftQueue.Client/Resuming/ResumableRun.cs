@@ -26,6 +26,7 @@ internal sealed partial class ResumableRun
     {
         (_running, _owner, HandlerToken) = (running, owner, owner.HandlerToken);
         _handlerScope = new RunScope(this, parent: null, key: null) { Token = HandlerToken };
+        Holds = new StepHolds(this, running.Stopping);
         Log = new StepLog(running);
         (Names, Failures, Waits, Events) = (new(this), new(this), new(this), new(this));
     }
@@ -42,6 +43,8 @@ internal sealed partial class ResumableRun
     public UsedNames Names { get; }
 
     public StepFailures Failures { get; }
+
+    public StepHolds Holds { get; }
 
     public StepLog Log { get; }
 

@@ -21,6 +21,16 @@ internal sealed class RunScope(ResumableRun run, RunScope? parent, string? key)
     /// <summary>The steps that were called here and whose outcomes have not been delivered, oldest first.</summary>
     public List<RunScope> PendingSteps { get; } = [];
 
+    /// <summary>The logical times of the overlapping steps that were called here and that no cursor contains yet.</summary>
+    public List<long> OverlappingCalls { get; } = [];
+
+    public long CalledAtMs { get; } = Environment.TickCount64;
+
+    public bool IsReplayed { get; set; }
+
+    /// <summary>Whether the handler has acted on a sibling's error while this step was pending.</summary>
+    public bool IsContinued { get; set; }
+
     public StepGate Gate => field ?? LazyInitializer.EnsureInitialized(ref field, () => new StepGate(run.Lock));
 
     /// <summary>Signaled with the handler's token, and at the timeout of this step or an enclosing one.</summary>
@@ -49,6 +59,7 @@ internal sealed class RunScope(ResumableRun run, RunScope? parent, string? key)
     /// <summary>Removes and returns the keys that were used after a logical time.</summary>
     public string[] TakeKeys(long after)
     {
+        OverlappingCalls.RemoveAll(calledAt => calledAt > after);
         int start = UsedKeys.Count;
         while (start > 0 && UsedKeys[start - 1].UsedAt > after)
             start--;
@@ -76,6 +87,8 @@ internal sealed class RunScope(ResumableRun run, RunScope? parent, string? key)
     /// <summary>Waits for the pending steps, and for those that are called in reaction to them.</summary>
     public async Task DrainAsync()
     {
+        lock (run.Lock)
+            run.Holds.EndIn(this);
         while (WhenStepsEndAsync() is { IsCompleted: false } steps)
         {
             await steps.ConfigureAwait(false);

@@ -107,7 +107,8 @@ internal sealed partial class RunWaits
     {
         lock (run.Lock)
         {
-            run.ThrowIfDecided();
+            if (!run.HasOnlyLoserFailed)
+                run.ThrowIfDecided();
             if ((run.Scope.FindUnawaitedStep()?.Key ?? _preparing.Find(each => each != call)?.Key) is { } other)
                 throw RejectConcurrent(call, other);
             _draining = call;

@@ -35,8 +35,8 @@ public sealed class RaceTests : ResumingFixture
 
     [Theory]
     [InlineData(false, 1)]
-    [InlineData(true, 3)]
-    public async Task ALosersErrorFailsTheAttemptOnlyBeforeTheReturn(bool waits, int runs)
+    [InlineData(true, 2)]
+    public async Task ALosersErrorYieldsToAReturnOrAWaitForChildren(bool waits, int runs)
     {
         await RunAsync(async () =>
         {
@@ -70,6 +70,18 @@ public sealed class RaceTests : ResumingFixture
             await Context.StepAsync("first", () => _decided.Task);
             await Step("second");
         }
+    }
+
+    [Fact]
+    public async Task AWaitForAnEventYieldsToALosersError()
+    {
+        await RunAsync(async () =>
+        {
+            string id = await Context.CreateExternalAsync("event", TimeSpan.FromDays(7));
+            await RaceAsync(() => Runs == 1 ? throw new IOException() : Task.CompletedTask);
+            await Context.WaitForEventAsync("answer", id);
+        });
+        Assert.Equal((JobState.Blocked, 2), (Parent.State, Runs));
     }
 
     [Fact]

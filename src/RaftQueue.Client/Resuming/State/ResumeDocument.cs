@@ -37,6 +37,9 @@ internal sealed record ResumeDocument
     /// <summary>The ranks, starting at 1, in which the outcomes of concurrent steps are delivered.</summary>
     public Section<int> Order { get; init; } = Section<int>.Empty;
 
+    /// <summary>The number of calls that each outcome waits for, and the milliseconds that they originally took.</summary>
+    public Section<long[]> Holds { get; init; } = Section<long[]>.Empty;
+
     /// <summary>The <see cref="Keys"/> that were used directly in a step's body, or in a cursor's finished iterations.</summary>
     public Section<string[]> Contains { get; init; } = Section<string[]>.Empty;
 
@@ -55,6 +58,7 @@ internal sealed record ResumeDocument
             ResumeDocument document = json.RootElement.EnumerateObject().Aggregate(new ResumeDocument(), WithSection);
             bool isValid =
                 document.Waits.Entries.TrueForAll(wait => wait.Value.IsValidFor(job))
+                && document.Holds.Entries.TrueForAll(hold => hold.Value is [>= 0, >= 0])
                 && document.Contains.Entries.TrueForAll(outer => outer.Value.All(key => key is not null));
             return isValid ? document : null;
         }
@@ -121,6 +125,7 @@ internal sealed record ResumeDocument
             "failures" => document with { Failures = Read(value => value.Deserialize(types.StoredFailure)) },
             "attempts" => document with { Attempts = Read(value => value.Deserialize(types.Int32)) },
             "order" => document with { Order = Read(value => value.Deserialize(types.Int32)) },
+            "holds" => document with { Holds = Read(value => value.Deserialize(types.Int64Array)) },
             "sleeps" => document with { Sleeps = Read(value => value.Deserialize(types.Int64)) },
             "contains" => document with { Contains = Read(value => value.Deserialize(types.StringArray)) },
             _ => throw new JsonException(),
@@ -134,6 +139,7 @@ internal sealed record ResumeDocument
         {
             Failures = Failures.Without(names.Contains),
             Attempts = Attempts.Without(names.Contains),
+            Holds = Holds.Without(names.Contains),
             Order = Order.Without(names.Contains),
         };
 
@@ -148,6 +154,7 @@ internal sealed record ResumeDocument
         Failures.Write(json, "failures", ResumeJson.Default.StoredFailure);
         Attempts.Write(json, "attempts", ResumeJson.Default.Int32);
         Order.Write(json, "order", ResumeJson.Default.Int32);
+        Holds.Write(json, "holds", ResumeJson.Default.Int64Array);
         Sleeps.Write(json, "sleeps", ResumeJson.Default.Int64);
         Contains.Write(json, "contains", ResumeJson.Default.StringArray);
         json.WriteEndObject();
@@ -165,6 +172,6 @@ internal sealed record ResumeDocument
 )]
 [JsonSerializable(typeof(StoredWait))]
 [JsonSerializable(typeof(StoredFailure))]
-[JsonSerializable(typeof(long))]
+[JsonSerializable(typeof(long[]))]
 [JsonSerializable(typeof(string[]))]
 internal sealed partial class ResumeJson : JsonSerializerContext;

@@ -8,6 +8,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
 {
     private readonly RunScope _step = new(run, run.Scope, Keys.Step(name));
     private bool _hadProgressed;
+    private CancellationToken _heldUntil;
     private long _durationMs;
     private T? _result;
     private StoredFailure? _failure;
@@ -33,14 +34,18 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
                 return Deliver();
             if (!isReplayed)
                 Prepare();
-            AddToPending();
+            AddToPending(isReplayed);
         }
 
         try
         {
             if (!isReplayed)
                 await ExecuteAsync(body).ConfigureAwait(false);
-            await (isReplayed ? Caller.Gate.NextTurn(rank) : Caller.Gate.NextTurn());
+            await (isReplayed ? Caller.Gate.NextDelivery(rank, _heldUntil) : Caller.Gate.NextDelivery());
+
+            // A hold that the end of the run has cut short must not send the handler into another branch.
+            if (_heldUntil.CanBeCanceled)
+                run.ThrowIfEnding();
             lock (run.Lock)
                 return Deliver();
         }
@@ -65,7 +70,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
     private T Deliver()
     {
         Caller.DeliveredAt = run.Tick();
-        return _failure is null ? _result! : throw run.Failures.Deliver(name, _failure);
+        return _failure is null ? _result! : throw run.Failures.Deliver(_step, _failure);
     }
 
     private void Prepare()
@@ -77,19 +82,26 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
             run.RecordBranch(marked, $"The call of {_step}");
     }
 
-    private void AddToPending()
+    private void AddToPending(bool isReplayed)
     {
         if (Caller.PendingSteps is [{ HasOverlapped: false } sibling])
         {
             sibling.HasOverlapped = true;
+            Caller.OverlappingCalls.Add(sibling.BeganAt);
 
             // The sibling is being stored, and had no need for a rank until now.
             if (sibling == Caller.LastRecorded)
                 run.RecordBranch(run.Document.WithRank(Keys.NameOf(sibling.Key!)), $"The call of {_step}");
         }
 
-        (_step.BeganAt, _step.HasOverlapped) = (run.Tick(), Caller.PendingSteps.Count > 0);
+        (_step.BeganAt, _step.HasOverlapped) = (run.Tick(), isReplayed || Caller.PendingSteps.Count > 0);
+        _step.IsReplayed = isReplayed;
         Caller.PendingSteps.Add(_step);
+        if (_step.HasOverlapped)
+            Caller.OverlappingCalls.Add(_step.BeganAt);
+        _heldUntil = run.Holds.OnCall(_step);
+        if (!isReplayed && _step.HasOverlapped && Caller.Gate.IsCallDetached)
+            run.Holds.OnDetachedCall(Caller);
     }
 
     private async Task ExecuteAsync(Func<CancellationToken, Task<T>> body)
@@ -106,7 +118,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
             run.ThrowIfEnding();
 
         // The body may have ended synchronously, before the caller could call the step's siblings.
-        await Caller.Gate.NextTurn();
+        await Caller.Gate.NextTurn(_heldUntil);
         RunScope? previous;
         lock (run.Lock)
         {
@@ -195,6 +207,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
             PermanentFailureException.IsPermanent(error)
             || options.FinalErrors.Any(each => each.IsInstanceOfType(error))
             || attempts >= options.Attempts
+            || run.HasFailedPermanently
             || IsLastAttemptOfJob();
         run.Log.Failed(name, _durationMs, error, isFinal);
         if (!isFinal)
@@ -205,7 +218,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
         }
 
         // The failures of inner steps stay, because an operator's retry may run this body again.
-        _failure = StoredFailure.Of(error);
+        _failure = StoredFailure.Of(error) with { Continued = _step.IsContinued };
         document = run.Names.Contain(document, _step.Key!, _step.TakeKeys(after: 0));
         document = Complete(document with { Failures = document.Failures.With(name, _failure) }, subject);
         run.Failures.OnRecorded(name, error);

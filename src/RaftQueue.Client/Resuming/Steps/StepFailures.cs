@@ -6,6 +6,9 @@ internal sealed class StepFailures(ResumableRun run)
     private readonly List<string> _delivered = [];
     private readonly Dictionary<string, Exception> _originals = [];
 
+    // The steps that were pending when a sibling's error was delivered. Its compensation may undo them too.
+    private readonly HashSet<RunScope> _overtaken = [];
+
     /// <summary>Whether this run has recorded a final error, which counts as progress.</summary>
     public bool HasRecorded => _originals.Count > 0;
 
@@ -23,8 +26,15 @@ internal sealed class StepFailures(ResumableRun run)
             ? _originals.GetValueOrDefault(inner.StepName, exception)
             : exception;
 
-    public StepException Deliver(string name, StoredFailure failure)
+    public StepException Deliver(RunScope step, StoredFailure failure)
     {
+        foreach (RunScope sibling in step.Parent!.PendingSteps.Where(each => each != step))
+        {
+            sibling.IsContinued |= failure.Continued;
+            _overtaken.Add(sibling);
+        }
+
+        string name = Keys.NameOf(step.Key!);
         _delivered.Add(name);
         return new StepException(name, failure);
     }
@@ -32,7 +42,11 @@ internal sealed class StepFailures(ResumableRun run)
     /// <summary>Marks the delivered errors as acted on. Returns the same instance if they already are.</summary>
     public ResumeDocument MarkContinued(ResumeDocument document)
     {
-        foreach (string name in _delivered)
+        RunScope[] passed = [.. _overtaken.Where(step => step.Parent == run.Scope)];
+        _overtaken.ExceptWith(passed);
+        foreach (RunScope step in passed)
+            step.IsContinued = true;
+        foreach (string name in _delivered.Concat(passed.Select(step => Keys.NameOf(step.Key!))))
         {
             if (document.Failures.GetOrDefault(name) is { Continued: false } failure)
                 document = document with { Failures = document.Failures.With(name, failure with { Continued = true }) };

@@ -26,7 +26,7 @@ internal sealed class StepGate(Lock runLock)
     private static Stack<Hold>? _heldUntilYield;
 
     private readonly Lock _lock = new();
-    private readonly PriorityQueue<Action, (int Rank, long Sequence)> _turns = new();
+    private readonly SortedDictionary<(int Rank, long Sequence), (Turn Turn, Action Continuation)> _turns = [];
     private readonly HashSet<Hold> _holds = [];
     private long _sequence;
     private bool _isPolling;
@@ -36,7 +36,17 @@ internal sealed class StepGate(Lock runLock)
         get
         {
             lock (_lock)
-                return _turns.TryPeek(out _, out (int Rank, long) first) && first.Rank != AfterReplays;
+                return FindNext() is { Rank: not AfterReplays };
+        }
+    }
+
+    /// <summary>Whether the current call is neither in the turn of another call nor a reaction to a delivery.</summary>
+    public bool IsCallDetached
+    {
+        get
+        {
+            lock (_lock)
+                return !_holds.Where(hold => hold.IsOnCurrentThread).Skip(1).Any();
         }
     }
 
@@ -64,8 +74,13 @@ internal sealed class StepGate(Lock runLock)
         }
     }
 
+    /// <summary>Returns a turn that delivers no outcome, and may therefore pass a held replay.</summary>
+    public Turn NextTurn(CancellationToken heldUntil = default) => new(this, AfterReplays, isDelivery: false, heldUntil);
+
     /// <param name="rank">The stored rank of a replayed step. Other turns follow in the order of their requests.</param>
-    public Turn NextTurn(int rank = AfterReplays) => new(this, rank);
+    /// <param name="heldUntil">Delays this delivery and all later ones until it is signaled.</param>
+    public Turn NextDelivery(int rank = AfterReplays, CancellationToken heldUntil = default) =>
+        new(this, rank, isDelivery: true, heldUntil);
 
     private static void OnContextChanged(AsyncLocalValueChangedArgs<object?> change)
     {
@@ -82,9 +97,29 @@ internal sealed class StepGate(Lock runLock)
         }
     }
 
+    private (int Rank, long Sequence)? FindNext()
+    {
+        bool isDeliveryHeld = false;
+        foreach (((int, long) key, (Turn turn, _)) in _turns)
+        {
+            if (turn.IsHeld)
+                isDeliveryHeld |= turn.IsDelivery;
+            else if (!isDeliveryHeld || !turn.IsDelivery)
+                return key;
+        }
+
+        return null;
+    }
+
+    private void Wake()
+    {
+        lock (_lock)
+            Schedule();
+    }
+
     private void Schedule()
     {
-        if (_turns.Count == 0)
+        if (FindNext() is null)
             return;
         if (_holds.Count == 0)
         {
@@ -103,8 +138,13 @@ internal sealed class StepGate(Lock runLock)
         Action? continuation = null;
         lock (_lock)
         {
-            if (_holds.Count == 0 && _turns.TryDequeue(out continuation, out _))
+            if (_holds.Count == 0 && FindNext() is { } next)
+            {
+                continuation = _turns[next].Continuation;
+                _turns.Remove(next);
                 _holds.Add(hold);
+            }
+
             Schedule();
         }
 
@@ -128,8 +168,12 @@ internal sealed class StepGate(Lock runLock)
     }
 
     /// <summary>Unlike a task, it cannot complete before it is awaited, so the continuation runs in its turn.</summary>
-    public readonly struct Turn(StepGate gate, int rank) : INotifyCompletion
+    public readonly struct Turn(StepGate gate, int rank, bool isDelivery, CancellationToken heldUntil) : INotifyCompletion
     {
+        public bool IsDelivery => isDelivery;
+
+        public bool IsHeld => heldUntil is { CanBeCanceled: true, IsCancellationRequested: false };
+
         public bool IsCompleted => false;
 
         public Turn GetAwaiter() => this;
@@ -140,9 +184,11 @@ internal sealed class StepGate(Lock runLock)
         {
             lock (gate._lock)
             {
-                gate._turns.Enqueue(continuation, (rank, gate._sequence++));
+                gate._turns.Add((rank, gate._sequence++), (this, continuation));
                 gate.Schedule();
             }
+
+            heldUntil.UnsafeRegister(static state => ((StepGate)state!).Wake(), gate);
         }
     }
 
@@ -153,6 +199,8 @@ internal sealed class StepGate(Lock runLock)
         private int _blockedPolls;
 
         public StepGate Gate => gate;
+
+        public bool IsOnCurrentThread => _thread == Thread.CurrentThread;
 
         /// <summary>Whether the thread may be in a step's body, where blocking is ordinary work.</summary>
         public bool IsInCall { get; set; }

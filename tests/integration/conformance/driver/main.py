@@ -39,6 +39,9 @@ SCENARIOS = [
     *examples.SCENARIOS,
 ]
 
+# A race needs an asynchronous handler.
+INAPPLICABLE = [(examples.timer_beats_step, "python-threads")]
+
 # Scenarios mostly wait, but each starts processes, so a higher number would overload two cores.
 CONCURRENT_TRIALS = 8
 
@@ -85,8 +88,9 @@ def run_all(arguments):
 
     def run_concurrently(scenarios, threads, *extra):
         selected = [scenario for scenario in scenarios if not arguments.scenario or scenario.__name__ in arguments.scenario]
+        trials = [trial for trial in itertools.product(selected, languages) if trial not in INAPPLICABLE]
         pool = ThreadPoolExecutor(threads)
-        for report in as_completed([pool.submit(run, s, language, *extra) for s in selected for language in languages]):
+        for report in as_completed([pool.submit(run, *trial, *extra) for trial in trials]):
             print(report.result(), flush=True)
 
     run_concurrently(SCENARIOS, CONCURRENT_TRIALS)

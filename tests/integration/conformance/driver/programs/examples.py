@@ -1,12 +1,14 @@
 """Ordinary handlers that would succeed with missing or wrong work if a worker only skipped their stored steps."""
 
+import time
+
 from trial import HOUR_MS
 from waiting import expect, require
 
 from .comparison import is_rejected
 from .execution import STOP, Execution
 from .responses import OUTCOMES, respond
-from .syntax import ask, catch, event, external, loop, race, sleep, step, then, try_catch, wait
+from .syntax import ask, catch, event, external, loop, race, sleep, step, then, together, try_catch, wait
 from .world import World
 
 
@@ -53,6 +55,30 @@ def sleep_is_not_pulled_ahead(t):
     before = t.await_state(sleeping, "scheduled")
     t.expect_one_attempt(t.enqueue(options={"delayMs": 2 * HOUR_MS}))
     expect("the sleeping job", t.cluster.job(sleeping), before)
+
+
+def timer_beats_step(t):
+    """The timer is outside steps, so a replay repeats it. The worker stops while the stored result waits for the timer."""
+
+    def respond_late(label, call):
+        if label == "timer":
+            time.sleep(1)
+            execution.position = label
+        return respond(label, call)
+
+    body = [race([step("work", ask("slow 1"))], [ask("timer")]), step("late", ask("decided 1")), sleep("rest")]
+    execution = Execution(body, STOP, respond=respond_late)
+    [job] = World(t).run(execution)
+    expect("the winner and the runs", (job["result"][0], len(execution.asks["timer"])), (["timer"], 3))
+
+
+def many_concurrent_steps(t):
+    """The guide promises that this many fit into the state, although their order is stored too."""
+    branches = ([ask(f"pause {i}"), step(f"{i:040}", ask(f"work {i}"))] for i in range(300))
+    execution = Execution([together(*branches), sleep("rest")])
+    [job] = World(t).run(execution)
+    expect(f"the state ({job.get('error')})", job["state"], "succeeded")
+    expect("the calls of each step", {len(execution.asks[f"work {i}"]) for i in range(300)}, {1})
 
 
 def children_from_changing_rows(t):
@@ -115,6 +141,8 @@ SCENARIOS = [
     follow_ups_in_cursor_loop,
     compensation,
     sleep_is_not_pulled_ahead,
+    timer_beats_step,
+    many_concurrent_steps,
     children_from_changing_rows,
     racing_waits,
     event_of_another_job,

@@ -1,5 +1,6 @@
 """Everything outside a handler program: it responds to the program's requests, records them, and interrupts the program."""
 
+import contextlib
 import signal
 import threading
 import time
@@ -74,7 +75,8 @@ class World:
         time.sleep(1)  # A worker that is slower to notice the signal stops at a later position, which must be correct too.
         with self._lock:
             while self._parked:
-                self._worker.send(self._parked.pop())
+                with contextlib.suppress(BrokenPipeError):  # The worker need not wait for a request outside steps.
+                    self._worker.send(self._parked.pop())
         self._worker.await_exit()
         self._start_worker()
 

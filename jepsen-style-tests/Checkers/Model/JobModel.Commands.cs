@@ -101,7 +101,7 @@ public sealed partial class JobModel
         foreach (string name in names)
         {
             if (nothingDue && pullAhead > 0 && request.HasRoom && Queue(name) is { } queue)
-                GrantAhead(queue, request, pullAhead, ref overdueBudget);
+                GrantAhead(queue, request, Now + pullAhead, ref overdueBudget);
         }
 
         if (granted.Count == 0)
@@ -150,9 +150,9 @@ public sealed partial class JobModel
         CoverLongJob(job, "prefetch");
     }
 
-    private void GrantAhead(ModelQueue queue, ModelLease request, long pullAhead, ref int overdueBudget)
+    private void GrantAhead(ModelQueue queue, ModelLease request, long until, ref int overdueBudget)
     {
-        while (request.HasRoom && LeasesLeft(queue) > 0 && FirstAhead(queue, Now + pullAhead) is { } job)
+        while (request.HasRoom && LeasesLeft(queue) > 0 && PullAheadCandidates(queue, until).FirstOrDefault() is { } job)
         {
             if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {

@@ -161,6 +161,4 @@ public sealed partial class JobModel
                 skipped.Add(job.Group);
         }
     }
-
-    private ModelJob? FirstAhead(ModelQueue queue, long until) => PullAheadCandidates(queue, until).FirstOrDefault();
 }

@@ -61,6 +61,7 @@ public sealed class PendingStepTests : ResumingFixture
     [Theory]
     [InlineData(2, 4)]
     [InlineData(8, 200)]
+    [Trait("Category", "Long")]
     public async Task ThrottledStepsKeepTheirOrder(int limit, int count)
     {
         var orders = new List<string>();

@@ -15,6 +15,8 @@ internal sealed class RunnerOptions(ParseResult result)
                                       shrink failures; can be combined with the modes above
           --slow N [--replay R]       require progress in N clusters whose disk and link latencies FsCheck generates; can be
                                       combined with the modes above
+          --waiting N [--replay R]    check bounded waiting in N clusters whose limits, jobs and workers FsCheck generates; can be
+                                      combined with the modes above
           --seed SEED [--verbose] [--schedule FILE]
                                       replay one seed; --verbose prints every event, --schedule replaces the generated faults
           --schedule FILE [--verbose] without --seed: replay the whole run that a failure saved to a file
@@ -45,6 +47,9 @@ internal sealed class RunnerOptions(ParseResult result)
 
     /// <summary>The number of cases of <see cref="SlowProperty"/> to check.</summary>
     public ulong? Slow { get; } = Integer(result.GetValue<string>("--slow"));
+
+    /// <summary>The number of cases of <see cref="WaitingProperty"/> to check.</summary>
+    public ulong? Waiting { get; } = Integer(result.GetValue<string>("--waiting"));
 
     /// <summary>The number from which FsCheck generates the first run, so that a failing run can be reproduced.</summary>
     public ulong? Replay { get; } = Integer(result.GetValue<string>("--replay"));
@@ -81,6 +86,7 @@ internal sealed class RunnerOptions(ParseResult result)
             Checked("--seeds", text => Integer(text) > 0, Positive),
             Checked("--fixed", text => Integer(text) > 0, Positive),
             Checked("--property", text => Integer(text) > 0, Positive),
+            Checked("--waiting", text => Integer(text) > 0, Positive),
             Checked("--slow", text => Integer(text) > 0, Positive),
             Checked("--first", text => Integer(text) is not null, AnySeed),
             Checked("--seed", text => Integer(text) is not null, AnySeed),
@@ -128,7 +134,7 @@ internal sealed class RunnerOptions(ParseResult result)
     {
         if (unmatched.FirstOrDefault(token => MutantNames is null || token.StartsWith('-')) is { } unknown)
             return $"'{unknown}' is not an option";
-        bool many = Minutes is not null || Corpus is not null || (Seeds ?? Fixed ?? Property ?? Slow) is not null;
+        bool many = Minutes is not null || Corpus is not null || (Seeds ?? Fixed ?? Property ?? Slow ?? Waiting) is not null;
         bool fromFile = Schedule is not null && Seed is null;
         int modes =
             (many ? 1 : 0)
@@ -142,8 +148,8 @@ internal sealed class RunnerOptions(ParseResult result)
             return "only one mode is allowed at a time: many seeds, one seed, a file, shrinking or mutants";
         if (First is not null && Seeds is null && Minutes is null)
             return "--first requires --seeds or --minutes";
-        if (Replay is not null && Property is null && Slow is null)
-            return "--replay requires --property or --slow";
+        if (Replay is not null && (Property ?? Slow ?? Waiting) is null)
+            return "--replay requires --property, --slow or --waiting";
         if (Verbose && Seed is null && !fromFile)
             return "--verbose requires --seed or --schedule";
         if (Plain && MutantNames is null)

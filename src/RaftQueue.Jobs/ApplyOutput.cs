@@ -77,6 +77,9 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The outcome of every applied lease request, regardless of which node received it from the client.</summary>
     public List<GrantOutcome> Grants { get; } = [];
 
+    /// <summary>What happened to the permits of named limits, in order.</summary>
+    public List<PermitEvent> Permits { get; } = [];
+
     /// <summary>
     /// The queues whose waiting lease requests should be woken, because a job became ready or is due soon enough for a request
     /// that accepts jobs early (<c>pullAheadMs</c>). Each queue appears at most once until <see cref="Clear"/>. The arrays belong
@@ -181,6 +184,7 @@ public sealed class ApplyOutput : IDisposable
         RemovedHistory.Clear();
         Buffer.Clear(MaxRetainedBytes);
         Grants.Clear();
+        Permits.Clear();
         QueueWakes.Clear();
         Created?.Clear();
         OperationSteps?.Clear();

@@ -217,6 +217,7 @@ public sealed class HostileTests
             (CommandType.ResumeSchedule, Bodies.Schedule("s")),
             (CommandType.RunSchedule, Bodies.Schedule("s", (5, 1))),
             (CommandType.DeleteSchedule, Bodies.Schedule("s")),
+            (CommandType.ReserveTurn, new ReserveTurnCommand([.. "api"u8], [.. "q"u8], 5_000).Encode()),
             (CommandType.RemoveHistory, QuotaBodies.RemoveHistory(new JobId(1, default, 1))),
             (CommandType.ScheduleTimes, Bodies.ScheduleTimes("s", 5, 1_000_000, 1_000_100, 1_000_200)),
             (

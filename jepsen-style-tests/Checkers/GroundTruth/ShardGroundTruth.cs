@@ -279,6 +279,7 @@ public sealed class ShardGroundTruth
                 or CommandType.ScheduleTimes
                 or CommandType.SyncQuotas
                 or CommandType.RemoveHistory
+                or CommandType.ReserveTurn
                 or CommandType.Delivered;
 
     private void Run(in CommandFrame frame, int position)

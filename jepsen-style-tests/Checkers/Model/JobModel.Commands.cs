@@ -248,7 +248,7 @@ public sealed partial class JobModel
     private void Grant(ModelJob job, long? leaseMs, string worker)
     {
         Granting?.Invoke(job);
-        Limits.Take(job.AllLimits, starts: true);
+        Limits.Start(job);
         RecordOvertaking(job);
         RemoveFromLists(job, usesTurn: true);
         job.BorrowsGroupSlot = job is { Group: not null, HasGroupSlot: false };

@@ -60,7 +60,7 @@ public sealed partial class JobModel
         IEnumerable<(string Limit, long Jobs)> heldBy = queue
             .Settings.DefaultLimits.Select(name => (Limit: name, Jobs: queue.Counts[(int)JobState.Ready]))
             .UnionBy(ofJobs, held => held.Limit)
-            .Where(held => held.Jobs > 0 && !Limits.HasPermit(held.Limit));
+            .Where(held => held.Jobs > 0 && !Limits.HasPermit(held.Limit, queue: queue.Name));
         return queue.Text(firsts.Min(job => (long?)Math.Min(job.RunAt, Now)), heldBy.Take(10))
             + ViewText.GroupBlocked(queue.Blocked.Min(place => (long?)_jobs[place.Sequence].GroupBlockedSince));
     }

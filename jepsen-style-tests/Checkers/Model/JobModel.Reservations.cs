@@ -25,18 +25,18 @@ public sealed partial class JobModel
         bool hasLimits = queue.Settings.DefaultLimits.Count > 0;
         if (!hasLimits && !queue.Limited.Any(place => _jobs[place.Sequence].Limits.Count > 1))
             return;
-        ModelJob? limited = queue
+        IEnumerable<ModelJob> heads = queue
             .Limited.DistinctBy(place => place.Line)
             .OrderBy(place => (place.Priority, place.IsNew, place.Turn))
-            .Select(place => _jobs[place.Sequence])
-            .Where(job => hasLimits || job.Limits.Count > 1)
-            .Take(MaxLinesExamined)
-            .FirstOrDefault(MayClaim);
+            .Select(place => _jobs[place.Sequence]);
+        ModelJob? limited = heads.Where(job => hasLimits || job.Limits.Count > 1).Take(MaxLinesExamined).FirstOrDefault(MayClaim);
         ModelJob? nominee = new[] { limited, queue.FirstReady }.OfType<ModelJob>().Where(MayClaim).MinBy(RankOf);
         if (nominee != queue.Nominee)
             Withdraw(queue);
         queue.Nominee = nominee;
-        if (nominee is null)
+        IEnumerable<ModelJob?> ahead = heads.Take(MaxLinesExamined).TakeWhile(job => job != nominee).Append(queue.FirstReady);
+        bool Outranks(ModelJob job) => Precedes(job, nominee) && PermitsOf(job).All(nominee.AllLimits.Contains);
+        if (nominee is null || (!queue.IsNomineeOvertaken && ahead.OfType<ModelJob>().Any(Outranks)))
             return;
         ModelJob[] rivals =
         [

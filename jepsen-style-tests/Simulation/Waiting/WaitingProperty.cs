@@ -71,7 +71,13 @@ internal static class WaitingProperty
         from waitMs in Gen.OneOf(Gen.Constant(0), Gen.Choose(1, 2_000), Gen.Choose(2_000, MaxWaitMs))
         from pauseMs in Gen.OneOf(Gen.Constant(0), Gen.Constant(0), Gen.Choose(0, 4_000))
         from carriesAcks in Gen.Elements(false, true)
-        select new WaitingCase.Worker(queues, slots, waitMs, Math.Max(pauseMs, 5 + (jobMs / MaxPollsPerJob) - waitMs), carriesAcks);
+        select new WaitingCase.Worker(
+            queues,
+            slots,
+            waitMs,
+            Math.Max(pauseMs, 5 + (jobMs / MaxPollsPerJob) - waitMs),
+            carriesAcks
+        );
 
     private static IEnumerable<WaitingCase> Smaller(WaitingCase waiting) =>
         WithoutOne(waiting.Kinds)

@@ -80,7 +80,10 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
     /// <summary>Sets up a queue, and returns its own limits: in half of the runs, those that all of its jobs need.</summary>
     private int[] Configure(IGrouping<int, WaitingCase.JobKind> kinds)
     {
-        int[] common = [.. kinds.First().Limits.Where(each => waiting.Seed % 2 == 0 && kinds.All(kind => kind.Limits.Contains(each)))];
+        int[] common =
+        [
+            .. kinds.First().Limits.Where(each => waiting.Seed % 2 == 0 && kinds.All(kind => kind.Limits.Contains(each))),
+        ];
         using var settings = new PooledBuffer();
         new SettingsPatch
         {
@@ -206,6 +209,9 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
         public long PollAtMs { get; set; }
 
         public long NextDueMs(long nowMs) =>
-            Math.Min(PollAtMs > nowMs ? PollAtMs : long.MaxValue, Jobs.TryPeek(out _, out long doneAtMs) ? doneAtMs : long.MaxValue);
+            Math.Min(
+                PollAtMs > nowMs ? PollAtMs : long.MaxValue,
+                Jobs.TryPeek(out _, out long doneAtMs) ? doneAtMs : long.MaxValue
+            );
     }
 }

@@ -126,6 +126,7 @@ public sealed partial class JobStore
                 or CommandType.ScheduleTimes
                 or CommandType.SyncQuotas
                 or CommandType.RemoveHistory
+                or CommandType.ReserveTurn
                 or CommandType.Delivered;
         // Duplicate commands are detected by request number. Lease requests are exempt, because they may wait for longer than
         // those numbers are remembered. If a duplicate lease request is granted jobs, the node that proposed it revokes those
@@ -157,7 +158,7 @@ public sealed partial class JobStore
         _entry.Output.Codes.Add(code);
         _entry.Output.HasRequests |= !isInternal;
         if (type == CommandType.Lease)
-            _entry.Output.Grants.Add(new GrantOutcome(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code));
+            _entry.Output.Grants.Add(new(frame.Origin, frame.RequestNumber, _leases.Granted.Count, code, _leases.AwaitedLimit));
         // If the result was left out to limit the size of this entry's output, report the outcome as unknown. The caller then
         // retries the request, and the retry receives the result, including any leased jobs.
         if (local)
@@ -200,6 +201,7 @@ public sealed partial class JobStore
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.SyncQuotas => _state.Quotas.Sync(body),
             CommandType.RemoveHistory => RemoveHistory(body),
+            CommandType.ReserveTurn => _state.LimitUses.ReserveTurn(body, _entry.Now),
             CommandType.Delivered => _shardMessages.ApplyDelivered(body),
             CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim)
                 ? _state.Claims.Claim(claim)

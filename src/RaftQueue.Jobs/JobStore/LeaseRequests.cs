@@ -39,9 +39,16 @@ internal sealed class LeaseRequests(
     /// <summary>The slot of the current command's idempotency key, or 0 if it has none.</summary>
     public long Key { get; set; }
 
+    /// <summary>The limit whose home shard must respond before the current command can get its next job, or 0.</summary>
+    public long AwaitedLimit { get; private set; }
+
     public void BeginEntry() => _leasedBytes = 0;
 
-    public void BeginCommand() => Granted.Clear();
+    public void BeginCommand()
+    {
+        Granted.Clear();
+        AwaitedLimit = 0;
+    }
 
     public ResultCode Apply(ReadOnlySpan<byte> body)
     {
@@ -104,7 +111,7 @@ internal sealed class LeaseRequests(
 
     /// <summary>
     /// Returns the slot of the next ready job to lease, or 0 if there is none. The candidates are the first job whose rate and
-    /// concurrency limits allow it to start, and the first job that has no such limits.
+    /// concurrency limits are not exhausted, and the first job that has no such limits.
     /// </summary>
     private long NextReady(QueueState queue, scoped ref LeaseBudget budget)
     {
@@ -112,7 +119,7 @@ internal sealed class LeaseRequests(
             return reserved;
         long next = queue.NextReady();
         long limited = states.Limited.Next(queue, ref budget.Promotions, budget.Permits);
-        if (limited + next != 0 && !states.Limited.QueueWide.CheckOrHold(queue, budget.Permits))
+        if (limited + next != 0 && !states.Limited.CheckOrHoldQueue(queue, budget.Permits))
             return 0;
         if (limited == 0 || next == 0)
             return limited + next;
@@ -154,6 +161,15 @@ internal sealed class LeaseRequests(
         if (Granted.Count >= command.MaxJobs && !(budget.MayPrefetch && _prefetch.MayWait(queue, job)))
         {
             // Later jobs must not overtake this one, so the request ends here.
+            budget.Jobs = 0;
+            return false;
+        }
+
+        if (states.Limited.Fetches.LacksPermits(queue, job))
+        {
+            // Only a request without jobs can wait for the permits.
+            if (Granted.Count == 0)
+                AwaitedLimit = states.Limited.Fetches.Fetch(queue, slot, job, budget.Permits);
             budget.Jobs = 0;
             return false;
         }

@@ -89,8 +89,9 @@ internal struct LimitUse
     public bool AwaitsResponse;
 
     /// <summary>
-    /// On a shard that borrows this limit's permits from another shard, whether a lease request found none available. Permits
-    /// that arrive too late for that request are then kept longer, for the worker's next request.
+    /// The number of the name of the queue whose turn it is (see <see cref="ReserveTurnCommand"/>), and when the turn ends in
+    /// Unix ms. Both are 0 if there is no turn.
     /// </summary>
-    public bool AwaitsWorker;
+    public long TurnQueue;
+    public long TurnUntilMs;
 }

@@ -12,7 +12,7 @@ internal sealed partial class LimitUses
     {
         for (TreeEntry last = default; _index.TryNext(last, out TreeEntry next); last = next)
         {
-            if (next.Minor >= FirstShard)
+            if (next.Minor >= PermitLoans.FirstShard)
                 _index.Remove(next);
             if (next.Minor != 0)
                 continue;

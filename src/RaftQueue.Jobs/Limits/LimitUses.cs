@@ -17,14 +17,19 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     // (limit, shard, count) records how many permits another shard has requested.
     private readonly OrderedTree _index = new(state.Pages, PageNumber.Root, header + RecordSlab.HeaderSize);
 
+    public PermitLoans Loans => field ??= new PermitLoans(state, this, _slab, _index);
+
     /// <summary>Returns how many more jobs may start now; zero or less means none.</summary>
     /// <param name="now">The current time in Unix milliseconds.</param>
     /// <param name="sequence">The requesting job, which may use a permit that is reserved for it, or 0 for any job.</param>
-    public long FreePermits(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
+    /// <param name="queue">The requesting queue's name, empty for another shard, or null to ignore whose turn it is.</param>
+    public long FreePermits(ReadOnlySpan<byte> name, long now, ulong sequence = 0, byte[]? queue = null) =>
+        state.Limits.For(name) is null ? long.MaxValue : FreeIn(Read(name, now, sequence, queue), name, now);
+
+    /// <summary>Returns how many more jobs a configured limit allows to start with this usage.</summary>
+    public long FreeIn(in LimitUse use, ReadOnlySpan<byte> name, long now)
     {
-        if (state.Limits.For(name) is not { } allowed)
-            return long.MaxValue;
-        LimitUse use = Read(name, now, sequence);
+        Limit allowed = state.Limits.For(name)!;
         return Math.Min(FreeSlots(use, allowed, name), FreeStarts(use, allowed, name, now));
     }
 
@@ -39,11 +44,11 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// Returns whether the API should report the limit as holding jobs back. If another shard manages the limit, having no
     /// permits from that shard does not count until this shard has requested some, or a read sees that none is free.
     /// </summary>
-    public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, ulong sequence = 0)
+    public bool IsShownAsFull(ReadOnlySpan<byte> name, long now, byte[] queue, ulong sequence = 0)
     {
-        if (FreePermits(name, now, sequence) > 0)
+        if (FreePermits(name, now, sequence, queue) > 0)
             return false;
-        if (!HasRemoteHome(name))
+        if (!Loans.HasRemoteHome(name))
             return true;
         LimitUse use = Read(name, now, sequence);
         return use.Requested > 0
@@ -64,7 +69,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     {
         if (state.Limits.For(name)?.Rate is not { } rate)
             return false;
-        LimitUse use = Read(name, now, sequence: 0);
+        LimitUse use = Read(name, now);
         return PermitsLeft(use with { Unreported = 0 }, rate, now + durationMs) <= 0
             || (rate.PerMs > durationMs && use is { Spare: 0, Requested: > 0 } && now >= use.RequestedAt + durationMs);
     }
@@ -77,7 +82,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (FreeSlots(name, state.Now, sequence: 0) > 0)
             return false;
         long limit = state.NumberOf(name);
-        return HasRemoteHome(name)
+        return Loans.HasRemoteHome(name)
             || (TryFindWaiting(limit, 0, out TreeEntry first) && first.Minor != queuePage)
             || TryFindWaiting(limit, queuePage, out _);
     }
@@ -91,20 +96,41 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// The number of ready jobs that may start next. If another shard owns the limit, this bounds how many permits are requested
     /// in advance.
     /// </param>
-    public void Start(ReadOnlySpan<byte> name, long now, long backlog)
+    public void Start(ReadOnlySpan<byte> name, QueueState queue, long now, long backlog)
     {
+        long limit = state.NumberOf(name);
+        long slot = FindOrCreate(limit, name);
+        LimitUse use = _slab.Read<LimitUse>(slot);
+        bool endsTurn = use.TurnUntilMs != 0 && use.TurnQueue == state.NumberOf(queue.Name);
+        if (endsTurn)
+            (use.TurnQueue, use.TurnUntilMs) = (0, 0);
         if (state.Limits.For(name) is { Rate: { } rate } allowed)
         {
-            long slot = FindOrCreate(state.NumberOf(name), name);
-            LimitUse use = _slab.Read<LimitUse>(slot);
             AddDebt(ref use, rate, 1, now);
             AddStarts(ref use, allowed, 1, now);
-            if (HasRemoteHome(name))
-                use.Wanted = Math.Max(use.Wanted, Math.Min(backlog, PermitsToPrefetch(use, allowed, now)));
-            _slab.Write(slot, use);
+            if (Loans.HasRemoteHome(name))
+                use.Wanted = Math.Max(use.Wanted, Math.Min(backlog, Loans.PermitsToPrefetch(use, allowed, now)));
         }
 
+        _slab.Write(slot, use);
+        state.Entry.Output.Permits.Add(new PermitEvent(PermitEventKind.Taken, limit, queue.Page.Value));
         AddRunning(name, 1, now);
+        if (endsTurn)
+            ScheduleCheck(limit, slot, now);
+    }
+
+    /// <summary>Applies a <see cref="ReserveTurnCommand"/>.</summary>
+    public ResultCode ReserveTurn(ReadOnlySpan<byte> body, long now)
+    {
+        if (ReserveTurnCommand.Read(body) is not { } turn)
+            return ResultCode.InvalidCommand;
+        long limit = state.NumberOf(turn.Limit);
+        long slot = FindOrCreate(limit, turn.Limit);
+        LimitUse use = _slab.Read<LimitUse>(slot);
+        (use.TurnQueue, use.TurnUntilMs) = (state.NumberOf(turn.Queue), Math.Min(now + turn.DurationMs, JobLimits.MaxTimeMs));
+        _slab.Write(slot, use);
+        ScheduleCheck(limit, slot, now);
+        return ResultCode.Ok;
     }
 
     /// <summary>
@@ -120,9 +146,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Running += jobs;
         Primitives.Invariant.That(use.Running >= 0, "a permit is released only once");
-        if (jobs > 0)
-            NoteWorker(ref use, now);
-        UseSpares(ref use);
+        PermitLoans.UseSpares(ref use);
         _slab.Write(slot, use);
         if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 && Holds(limit)))
             ScheduleCheck(limit, slot, now);
@@ -138,7 +162,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         long limit = state.NumberOf(name);
         long slot = FindOrCreate(limit, name);
         _index.Insert(new TreeEntry(limit, queue.Value, isWholeQueue ? 1 : 0));
-        if (HasRemoteHome(name))
+        if (Loans.HasRemoteHome(name))
             ScheduleCheck(limit, slot, now);
         else
             SetTimerOrFree(limit, slot, now);
@@ -156,7 +180,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     /// Returns the claim on this limit. A claim lets a job that needs permits from several limits reserve one from this limit, so
     /// that the job is not starved. Returns the default value if there is no claim or it has expired.
     /// </summary>
-    public PermitClaim ClaimOn(ReadOnlySpan<byte> name, long now) => Read(name, now, sequence: 0).Claim;
+    public PermitClaim ClaimOn(ReadOnlySpan<byte> name, long now) => Read(name, now).Claim;
 
     public void SetClaim(ReadOnlySpan<byte> name, PermitClaim claim, long now)
     {
@@ -165,7 +189,6 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         LimitUse use = _slab.Read<LimitUse>(slot);
         bool changesCapacity = (use.Claim.ReservesSlot, use.Claim.ReservesStart) != (claim.ReservesSlot, claim.ReservesStart);
         use.Claim = claim;
-        NoteWorker(ref use, now);
         _slab.Write(slot, use);
         if (changesCapacity)
             ScheduleCheck(limit, slot, now);
@@ -205,17 +228,21 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         use.TimerAt = 0;
         if (use.Claim.UntilMs <= now)
             use.Claim = default;
+        if (use.TurnUntilMs <= now)
+            (use.TurnQueue, use.TurnUntilMs) = (0, 0);
         bool waits = TryFindWaiting(limit, use.LastOffered, out TreeEntry waiting) || TryFindWaiting(limit, 0, out waiting);
-        ReportToHome(ref use, name, waits, now);
+        Loans.ReportToHome(ref use, name, waits, now);
         _slab.Write(slot, use);
         var offer = new Offer(limit, use.Claim.ReservesSlot ? use.Claim.Slot : 0);
-        long free = waits ? FreePermits(name, now) : 0;
+        long free = waits ? FreePermits(name, now, queue: []) : 0;
+        if (free <= 0 && use.TurnUntilMs != 0 && TryFindQueue(limit, use.TurnQueue, out TreeEntry holder))
+            (waiting, free) = (holder, FreePermits(name, now));
         if (
             waits
             && free <= 0
             && use.Claim.ReservesSlot
-            && (waiting.Minor >= FirstShard || TryFindWaiting(limit, FirstShard - 1, out waiting))
-            && LacksEarlierPermit(use.Claim, name, now)
+            && (waiting.Minor >= PermitLoans.FirstShard || TryFindWaiting(limit, PermitLoans.FirstShard - 1, out waiting))
+            && Loans.Claims.LacksEarlierPermit(use.Claim, name, now)
         )
         {
             free = FreePermits(name, now, use.Claim.Sequence);
@@ -229,28 +256,52 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
 
         _slab.Write(slot, use with { LastOffered = waiting.Minor });
         _index.Remove(waiting);
-        if (waiting.Minor >= FirstShard)
+        if (waiting.Minor >= PermitLoans.FirstShard)
         {
-            Lend(slot, name, waiting, free, now);
+            Loans.Lend(slot, name, waiting, free, now);
             return offer;
         }
 
-        ScheduleCheck(limit, slot, TryFindWaiting(limit, FirstShard - 1, out _) ? now + OwnTurnMs + state.LeaseDelayMs : now);
+        ScheduleCheck(
+            limit,
+            slot,
+            TryFindWaiting(limit, PermitLoans.FirstShard - 1, out _) ? now + PermitLoans.OwnTurnMs + state.LeaseDelayMs : now
+        );
         return offer with { Queue = new PageNumber((uint)waiting.Minor), IsWholeQueue = waiting.Value == 1 };
     }
 
     /// <summary>
     /// Returns the limit's usage as seen by the job with this sequence number. A permit reservation is omitted if it has expired,
-    /// or if it belongs to that job, which may use the reserved permit.
+    /// or if it belongs to that job, which may use the reserved permit. Another queue's turn appears as a reservation, but
+    /// yields to a job's reservation, because they would otherwise withhold the last permit from each other.
     /// </summary>
-    private LimitUse Read(ReadOnlySpan<byte> name, long now, ulong sequence)
+    public LimitUse Read(ReadOnlySpan<byte> name, long now, ulong sequence = 0, byte[]? queue = null)
     {
         if (!TryFind(state.NumberOf(name), out long slot))
             return default;
         LimitUse use = _slab.Read<LimitUse>(slot);
-        if (use.Claim.UntilMs <= now || use.Claim.Sequence == sequence)
-            use.Claim = default;
+        PermitClaim claim = use.Claim.UntilMs > now ? use.Claim : default;
+        bool isOwn = claim.Sequence == sequence;
+        bool isWithheld = use.TurnUntilMs > now && queue is not null && use.TurnQueue != state.NumberOf(queue);
+        use.Claim = (isOwn ? default : claim) with
+        {
+            ReservesSlot = claim.ReservesSlot ? !isOwn : isWithheld,
+            ReservesStart = claim.ReservesStart ? !isOwn : isWithheld,
+        };
         return use;
+    }
+
+    /// <summary>Finds the waiting queue whose name has this number.</summary>
+    private bool TryFindQueue(long limit, long queue, out TreeEntry waiting)
+    {
+        waiting = default;
+        while (TryFindWaiting(limit, waiting.Minor, out waiting) && waiting.Minor < PermitLoans.FirstShard)
+        {
+            if (state.NumberOf(state.Queues.At((uint)waiting.Minor).Name) == queue)
+                return true;
+        }
+
+        return false;
     }
 
     private long FreeSlots(in LimitUse use, Limit allowed, ReadOnlySpan<byte> name)
@@ -258,7 +309,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (allowed.Concurrency is not { } concurrency)
             return long.MaxValue;
         long free = concurrency - use.Running - use.Lent;
-        return (HasRemoteHome(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesSlot ? 1 : 0);
+        return (Loans.HasRemoteHome(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesSlot ? 1 : 0);
     }
 
     private long FreeStarts(in LimitUse use, Limit allowed, ReadOnlySpan<byte> name, long now)
@@ -266,16 +317,16 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         if (allowed.Rate is not { } rate)
             return long.MaxValue;
         long free = PermitsLeft(use, rate, now);
-        return (HasRemoteHome(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesStart ? 1 : 0);
+        return (Loans.HasRemoteHome(name) ? Math.Min(free, use.Spare) : free) - (use.Claim.ReservesStart ? 1 : 0);
     }
 
-    private bool Holds(long limit) => TryFindWaiting(limit, 0, out _);
+    public bool Holds(long limit) => TryFindWaiting(limit, 0, out _);
 
     /// <summary>Finds the next queue or shard that is waiting for a permit.</summary>
-    private bool TryFindWaiting(long limit, long after, out TreeEntry waiting) =>
+    public bool TryFindWaiting(long limit, long after, out TreeEntry waiting) =>
         _index.TryNext(new TreeEntry(limit, after, TreeEntry.MaxValue), out waiting) && waiting.Major == limit;
 
-    private bool TryFind(long limit, out long slot)
+    public bool TryFind(long limit, out long slot)
     {
         bool isFound =
             _index.TryNext(new TreeEntry(limit, 0, 0), out TreeEntry entry) && entry.Major == limit && entry.Minor == 0;
@@ -283,7 +334,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         return isFound;
     }
 
-    private long FindOrCreate(long limit, ReadOnlySpan<byte> name)
+    public long FindOrCreate(long limit, ReadOnlySpan<byte> name)
     {
         if (TryFind(limit, out long slot))
             return slot;
@@ -313,14 +364,16 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         bool holds = Holds(limit);
         if (use.Claim != default)
             ScheduleCheck(limit, slot, Math.Max(now, use.Claim.UntilMs));
+        if (use.TurnUntilMs != 0)
+            ScheduleCheck(limit, slot, Math.Max(now, use.TurnUntilMs));
         if (use.Spare > 0)
-            ScheduleCheck(limit, slot, now + UnusedMs - ((now - use.BorrowedAt) % UnusedMs));
+            ScheduleCheck(limit, slot, now + PermitLoans.UnusedMs - ((now - use.BorrowedAt) % PermitLoans.UnusedMs));
         if (use.Requested > 0)
-            ScheduleCheck(limit, slot, Math.Max(now, use.RequestedAt + RequestRetryMs));
-        if (rate is not null && use.Claim.ReservesSlot)
+            ScheduleCheck(limit, slot, Math.Max(now, use.RequestedAt + PermitLoans.RequestRetryMs));
+        if (rate is not null && (use.Claim.ReservesSlot || use.TurnUntilMs != 0))
             AwaitPermits(limit, slot, rate, 1, now);
         if (rate is not null && holds)
-            AwaitPermits(limit, slot, rate, use.Claim.ReservesStart ? 2 : 1, now);
+            AwaitPermits(limit, slot, rate, use.Claim.ReservesStart || use.TurnUntilMs != 0 ? 2 : 1, now);
         if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0 })
             return;
 
@@ -348,7 +401,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     }
 
     /// <summary>Sets the limit's timer to fire at <c>at</c>, unless it is already set to fire by then.</summary>
-    private void ScheduleCheck(long limit, long slot, long at)
+    public void ScheduleCheck(long limit, long slot, long at)
     {
         LimitUse use = _slab.Read<LimitUse>(slot);
         if (use.TimerAt != 0 && use.TimerAt <= at)
@@ -359,6 +412,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         state.Timers.Insert(TimerKind.Limit, at, (ulong)limit, slot);
         _slab.Write(slot, use);
     }
+
+    /// <summary>Returns the name of a limit, or null if it has no usage record.</summary>
+    public byte[]? NameOf(long limit) => TryFind(limit, out long slot) ? NameOf(_slab.Read<LimitUse>(slot)) : null;
 
     private byte[] NameOf(in LimitUse use)
     {
@@ -377,13 +433,13 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
     private static long DebtOf(in LimitUse use, RateLimit rate, long now) =>
         rate.DebtAfter(Math.Min(use.Debt, rate.Burst * rate.PerMs), now - use.DebtAt);
 
-    private static void AddDebt(ref LimitUse use, RateLimit rate, long permits, long now)
+    public static void AddDebt(ref LimitUse use, RateLimit rate, long permits, long now)
     {
         use.Debt = Math.Max(0, DebtOf(use, rate, now) + (Math.Clamp(permits, -rate.Burst, rate.Burst) * rate.PerMs));
         use.DebtAt = now;
     }
 
-    private void AddStarts(ref LimitUse use, Limit allowed, long starts, long now)
+    public void AddStarts(ref LimitUse use, Limit allowed, long starts, long now)
     {
         if (use.Starts.IsNone)
             use.Starts = blobs.Write(NoStarts);
@@ -394,7 +450,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         MemoryMarshal.AsRef<StartHistory>(history.Bytes).Add(now, allowed.Rate!.PerMs, starts, groups);
     }
 
-    private long StartsSince(in LimitUse use, long fromMs)
+    public long StartsSince(in LimitUse use, long fromMs)
     {
         if (use.Starts.IsNone)
             return 0;

@@ -19,7 +19,7 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
 
     private const int CountsField = 4 * OrderedTree.HeaderSize;
     private const int NumbersField = CountsField + LimitCounts.HeaderSize;
-    private const int NumbersSize = 4 * sizeof(long);
+    private const int NumbersSize = 5 * sizeof(long);
 
     // Key prefixes that divide the `_ordered` tree into three lists, each sorted in delivery order.
     private const long AllJobs = 0;
@@ -82,6 +82,13 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     {
         get => _numbers.GetInt64(24) != 0;
         set => _numbers.SetInt64(24, value ? 1 : 0);
+    }
+
+    /// <summary>The number of a limit for whose home shard a lease request has recently waited, or 0.</summary>
+    public long AwaitedLimit
+    {
+        get => _numbers.GetInt64(32);
+        set => _numbers.SetInt64(32, value);
     }
 
     public bool AnyOpen => _open.Count > 0;
@@ -172,6 +179,13 @@ internal sealed class LimitWaitLists(PageStore pages, PageNumber queue, int head
     /// the returned entry is unused.
     /// </summary>
     public bool TryFirstOpen(out TreeEntry first) => _open.TryFirst(out first);
+
+    /// <summary>Returns the first job of each wait list that lease requests try, in delivery order.</summary>
+    public IEnumerable<TreeEntry> OpenHeads()
+    {
+        for (TreeEntry last = default; _open.TryNext(last, out TreeEntry next); last = next)
+            yield return next;
+    }
 
     public bool TryFirstHeld(long limit, out TreeEntry first) =>
         _held.TryNext(new TreeEntry(limit, 0, 0), out first) && first.Major == limit;

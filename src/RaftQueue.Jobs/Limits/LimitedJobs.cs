@@ -31,6 +31,8 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
 
     public PermitReservations Reservations { get; } = new(state);
 
+    public PermitFetches Fetches => field ??= new PermitFetches(_state, this);
+
     /// <summary>Adds a ready job to the wait list that it shares with the jobs that need the same set of named limits.</summary>
     public void Enter(QueueState queue, long slot, ref JobRecord job)
     {
@@ -88,7 +90,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the slot of the first ready job whose named limits allow it to start, or 0 if there is none. Jobs with the same
+    /// Returns the slot of the first ready job whose own limits are not exhausted, or 0 if there is none. Jobs with the same
     /// limits share a wait list; a list with an exhausted limit is skipped until that limit has a free permit.
     /// </summary>
     /// <param name="steps">How many more wait lists may be examined.</param>
@@ -99,20 +101,20 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             return 0;
         foreach (byte[] name in Reservations.Released)
         {
-            if (_uses.FreePermits(name, _entry.Now) > 0)
+            if (_uses.FreePermits(name, _entry.Now, queue: queue.Name) > 0)
                 OpenNext(queue, _state.NumberOf(name));
         }
 
         for (; steps > 0 && queue.Limited.TryFirstOpen(out TreeEntry open); steps--)
         {
             JobRecord job = _jobs.Load(open.Value);
-            byte[] full = FirstExhaustedLimit(job).ToArray();
+            byte[] full = Fetches.FirstExhausted(queue, _jobs.LimitsOf(job).ToArray()).ToArray();
             if (full.Length == 0)
                 return open.Value;
             TreeEntry first = EntryOf(job, open.Value);
             Close(queue, first, job);
             Hold(queue, first, full);
-            _uses.Request(full, Math.Min(wantedJobs, queue.Limited.Counts.Ready(_state.NumberOf(full))), _entry.Now);
+            _uses.Loans.Request(full, Math.Min(wantedJobs, queue.Limited.Counts.Ready(_state.NumberOf(full))), _entry.Now);
             OpenSuccessors(queue, job);
         }
 
@@ -120,12 +122,43 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns the record slot of the job for which the queue is reserving limit permits to prevent starvation, if all the
-    /// permits that it needs are now available. Otherwise returns 0. This finds the job even if lease requests currently skip the
+    /// Returns whether none of the queue's <c>defaults.limits</c> is exhausted. Otherwise, the whole queue waits for that limit.
+    /// </summary>
+    public bool CheckOrHoldQueue(QueueState queue, int wantedJobs)
+    {
+        ReadOnlySpan<byte> full = queue.HasLimits ? Fetches.FirstExhausted(queue, queue.Settings.Defaults.Limits) : default;
+        if (full.IsEmpty)
+            return true;
+        QueueWide.Hold(queue, full);
+        _uses.Loans.Request(full, Math.Min(wantedJobs, queue.Count(JobState.Ready)), _entry.Now);
+        return false;
+    }
+
+    /// <summary>Makes lease requests skip the next job and those like it, until this limit of the job has a permit.</summary>
+    public void Hold(QueueState queue, long slot, in JobRecord job, byte[] name)
+    {
+        if (LimitNames.Contains(queue.Settings.Defaults.Limits, name))
+        {
+            QueueWide.Hold(queue, name);
+        }
+        else if (queue.Limited.Close(EntryOf(job, slot)))
+        {
+            Hold(queue, EntryOf(job, slot), name);
+            OpenSuccessors(queue, job);
+        }
+    }
+
+    /// <summary>
+    /// Returns the record slot of the job for which the queue is reserving limit permits to prevent starvation, if none of
+    /// its limits is exhausted. Otherwise returns 0. This finds the job even if lease requests currently skip the
     /// other jobs that wait for the same limits.
     /// </summary>
     public long NextReserved(QueueState queue) =>
-        PermitReservations.OvertakenJob(queue) is not 0 and long slot && HasCapacity(_jobs.Load(slot)) ? slot : 0;
+        PermitReservations.OvertakenJob(queue) is not 0 and long slot
+        && _jobs.Load(slot) is var job
+        && Fetches.FirstExhausted(queue, _state.AllLimitsOf(job), job.Sequence).IsEmpty
+            ? slot
+            : 0;
 
     /// <summary>Estimates how many ready jobs the limits allow to start. The estimate may be too high, but not too low.</summary>
     public long Deliverable(QueueState queue) =>
@@ -140,7 +173,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
             long free = starts
-                ? _uses.FreePermits(names.Current, _state.Now, job.Sequence)
+                ? _uses.FreePermits(names.Current, _state.Now, job.Sequence, _queues.At(job.Queue).Name)
                 : _uses.FreeSlots(names.Current, _state.Now, job.Sequence);
             if (free <= 0)
                 return false;
@@ -156,7 +189,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
-            if (_uses.IsShownAsFull(names.Current, _state.Now, job.Sequence))
+            if (_uses.IsShownAsFull(names.Current, _state.Now, _queues.At(job.Queue).Name, job.Sequence))
                 return names.Current;
         }
 
@@ -182,7 +215,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
                 .Take(MaxLimitsExamined)
                 .Where(own => !LimitNames.Contains(ofQueue, own.Name))
         );
-        return [.. needed.Where(limit => _uses.IsShownAsFull(limit.Name, _state.Now)).Take(MaxHeldBy)];
+        return [.. needed.Where(limit => _uses.IsShownAsFull(limit.Name, _state.Now, queue.Name)).Take(MaxHeldBy)];
     }
 
     /// <summary>When the longest-waiting ready job with limits became due; null if there is none.</summary>
@@ -200,13 +233,15 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         return oldest;
     }
 
-    /// <summary>Returns whether jobs of the queue are waiting for another shard to grant or deny a request for permits.</summary>
-    public bool AwaitsResponse(QueueState queue, long now) =>
-        (queue.HasLimits && _uses.AwaitsResponse(queue.Limited.QueueHeldBy, now))
-        || (
-            queue.Record.ReadyLimited > 0
-            && queue.Limited.HoldingLimits().Take(MaxLimitsExamined).Any(limit => _uses.AwaitsResponse(limit, now))
-        );
+    /// <summary>Returns a limit that holds back jobs of the queue and whose home shard is about to respond, or 0.</summary>
+    public long AwaitedLimit(QueueState queue, long now) =>
+        queue.HasLimits || queue.Record.ReadyLimited > 0
+            ? queue
+                .Limited.HoldingLimits()
+                .Take(MaxLimitsExamined)
+                .Prepend(queue.Limited.QueueHeldBy)
+                .FirstOrDefault(limit => _uses.Loans.AwaitsResponse(limit, now))
+            : 0;
 
     /// <summary>
     /// Acquires a permit from each of the job's limits. <c>starts</c> is true for a new lease. It is false when an expired lease
@@ -222,7 +257,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         for (var names = new LimitNames(limits); names.MoveNext(); )
         {
             if (starts)
-                _uses.Start(names.Current, _entry.Now, backlog: queue.Count(JobState.Ready) - 1);
+                _uses.Start(names.Current, queue, _entry.Now, backlog: queue.Count(JobState.Ready) - 1);
             else
                 _uses.AddRunning(names.Current, 1, _entry.Now);
         }
@@ -237,7 +272,24 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         if (job.IsLimited)
             CountLeased(_queues.At(job.Queue), job, -1);
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
+        {
+            long limit = _state.NumberOf(names.Current);
+            if (_uses.Holds(limit))
+                NoteRelease(_queues.At(job.Queue), limit, names.Current);
             _uses.AddRunning(names.Current, -1, _entry.Now);
+        }
+    }
+
+    /// <summary>A borrowed permit goes back to its home shard, so the queue's next lease request must try to fetch it.</summary>
+    private void NoteRelease(QueueState queue, long limit, ReadOnlySpan<byte> name)
+    {
+        _entry.Output.Permits.Add(new PermitEvent(PermitEventKind.Released, limit, queue.Page.Value));
+        if (!_uses.Loans.HasRemoteHome(name) || _state.Limits.For(name)!.Concurrency is null)
+            return;
+        if (queue.Limited.QueueHeldBy == limit)
+            QueueWide.StopHolding(queue);
+        OpenNext(queue, limit);
+        _entry.Wake(queue);
     }
 
     /// <summary>
@@ -252,6 +304,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
         if (offer.Queue.Value == 0)
             return;
         QueueState queue = _queues.At(offer.Queue.Value);
+        _entry.Output.Permits.Add(new PermitEvent(PermitEventKind.Offered, offer.Limit, queue.Page.Value, queue.Name));
         if (offer.IsWholeQueue)
             queue.Limited.QueueHeldBy = 0;
         else
@@ -264,7 +317,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     {
         if (!LimitPermitCommand.TryRead(body, out LimitPermitCommand message))
             return ResultCode.InvalidCommand;
-        _uses.Receive(message, _entry.Now);
+        _uses.Loans.Receive(message, _entry.Now);
         return ResultCode.Ok;
     }
 
@@ -272,11 +325,11 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// Returns the name of the first limit set on the job itself, rather than on its queue, that has no free permit. Returns an
     /// empty span if all have one.
     /// </summary>
-    private ReadOnlySpan<byte> FirstExhaustedLimit(in JobRecord job)
+    private ReadOnlySpan<byte> FirstWithoutPermit(QueueState queue, in JobRecord job)
     {
         for (var names = new LimitNames(_jobs.LimitsOf(job)); names.MoveNext(); )
         {
-            if (_uses.FreePermits(names.Current, _entry.Now) <= 0)
+            if (_uses.FreePermits(names.Current, _entry.Now, queue: queue.Name) <= 0)
                 return names.Current;
         }
 
@@ -303,10 +356,10 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     private void OpenOrHold(QueueState queue, in TreeEntry first, in JobRecord job)
     {
         queue.Limited.AddHead(first, LimitNames.Count(_jobs.LimitsOf(job)) > 1);
-        ReadOnlySpan<byte> full = FirstExhaustedLimit(job);
+        ReadOnlySpan<byte> full = FirstWithoutPermit(queue, job);
         // If the exhausted limit is managed by another shard, let lease requests keep trying the jobs that wait for it, because
         // only such an attempt requests a permit from that shard.
-        if (full.IsEmpty || _uses.HasRemoteHome(full))
+        if (full.IsEmpty || _uses.Loans.HasRemoteHome(full))
             queue.Limited.Open(first);
         else
             Hold(queue, first, full);
@@ -356,12 +409,16 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
             long limit = _state.NumberOf(names.Current);
             if (!queue.Limited.TryFirstHeld(limit, out _))
                 continue;
-            if (_uses.FreePermits(names.Current, _entry.Now) > 0)
+            if (_uses.FreePermits(names.Current, _entry.Now, queue: queue.Name) > 0 || IsWorthFetching(queue, names.Current))
                 OpenNext(queue, limit);
             else
                 _uses.Hold(names.Current, queue.Page, _entry.Now);
         }
     }
+
+    /// <summary>Returns whether the limit's home shard may have a permit, and has not been asked for it yet.</summary>
+    private bool IsWorthFetching(QueueState queue, ReadOnlySpan<byte> name) =>
+        _uses.Loans.HasRemoteHome(name) && _uses.Read(name, _entry.Now).Requested == 0 && !Fetches.IsExhausted(queue, name);
 
     private void OpenNext(QueueState queue, long limit)
     {

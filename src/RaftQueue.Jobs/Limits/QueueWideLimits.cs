@@ -22,32 +22,18 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
             return 0;
         long free = long.MaxValue;
         for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext(); )
-            free = Math.Min(free, _uses.FreePermits(names.Current, _state.Now));
+            free = Math.Min(free, _uses.FreePermits(names.Current, _state.Now, queue: queue.Name));
         return Math.Max(1, free);
     }
 
-    /// <summary>
-    /// Returns whether each limit in the queue's <c>defaults.limits</c> has a free permit. If one has none, registers the whole
-    /// queue as waiting for that limit.
-    /// </summary>
-    /// <param name="queue">A queue with a job that could otherwise start.</param>
-    /// <param name="wantedJobs">How many more jobs the lease request accepts.</param>
-    public bool CheckOrHold(QueueState queue, int wantedJobs)
+    /// <summary>Registers the whole queue as waiting for one of its limits.</summary>
+    public void Hold(QueueState queue, ReadOnlySpan<byte> name)
     {
-        for (var names = new LimitNames(queue.Settings.Defaults.Limits); names.MoveNext(); )
-        {
-            if (_uses.FreePermits(names.Current, _entry.Now) > 0)
-                continue;
-            long limit = _state.NumberOf(names.Current);
-            if (queue.Limited.QueueHeldBy != limit)
-                StopHolding(queue);
-            queue.Limited.QueueHeldBy = limit;
-            _uses.Hold(names.Current, queue.Page, _entry.Now, isWholeQueue: true);
-            _uses.Request(names.Current, Math.Min(wantedJobs, queue.Count(JobState.Ready)), _entry.Now);
-            return false;
-        }
-
-        return true;
+        long limit = _state.NumberOf(name);
+        if (queue.Limited.QueueHeldBy != limit)
+            StopHolding(queue);
+        queue.Limited.QueueHeldBy = limit;
+        _uses.Hold(name, queue.Page, _entry.Now, isWholeQueue: true);
     }
 
     /// <summary>
@@ -74,7 +60,7 @@ internal sealed class QueueWideLimits(ShardState state) : JobStorePart(state)
         }
     }
 
-    private void StopHolding(QueueState queue)
+    public void StopHolding(QueueState queue)
     {
         if (queue.Limited.QueueHeldBy is not 0 and long limit)
             _uses.RemoveHold(limit, queue.Page, _entry.Now, isWholeQueue: true);

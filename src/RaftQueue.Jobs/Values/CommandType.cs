@@ -123,6 +123,9 @@ public enum CommandType : ushort
     /// <summary>Removes succeeded jobs early to make room for new work.</summary>
     RemoveHistory = 93,
 
+    /// <summary>Reserves a permit of a named limit for a queue that was passed over.</summary>
+    ReserveTurn = 94,
+
     /// <summary>Has no effect. It exists only in <see cref="Primitives.ClusterVersions.TestOnly"/>.</summary>
     TestOnly = 255,
 }

@@ -17,7 +17,7 @@ public static class CommandTypes
             or CommandType.HoldDependencies
             or CommandType.PauseDelivery
             or (>= CommandType.CreateToken and <= CommandType.NameQueue)
-            or (>= CommandType.ClaimName and <= CommandType.RemoveHistory) => clusterVersion >= ClusterVersions.Oldest,
+            or (>= CommandType.ClaimName and <= CommandType.ReserveTurn) => clusterVersion >= ClusterVersions.Oldest,
             CommandType.TestOnly => clusterVersion == ClusterVersions.TestOnly,
             _ => false,
         };

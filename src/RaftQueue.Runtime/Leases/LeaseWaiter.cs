@@ -67,7 +67,7 @@ internal sealed class LeaseWaiter
     public bool Confirming { get; set; }
 
     /// <summary>
-    /// Whether the wait expired while the command was in flight. The request then completes if the command returns no jobs.
+    /// Whether the wait expired while the command or its permits were in flight. The request then completes if it gets no jobs.
     /// </summary>
     public bool IsDue { get; set; }
 
@@ -86,7 +86,12 @@ internal sealed class LeaseWaiter
     /// <summary>Whether the wait has ended. Proposing the request on a guess could then postpone its response forever.</summary>
     public bool HasExpired { get; set; }
 
+    /// <summary>Whether the request is in <see cref="PermitWaiters"/>.</summary>
+    public bool AwaitsPermits { get; set; }
+
     public bool IsCompleted { get; set; }
+
+    public WaitingQueue QueueAt(int index) => (WaitingQueue)QueueNodes[index].List!;
 }
 
 /// <summary>

@@ -23,7 +23,7 @@ internal sealed partial class LeaseWaiters
 
     private void FollowOutcomes(LeaseWaiter waiter, PendingOutcomes outcomes)
     {
-        if (outcomes.Bodies.Exists(body => apply.Store.FreesContendedPermit(body.Span)))
+        if (outcomes.Bodies.Exists(body => apply.Store.Permits.FreesContendedPermit(body.Span)))
         {
             // A lease directly after the outcomes would take their permits back every time, and starve the other jobs.
             waiter.IsYielding = true;
@@ -56,7 +56,7 @@ internal sealed partial class LeaseWaiters
     /// <summary>A large command is not worth a guess, and later requests must not overtake it.</summary>
     private void ProposeNext(WaitingQueue queue)
     {
-        LeaseWaiter? next = queue.FirstOrDefault(static each => !each.InFlight && !each.HasExpired);
+        LeaseWaiter? next = queue.FirstOrDefault(static each => !each.InFlight && !each.HasExpired && !each.AwaitsPermits);
         if (next is { IsYielding: false, Body.Length: <= ManyQueuesBytes })
             Propose(next, queue);
     }

@@ -17,7 +17,6 @@ namespace RaftQueue.Runtime;
 internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, NodeShared node)
 {
     private const long ConfirmationRetryMicroseconds = 10_000;
-    private const long PermitCheckMicroseconds = 2_000;
     private const long MaxPermitWaitMicroseconds = 1_000_000;
 
     /// <summary>
@@ -31,6 +30,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     private readonly Deadlines<LeaseWaiter> _byDeadline = new(static waiter => waiter.IsCompleted);
     private readonly PullAheadWaiters _pullingAhead = new();
     private readonly ReservingQueues _reserving = new(apply);
+    private readonly PermitWaiters _fetching = new(apply);
     private readonly Dictionary<UInt128, LinkedList<LeaseWaiter>> _byKey = [];
     private readonly HashSet<WaitingQueue> _woken = [];
     private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRetries = [];
@@ -46,6 +46,8 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
 
     /// <summary>The cluster time in Unix milliseconds. It is available whenever a request is waiting.</summary>
     public long NowMs => _clock!.NowMs;
+
+    private LimitTurns Turns => field ??= new LimitTurns(apply, _byQueue);
 
     public void LeadershipChanged(Term term, LeaderClock clock)
     {
@@ -70,6 +72,8 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         _woken.Clear();
         _wokenRetries.Clear();
         _reserving.Clear();
+        _fetching.Clear();
+        Turns.Clear();
         _yielding.Clear();
         Array.Clear(_queuesByHash);
     }
@@ -179,12 +183,15 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// </summary>
     public void Applied(ApplyOutput output)
     {
+        if (_term != Term.Zero && output.Permits.Count > 0)
+            Turns.Applied(output.Permits, NowMs);
+        _fetching.Applied(output);
         if (_byRequest.Count == 0)
             return;
         foreach (GrantOutcome grant in output.Grants)
         {
             if (_byRequest.TryGetValue((grant.Origin, grant.RequestNumber), out LeaseWaiter? waiter))
-                OnCommandApplied(waiter, grant.Code);
+                OnCommandApplied(waiter, grant.Code, grant.AwaitedLimit);
             // Jobs were granted to a request that is not waiting here, so its idempotency key is unknown. Any waiting request
             // that has a key could be a retry of it, so recheck them all.
             else if (grant.Code == ResultCode.Ok)
@@ -226,6 +233,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     {
         if (_byRequest.Count == 0)
             return long.MaxValue;
+        _fetching.Resume(this, nowMicroseconds);
         WakeQueues();
         foreach (LinkedList<LeaseWaiter> retries in _wokenRetries)
             WakeRetries(retries);
@@ -240,11 +248,12 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             waiter.HasExpired = true;
             if (waiter.IsYielding)
                 BeginWait(waiter);
-            else if (!TryAwaitPermits(waiter, nowMicroseconds))
+            else
                 Confirm(waiter, nowMicroseconds);
         }
 
-        return Math.Min(next, _byDeadline.Next);
+        next = Math.Min(next, nowMicroseconds + (Turns.Renew(NowMs) * 1000) ?? long.MaxValue);
+        return Math.Min(next, Math.Min(_byDeadline.Next, _fetching.NextCheckMicroseconds));
     }
 
     /// <summary>
@@ -256,7 +265,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         waiter.Confirming = false;
         if (waiter.IsCompleted)
             return;
-        if (waiter.InFlight || TryPropose(waiter, isLast: true))
+        if (waiter.InFlight || waiter.AwaitsPermits || TryPropose(waiter, isLast: true))
             waiter.IsDue = true;
         else
             RespondEmpty(waiter, index);
@@ -272,6 +281,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             && earlier.Body.Span.SequenceEqual(waiter.Body.Span)
         )
             CompleteEmpty(earlier, index);
+        Turns.Polled(waiter, served: null, NowMs);
         CompleteEmpty(waiter, index);
     }
 
@@ -361,17 +371,22 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// Called when a waiting request's lease command has been applied. If the command got no jobs, the request's queues are
     /// checked again, because jobs that arrived while the command was in flight were not offered to this request.
     /// </summary>
-    private void OnCommandApplied(LeaseWaiter waiter, ResultCode code)
+    private void OnCommandApplied(LeaseWaiter waiter, ResultCode code, long awaitedLimit = 0)
     {
+        ClearInFlight(waiter);
+        if (awaitedLimit == 0)
+            Turns.Polled(waiter, code == ResultCode.Empty ? null : waiter.InFlightQueue, NowMs);
         if (code == ResultCode.Ok && waiter.KeyNode is { } listNode)
             _wokenRetries.Add(listNode.List!);
         if (code != ResultCode.Empty || waiter.IsCancelled)
-        {
             Remove(waiter);
-            return;
-        }
+        else if (!_fetching.TryAdd(waiter, awaitedLimit, NowMs, node.Clock.MonotonicMicroseconds))
+            Continue(waiter);
+    }
 
-        ClearInFlight(waiter);
+    /// <summary>Proposes a request again if it can get a job, and otherwise ends it if its wait has expired.</summary>
+    public void Continue(LeaseWaiter waiter)
+    {
         if (TryPropose(waiter) || !waiter.IsDue)
             return;
         waiter.IsDue = false;
@@ -408,15 +423,16 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         _byDeadline.RemoveCompleted(_byRequest.Count);
     }
 
-    /// <summary>
-    /// A free permit of a named limit wakes all of its queues in a fixed order, which would starve the last of them. The request
-    /// that has waited longest therefore goes first.
-    /// </summary>
+    /// <summary>A free permit of a named limit wakes all of its queues, and the least recently served goes first.</summary>
     private void WakeQueues()
     {
         if (_woken.Count == 0)
             return;
-        foreach (WaitingQueue queue in _woken.OrderBy(static queue => queue.First?.Value.Arrival ?? 0))
+        foreach (
+            WaitingQueue queue in _woken.OrderBy(queue =>
+                queue.First?.Value is { } first ? (Turns.RankOf(first), first.Arrival) : default
+            )
+        )
             Wake(queue);
         _woken.Clear();
     }
@@ -468,7 +484,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             bool hasJob = isLast
                 ? CanLease(waiter, queue, taken: 0)
                 : Available(queue) > 0 || (waiter.PullAheadMs > 0 && CanLease(waiter, queue, queue.InFlightJobs));
-            if (!isRetry && !isRevoked && (!hasJob || waiter.IsYielding))
+            if (!isRetry && !isRevoked && (!hasJob || waiter.IsYielding || waiter.AwaitsPermits))
                 continue;
             Propose(waiter, queue);
             return true;
@@ -487,12 +503,18 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         waiter.InFlight = true;
         queue.InFlightJobs += waiter.MaxJobs;
         waiter.InFlightQueue = queue;
+        PostToLeader(waiter, static (proposals, lease) => proposals.Add(lease));
+    }
+
+    /// <summary>Adds a command on the replica loop, unless the term has changed.</summary>
+    public void PostToLeader<T>(T command, Action<Proposals, T> add)
+    {
         Term term = _term;
         ShardReplica replica = apply.Replica;
         replica.Loop.PostCommand(replica, _ =>
         {
             if (replica.Raft.Role == Role.Leader && replica.Raft.Term == term)
-                replica.Proposals.Add(waiter);
+                add(replica.Proposals, command);
         });
     }
 
@@ -533,25 +555,10 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             return;
         // The lease request's wait has ended. If a lease command was already proposed for the request, let that command's result
         // complete it, even if the result has no jobs.
-        waiter.IsDue = waiter.InFlight;
+        waiter.IsDue = waiter.InFlight || waiter.AwaitsPermits || _fetching.TryAddExpired(waiter, NowMs, nowMicroseconds);
         if (waiter.IsDue)
             return;
         waiter.Confirming = true;
         apply.Replica.Loop.Post(_ => apply.Replica.Reads.Add(new EmptyLeaseConfirmation(apply, waiter, nowMicroseconds)));
-    }
-
-    /// <summary>
-    /// Extends the wait of an expired lease request if another shard is about to provide the permits that its jobs need under a
-    /// shared rate or concurrency limit. Returns whether the wait was extended.
-    /// </summary>
-    private bool TryAwaitPermits(LeaseWaiter waiter, long nowMicroseconds)
-    {
-        if (waiter.InFlight || nowMicroseconds >= waiter.PermitDeadlineMicroseconds)
-            return false;
-        if (!Array.Exists(waiter.QueueNodes, listNode => apply.Store.AwaitsPermitResponse(QueueOf(listNode).Name, NowMs)))
-            return false;
-        waiter.PermitDeadlineMicroseconds ??= nowMicroseconds + MaxPermitWaitMicroseconds;
-        _byDeadline.Add(waiter, nowMicroseconds + PermitCheckMicroseconds);
-        return true;
     }
 }

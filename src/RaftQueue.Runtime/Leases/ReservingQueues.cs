@@ -15,7 +15,7 @@ internal sealed class ReservingQueues(ShardApply apply)
     /// <summary>Adds the queue if it may have such a job, and returns whether it may.</summary>
     public bool TryAdd(WaitingQueue queue)
     {
-        if (!apply.Store.MayReservePermits(queue.Name))
+        if (!apply.Store.Permits.MayReservePermits(queue.Name))
             return false;
         _queues.Add(queue);
         return true;
@@ -47,8 +47,8 @@ internal sealed class ReservingQueues(ShardApply apply)
     {
         if (
             TryAdd(queue)
-            && queue.Last!.Value is { InFlight: false } waiter
-            && apply.Store.IsReservationRenewalDue(queue.Name, leases.NowMs)
+            && queue.Last!.Value is { InFlight: false, AwaitsPermits: false } waiter
+            && apply.Store.Permits.IsReservationRenewalDue(queue.Name, leases.NowMs)
         )
             leases.Propose(waiter, queue);
     }

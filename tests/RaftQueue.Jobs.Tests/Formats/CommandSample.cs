@@ -144,6 +144,7 @@ internal sealed record CommandSample(byte[] Body, params string[] Lists)
                 new(state.Caller.AddTo(Bodies.Enqueue(Work, single: true, [new()])), "/3") { IsSingle = true },
             ],
             CommandType.PutQuota => [new(QuotaBodies.Put("q*", maxQueues: 1, maxBytes: 2))],
+            CommandType.ReserveTurn => [new(new ReserveTurnCommand([.. "api"u8], [.. "q"u8], 5_000).Encode())],
             CommandType.RemoveHistory => [new(QuotaBodies.RemoveHistory(state.Jobs[0]), "/0")],
             CommandType.SyncQuotas => [new(QuotaBodies.Sync(1, (new Quota("q*", 1, 2), new QuotaUsage(3, 4))), "/2")],
             CommandType.CreateToken => [new(AccessBodies.Create(AccessBodies.Token("caller", expiresAtMs: 5)))],

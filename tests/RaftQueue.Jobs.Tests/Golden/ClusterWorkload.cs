@@ -252,6 +252,7 @@ internal sealed partial class ClusterWorkload(RecordedCluster cluster)
         cluster.Run(queue, CommandType.PutLimit, Bodies.PutLimit("n:*", new Limit(5, new RateLimit(100, 1_000, 100))));
         PlainJob Limited(int job) => new() { Payload = null, Limits = [.. Enumerable.Range(0, 8).Select(i => $"n:{job}-{i}")] };
         cluster.Enqueue(queue, Jobs(40, Limited));
+        cluster.Run(queue, CommandType.ReserveTurn, new ReserveTurnCommand([.. "n:0-0"u8], [.. "other"u8], 5_000).Encode());
         List<LeaseToken> tokens = cluster.Lease(queue, 40);
         cluster.Run(queue, CommandType.Ack, Bodies.Ack(tokens[10..30]));
         cluster.Settle(20_000);

@@ -163,6 +163,7 @@ internal static class CommandExamples
         [
             (CommandType.PutQuota, [QuotaBodies.Put("q"), QuotaBodies.Put("q*", maxQueues: 1, maxBytes: 2)]),
             (CommandType.RemoveHistory, [QuotaBodies.RemoveHistory(Id)]),
+            (CommandType.ReserveTurn, [new ReserveTurnCommand([.. "api"u8], [.. "q"u8], 5_000).Encode()]),
             (CommandType.SyncQuotas, [QuotaBodies.Sync(1, (new Quota("q*", 2, null), new QuotaUsage(3, 4)))]),
             (
                 CommandType.Pause,

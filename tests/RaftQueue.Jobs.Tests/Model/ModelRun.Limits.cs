@@ -1,3 +1,5 @@
+using System.Text;
+using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs.Tests.Support;
 using RaftQueue.TestKit;
 
@@ -30,6 +32,18 @@ public sealed partial class ModelRun
             limit = null;
         (int, int)? key = Key(choices, 41);
         Add(CommandType.PutLimit, Bodies.PutLimit(name, limit, key), () => _model.PutLimit(name, limit, key));
+        if (choices.OneIn(2))
+            ReserveTurn(choices);
+    }
+
+    private void ReserveTurn(Choices choices)
+    {
+        var turn = new ReserveTurnCommand(
+            Encoding.UTF8.GetBytes(choices.Of(NamesOfLimits)),
+            Encoding.UTF8.GetBytes(choices.Of(QueueNames)),
+            choices.Of(100, 5_000, 60_000)
+        );
+        Add(CommandType.ReserveTurn, turn.Encode(), () => ResultText.Head(_model.Limits.ReserveTurn(turn), false, _index));
     }
 
     /// <summary>

@@ -438,6 +438,7 @@ public sealed partial class ModelRun : IDisposable
                     or CommandType.ScheduleTimes
                     or CommandType.SyncQuotas
                     or CommandType.RemoveHistory
+                    or CommandType.ReserveTurn
                     or CommandType.Delivered
         )
             return;
@@ -452,6 +453,7 @@ public sealed partial class ModelRun : IDisposable
                     or CommandType.ScheduleTimes
                     or CommandType.SyncQuotas
                     or CommandType.RemoveHistory
+                    or CommandType.ReserveTurn
                     or CommandType.Delivered
             || type.IsShardMessage();
         PlainCaller? caller = isOfLeader ? null : _caller;

@@ -202,6 +202,8 @@ public sealed partial class NamedLimitClusterTests : IDisposable
     [Trait("Category", "Long")]
     public void APollerSharesAContendedLimitAndDoesNotKeepItAfterLeaving()
     {
+        // A new leader needs one more poll to recognize the poller, so let the leaders be balanced first.
+        _cluster.RunFor(20_000);
         SetLimit(Api, new Limit(1, null, IsClusterWide: true));
         AddWorkers(Fill(shard: 0, 300, [Api]), workers: 2, maxJobs: 1, waitMs: 250, runMs: 100);
         string queue = Fill(shard: 1, 20, [Api]);

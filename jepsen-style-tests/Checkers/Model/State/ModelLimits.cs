@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Jobs;
 
 namespace RaftQueue.Checkers.Model;
@@ -11,6 +12,7 @@ public sealed class ModelLimits
 {
     private readonly Dictionary<string, Limit> _settings = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ModelLimitUse> _uses = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (string Queue, long UntilMs)> _turns = new(StringComparer.Ordinal);
 
     public long Now { get; set; }
 
@@ -43,13 +45,34 @@ public sealed class ModelLimits
     /// <param name="starts">
     /// False if the job is resuming an expired lease instead of starting, so that the rate does not apply.
     /// </param>
-    public bool HasPermit(string name, ModelJob? job = null, bool starts = true)
+    /// <param name="queue">The queue that wants to start a job, or null to ignore whose turn it is.</param>
+    public bool HasPermit(string name, ModelJob? job = null, bool starts = true, string? queue = null)
     {
         if (For(name) is not { } limit)
             return true;
-        ModelClaim? claim = ClaimOn(name) is { } any && any.Job != job ? any : null;
-        return UseOf(name).HasSlot(limit, claim is { ReservesSlot: true } ? 1 : 0)
-            && (!starts || UseOf(name).HasStart(limit, Now, claim is { ReservesStart: true } ? 1 : 0));
+        ModelClaim? claim = ClaimOn(name);
+        (string holder, long untilMs) = _turns.GetValueOrDefault(name);
+        bool isOthersTurn = starts && queue is not null && untilMs > Now && holder != queue;
+        int Withheld(bool isReserved) => (isReserved ? claim!.Job != job : isOthersTurn) ? 1 : 0;
+        return UseOf(name).HasSlot(limit, Withheld(claim is { ReservesSlot: true }))
+            && (!starts || UseOf(name).HasStart(limit, Now, Withheld(claim is { ReservesStart: true })));
+    }
+
+    /// <summary>Withholds a permit from other queues, unless one is reserved for a job.</summary>
+    public ResultCode ReserveTurn(ReserveTurnCommand turn)
+    {
+        ArgumentNullException.ThrowIfNull(turn);
+        _turns[Encoding.UTF8.GetString(turn.Limit)] = (Encoding.UTF8.GetString(turn.Queue), Now + turn.DurationMs);
+        return ResultCode.Ok;
+    }
+
+    /// <summary>Takes the permits for a new lease, which ends its queue's turns at those limits.</summary>
+    public void Start(ModelJob job)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        Take(job.AllLimits, starts: true);
+        foreach (string name in job.AllLimits.Where(name => _turns.GetValueOrDefault(name).Queue == job.Queue.Name))
+            _turns.Remove(name);
     }
 
     /// <summary>Returns whether the named rate limit will still allow no job to start after the given time has passed.</summary>
@@ -63,7 +86,7 @@ public sealed class ModelLimits
     public string? FirstFull(ModelJob job, bool starts = true)
     {
         ArgumentNullException.ThrowIfNull(job);
-        return job.AllLimits.FirstOrDefault(name => !HasPermit(name, job, starts));
+        return job.AllLimits.FirstOrDefault(name => !HasPermit(name, job, starts, job.Queue.Name));
     }
 
     public bool HavePermits(ModelJob job, bool starts = true) => FirstFull(job, starts) is null;

@@ -16,6 +16,8 @@ internal static class CommandText
         var type = (CommandType)frame.Type;
         if (type == CommandType.RemoveHistory)
             return model.RemoveHistory(RemoveHistoryCommand.Read(frame.Body)!);
+        if (type == CommandType.ReserveTurn)
+            return ResultText.Head(model.Limits.ReserveTurn(ReserveTurnCommand.Read(frame.Body)!), false, model.Index);
         if (model.IsDeliveryPaused && (type.IsShardMessage() || type == CommandType.Delivered))
             return ResultText.Head(ResultCode.DeliveryPaused, false, model.Index);
         if (

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 /// <remarks>
 /// A lease request picks the first such job of its queue, called the nominee, and registers it as waiting at each of its limits.
 /// This registration is called a claim. The nominee claims all of its limits or none, so the claims of one shard cannot deadlock
-/// (for several shards, see <see cref="LimitUses"/>). A claim has no effect until a later job that needs fewer permits takes the
+/// (for several shards, see <see cref="BorrowedClaims"/>). A claim has no effect until a later job that needs fewer permits takes the
 /// last permit of one of these limits. Each limit then reserves a permit for the nominee, which is leased as soon as it has them
 /// all. Claims expire unless lease requests renew them.
 /// </remarks>
@@ -62,6 +62,8 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         queue.Limited.NominatedAt = _entry.Now;
         JobRecord job = _jobs.Load(slot);
         List<byte[]> needed = PermitsOf(job);
+        if (!queue.Limited.IsOvertaken && IsBehindSimplerJob(queue, job))
+            return;
         if (needed.Exists(name => RivalOn(name, job) is { } rival && Precedes(rival, job)))
             return;
         foreach (byte[] name in needed)
@@ -161,7 +163,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         }
 
         foreach (byte[] name in lacking)
-            _uses.Request(name, 1, _entry.Now);
+            _uses.Loans.Request(name, 1, _entry.Now);
     }
 
     private void SetClaim(byte[] name, PermitClaim claim)
@@ -183,6 +185,22 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         _uses.ClaimOn(name, _entry.Now) is { Slot: not 0 } claim && claim.Sequence != job.Sequence
             ? _jobs.Load(claim.Slot)
             : null;
+
+    /// <summary>
+    /// Returns whether an earlier job of the queue can start whenever this one can. A reservation would reverse their order.
+    /// </summary>
+    private bool IsBehindSimplerJob(QueueState queue, JobRecord job)
+    {
+        byte[] limits = _state.AllLimitsOf(job);
+        return queue
+            .Limited.Heads(withSeveralLimits: false)
+            .Take(MaxWaitListsExamined)
+            .TakeWhile(slot => slot != queue.Limited.Nominee)
+            .Prepend(queue.NextReady())
+            .Where(slot => slot != 0)
+            .Select(slot => _jobs.Load(slot))
+            .Any(other => Precedes(other, job) && PermitsOf(other).TrueForAll(name => LimitNames.Contains(limits, name)));
+    }
 
     private long FindNominee(QueueState queue)
     {

@@ -27,7 +27,7 @@ public ref struct LimitPermitCommand
 
     /// <summary>
     /// The number of additional permits to start jobs that the sending shard asks to borrow from the shard that manages the
-    /// limit.
+    /// limit. In a response, the number of permits that remain queued.
     /// </summary>
     public long Requested;
 

@@ -1,0 +1,66 @@
+using RaftQueue.Jobs.Structures;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>Extends <see cref="PermitReservations"/> to jobs whose limits are shared with other shards.</summary>
+/// <remarks>
+/// To prevent deadlock, a job acquires cluster-wide limits in the order of their names: a permit that is reserved for the job
+/// still goes to another shard while the job lacks a permit of an earlier limit.
+/// </remarks>
+internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
+{
+    /// <summary>Returns whether the claiming job needs several cluster-wide limits, of which this one sorts first.</summary>
+    public bool IsFirstOfSeveral(in PermitClaim claim, ReadOnlySpan<byte> name)
+    {
+        bool hasLater = false;
+        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext(); )
+        {
+            if (state.Limits.For(names.Current) is not { IsClusterWide: true })
+                continue;
+            int order = names.Current.SequenceCompareTo(name);
+            if (order < 0)
+                return false;
+            hasLater |= order > 0;
+        }
+
+        return hasLater;
+    }
+
+    /// <summary>
+    /// Returns whether the claiming job lacks a permit that another shard could be withholding, of a limit that sorts before
+    /// <paramref name="name"/>.
+    /// </summary>
+    public bool LacksEarlierPermit(in PermitClaim claim, ReadOnlySpan<byte> name, long now)
+    {
+        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext(); )
+        {
+            if (names.Current.SequenceCompareTo(name) >= 0 || uses.FreePermits(names.Current, now, claim.Sequence) > 0)
+                continue;
+            if (uses.Loans.HasRemoteHome(names.Current) || uses.Read(names.Current, now).Unreported > 0)
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Called when the last free permit of a claimed limit goes to another shard. If the claiming job could not use the permit
+    /// because it is first in line for another exhausted limit, it counts as overtaken.
+    /// </summary>
+    public void NotePermitLeft(in PermitClaim claim, ReadOnlySpan<byte> name, long now)
+    {
+        if (claim.UntilMs <= now)
+            return;
+        JobRecord job = state.Jobs.Load(claim.Slot);
+        QueueState queue = state.Queues.At(job.Queue);
+        for (var names = new LimitNames(state.AllLimitsOf(job)); names.MoveNext(); )
+        {
+            long limit = state.NumberOf(names.Current);
+            bool isFirst =
+                queue.Limited.QueueHeldBy == limit
+                || (queue.Limited.TryFirstHeld(limit, out TreeEntry first) && first.Value == claim.Slot);
+            if (isFirst && !names.Current.SequenceEqual(name) && !uses.Loans.AwaitsResponse(limit, now))
+                queue.Limited.IsOvertaken = true;
+        }
+    }
+}

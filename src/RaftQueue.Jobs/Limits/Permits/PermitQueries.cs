@@ -1,0 +1,116 @@
+using RaftQueue.Jobs.Structures;
+using RaftQueue.MessagePack;
+
+namespace RaftQueue.Jobs;
+
+/// <summary>
+/// The queries about named limits that waiting lease requests need. Queue names are UTF-8, and an unknown queue yields false.
+/// </summary>
+public sealed class PermitQueries
+{
+    private readonly ShardState _state;
+    private readonly StateChanges _states;
+    private readonly QueueLimits _limits;
+
+    internal PermitQueries(ShardState state, StateChanges states, QueueLimits limits) =>
+        (_state, _states, _limits) = (state, states, limits);
+
+    /// <inheritdoc cref="PermitLoans.MaxResponseMs"/>
+    public long MaxResponseMs => _state.LimitUses.Loans.MaxResponseMs;
+
+    /// <summary>
+    /// Returns whether the queue may have a ready job that needs permits from several named limits. The check is cheap and may
+    /// return false positives.
+    /// </summary>
+    public bool MayReservePermits(ReadOnlySpan<byte> queueName) =>
+        _state.Queues.Find(queueName) is { } queue && PermitReservations.MayHaveNominee(queue);
+
+    /// <summary>
+    /// Returns whether a lease command must be proposed at <paramref name="nowMs"/> (Unix ms), even if no job can be leased. A
+    /// job that needs permits from several limits may reserve them as they become free, but that right expires unless lease
+    /// commands keep renewing it.
+    /// </summary>
+    public bool IsReservationRenewalDue(ReadOnlySpan<byte> queueName, long nowMs) =>
+        _state.Queues.Find(queueName) is { } queue
+        && _states.Limited.Reservations.IsRenewalDue(queue, nowMs)
+        && _limits.LeasesLeft(queue) > 0;
+
+    /// <inheritdoc cref="LimitedJobs.AwaitedLimit"/>
+    public long AwaitedLimit(ReadOnlySpan<byte> queueName, long nowMs) =>
+        _state.Settings.Shards > 1 && _state.Queues.Find(queueName) is { } queue ? _states.Limited.AwaitedLimit(queue, nowMs) : 0;
+
+    /// <summary>Returns whether the limit's home shard is about to respond to a request for permits.</summary>
+    public bool AwaitsResponse(long limit, long nowMs) => _state.LimitUses.Loans.AwaitsResponse(limit, nowMs);
+
+    public bool IsInUse(long limit) => _state.LimitUses.TryFind(limit, out _);
+
+    public bool IsBorrowed(long limit) =>
+        _state.LimitUses.NameOf(limit) is { } name && _state.LimitUses.Loans.HasRemoteHome(name);
+
+    /// <summary>Returns whether jobs of the queue are waiting for the limit.</summary>
+    public bool IsHeld(ReadOnlySpan<byte> queueName, long limit) =>
+        _state.Queues.Find(queueName) is { } queue
+        && (queue.Limited.QueueHeldBy == limit || queue.Limited.TryFirstHeld(limit, out _));
+
+    /// <summary>Returns whether the queue's next lease would use a permit of a limit that is holding its jobs back.</summary>
+    public bool WouldUse(ReadOnlySpan<byte> queueName, long limit)
+    {
+        if (_state.Queues.Find(queueName) is not { } queue || _limits.LeasesLeft(queue) <= 0 || !IsInUse(limit))
+            return false;
+        long plain = queue.NextReady();
+        bool hasOpen = queue.Limited.TryFirstOpen(out TreeEntry open);
+        if (queue.Limited.QueueHeldBy == limit)
+            return (plain != 0 || hasOpen) && LacksOnly(queue, plain != 0 ? plain : open.Value, limit);
+        return queue.Limited.TryFirstHeld(limit, out TreeEntry held)
+            && (!hasOpen || held.Minor < open.Minor)
+            && (plain == 0 || _states.Turns.FirstOf(queue, held.Value, plain) == held.Value)
+            && LacksOnly(queue, held.Value, limit);
+    }
+
+    /// <summary>Creates the command that reserves a permit of a limit that is in use. It lasts longer if commits are slow.</summary>
+    public ReserveTurnCommand TurnFor(byte[] queueName, long limit, long durationMs) =>
+        new(_state.LimitUses.NameOf(limit)!, queueName, durationMs + _state.LeaseDelayMs);
+
+    private bool LacksOnly(QueueState queue, long slot, long limit)
+    {
+        JobRecord job = _state.Jobs.Load(slot);
+        for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
+        {
+            bool isBlocked =
+                _state.NumberOf(names.Current) == limit
+                    ? _state.Limits.For(names.Current)?.Concurrency == 0
+                    : _states.Limited.Fetches.IsExhausted(queue, names.Current, job.Sequence);
+            if (isBlocked)
+                return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns whether a command of outcomes names a job that holds a permit for which other jobs compete.</summary>
+    public bool FreesContendedPermit(ReadOnlySpan<byte> body)
+    {
+        _state.Pages.BeginStep();
+        if (_state.LimitUses.IsEmpty || !LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command))
+            return false;
+        MessagePackReader items = command.Items;
+        for (int i = 0; i < command.Count; i++)
+        {
+            if (
+                !items.TryReadRecordHeader(LeaseReference.FieldCount, out int rest)
+                || !LeaseReference.TryRead(ref items, out LeaseReference lease)
+                || !items.TryEndRecord(rest)
+            )
+                return false;
+            if (!_state.Jobs.TryLoad(lease.Slot, lease.Sequence, out JobRecord job) || job.State != JobState.Leased)
+                continue;
+            for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
+            {
+                if (_state.LimitUses.IsContended(names.Current, job.Queue))
+                    return true;
+            }
+        }
+
+        return false;
+    }
+}

@@ -26,6 +26,9 @@ public ref struct JobSpec
     public UniqueUntil UniqueUntil;
     public long UniqueWindowMs;
     public ConflictChoice OnConflict;
+
+    /// <summary>With <c>replace</c>, how long after its creation or latest reschedule the holder is due at the latest.</summary>
+    public long? UniqueMaxDelayMs;
     public int? MaxAttempts;
     public RetryPolicy? Retry;
     public long? ExpireAfterMs;
@@ -78,6 +81,22 @@ public ref struct JobSpec
     /// It is not part of the encoding.
     /// </summary>
     internal ProducerSettings ProducerSettings;
+
+    /// <summary>Whether the job follows one whose cancellation was requested. It is not part of the encoding.</summary>
+    internal bool IsCancelled;
+
+    /// <summary>Whether the job is dead because it cannot replace its key's holder. It is not part of the encoding.</summary>
+    internal bool IsConflicting;
+
+    /// <summary>The final state in which the job is created regardless of its dependencies, if any.</summary>
+    internal readonly JobState? InitialEnd =>
+        IsCancelled ? JobState.Cancelled
+        : IsDead ? JobState.Dead
+        : null;
+
+    /// <summary>Whether the job is a replacement that a waiting holder may be unable to accept.</summary>
+    internal readonly bool IsRejectableReplacement =>
+        OnConflict == ConflictChoice.Replace && (!DependsOn.IsEmpty || IsExternal || IsDead);
 
     public readonly void Write(in MessagePackWriter writer)
     {
@@ -171,11 +190,13 @@ public ref struct JobSpec
             return;
         }
 
-        writer.WriteRecordHeader(RequiredUniqueFields);
+        RecordWriter record = writer.WriteRecordHeader(RequiredUniqueFields);
         writer.WriteString(UniqueKey);
         writer.WriteInt64((byte)UniqueUntil);
         writer.WriteInt64(UniqueWindowMs);
         writer.WriteInt64((byte)OnConflict);
+        if (record.BeginOptional(UniqueMaxDelayMs is not null))
+            writer.WriteInt64OrNil(UniqueMaxDelayMs);
     }
 
     private bool TryReadUnique(scoped ref MessagePackReader reader) =>
@@ -187,6 +208,7 @@ public ref struct JobSpec
             && reader.TryReadEnum(out UniqueUntil)
             && reader.TryReadDuration(out UniqueWindowMs)
             && reader.TryReadEnum(out OnConflict)
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadDurationOrNil(out UniqueMaxDelayMs))
             && reader.TryEndRecord(rest)
         );
 }

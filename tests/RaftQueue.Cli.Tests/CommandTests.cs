@@ -266,6 +266,15 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
     }
 
     [Fact]
+    public async Task MaxDelayBoundsADebounce()
+    {
+        string[] save = ["enqueue", "debounced", "--unique-key", "k", "--replace", "--delay", "1h"];
+        string first = (await cluster.CommandAsync(save)).Ok();
+        Assert.Equal($"{first} duplicate, replaced", (await cluster.CommandAsync([.. save, "--max-delay", "1ms"])).Ok());
+        Assert.Equal(1, await cluster.CountAsync("debounced", "ready"));
+    }
+
+    [Fact]
     public async Task AUniqueKeyCreatesOneJob()
     {
         string first = (await cluster.CommandAsync("enqueue", "unique", "1", "--unique-key", "k")).Ok();

@@ -39,7 +39,7 @@ public sealed class ImportedDeadJobTests : IDisposable
             OnConflict = ConflictChoice.Replace,
             IsDead = true,
         };
-        Assert.Equal(waiting, _shard.Enqueue("a", dead)[0]);
+        Assert.Equal(ResultCode.UniqueConflict, _shard.RunAs(null, CommandType.Enqueue, Bodies.Enqueue("a", false, [dead])));
         Assert.Equal(JobState.Ready, StatusOf(waiting).State);
     }
 

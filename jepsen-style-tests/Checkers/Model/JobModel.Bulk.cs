@@ -138,7 +138,9 @@ public sealed partial class JobModel
         if (operation.Action == BulkAction.Retry)
         {
             bool isOverruled = _running.Exists(cancel => Overrules(cancel, operation) && Matches(cancel, job, JobState.Ready));
-            return !isOverruled && MakeReadyAgain(job) == ResultCode.Ok;
+            if (job.DependsOnRejection)
+                Coverage.Add("dependents of rejections that a bulk retry skipped");
+            return !isOverruled && !job.DependsOnRejection && MakeReadyAgain(job) == ResultCode.Ok;
         }
 
         Delete(job);

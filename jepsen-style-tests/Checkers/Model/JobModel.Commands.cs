@@ -35,6 +35,11 @@ public sealed partial class JobModel
         List<string> missing = Missing(queue, specs);
         if (missing.Count > 0)
             return (ResultCode.JobNotFound, Rows(missing));
+        List<ModelFollowUp?> list = _firing is null ? [.. specs.Select(spec => new ModelFollowUp(name, spec))] : [];
+        foreach ((int position, ModelJob? holder) in Replacements(freed: null).Conflicts(list, held: []))
+            conflicts.Add($"{position} {ResultCode.UniqueConflict} {holder?.Sequence}");
+        if (conflicts.Count > 0)
+            return (ResultCode.UniqueConflict, Rows(conflicts));
         if (ExceededQuota([name]) is var (exceeded, _))
             return (exceeded, "");
         queue ??= AddQueue(name);
@@ -58,11 +63,13 @@ public sealed partial class JobModel
     private (ModelJob Job, bool Created, bool? Replaced) EnqueueOne(ModelQueue queue, PlainJob spec, ulong owner)
     {
         string? unique = KeyOf(queue, spec);
-        ModelJob? holder = unique is null ? null : Holder(queue, unique);
+        ModelJob? holder = unique is null || spec.StoredAs is not null ? null : Holder(queue, unique);
         if (holder is not null && TrySupersede(holder, spec))
             holder = null;
         bool? replaced =
             holder is not null && spec.OnConflict == ConflictChoice.Replace ? !spec.IsDead && Replace(holder, spec, owner) : null;
+        if (replaced == false && holder!.WaitsToRun)
+            return EnqueueOne(queue, spec.StoreAs(JobState.Dead) with { Error = ModelReplacements.Error }, owner);
         return (holder ?? Create(queue, spec, unique, owner), holder is null, replaced);
     }
 
@@ -332,25 +339,33 @@ public sealed partial class JobModel
             LimitUsage = Limits,
             WindowEnd = spec is { Key: not null, Until: UniqueUntil.Window } ? Now + spec.WindowMs : null,
             CreatedAt = Now,
+            CancelRequested = spec.StoredAs == JobState.Cancelled,
             Owner = owner,
             FiredBy = _firing,
             ScheduledFor = _firing is null ? null : _firedFor,
         };
         _jobs.Add(job.Sequence, job);
-        if (unique is not null && !empty)
+        if (unique is not null && !empty && spec.StoredAs is null)
             TakeKey(job);
         queue.Enqueued++;
         JobState? end = spec.IsDead ? JobState.Dead : Depend(job, Resolve(spec.DependsOn), spec.RunsAfterFailure);
-        WaitUntil(job, RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), retry: false);
-        job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
-        OnJobChanged(job);
+        job.RunAt = job.Debounce(RunAt(spec.DelayMs, spec.RunAtMs, settings.Default("delayMs")), spec.MaxDelayMs, Now);
+        if (spec.StoredAs is null)
+        {
+            WaitUntil(job, job.RunAt, retry: false);
+            job.DiesAt = job.RunAt + job.Spec.ExpireAfterMs;
+            OnJobChanged(job);
+        }
+
         if (spec.Error is { } error)
             RecordWithoutLease(job, AttemptOutcome.Failed, error);
-        if (end is not { } state)
+        if ((spec.StoredAs ?? end) is not { } state)
             return job;
         if (_referenced.Contains(_earlier.Count))
             Hold(DependencyOn(job.Sequence), 0);
-        Finish(job, state, spec.IsDead ? JobReason.None : JobReason.Dependency);
+        if (spec.StoredAs is not null)
+            Coverage.Add($"jobs stored as {state} without their key");
+        Finish(job, state, spec.IsDead || spec.StoredAs is not null ? JobReason.None : JobReason.Dependency);
         return job;
     }
 
@@ -367,12 +382,13 @@ public sealed partial class JobModel
             return false;
         if (spec.IsExternal && !holder.IsExternal)
             return false;
-        if (AddedBy(spec, holder) is not { } added)
+        if (ModelReplacements.AddedBy(spec, Resolve(spec.DependsOn), holder) is not { } added)
             return false;
         CoverLongJob(holder, "replacement");
         StartOverIfChanged(holder, spec, (string?)holder.Queue.Settings.Complete(spec.Content)["type"], "a replacement");
         JobState? end = Depend(holder, added, spec.RunsAfterFailure);
         long runAt = RunAt(spec.DelayMs, spec.RunAtMs, holder.Queue.Settings.Default("delayMs"));
+        runAt = holder.Debounce(runAt, spec.MaxDelayMs, Now);
         bool isNewlyBlocked = added.Count > 0 && holder.AwaitsDependencies;
         bool keepsPosition = runAt <= Now && !isNewlyBlocked && (holder.HasGroupSlot || holder.GroupWaitPosition != 0);
         int priority = (int)(spec.Priority ?? holder.Queue.Settings.Default("priority") ?? 0);

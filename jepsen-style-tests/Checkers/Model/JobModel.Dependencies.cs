@@ -93,7 +93,8 @@ public sealed partial class JobModel
         bool wasCancelled,
         string? result,
         (Int128 Key, Int128 Body)? key,
-        (JobReason Reason, string? Error) failure
+        (JobReason Reason, string? Error) failure,
+        bool dependsOnRejection
     )
     {
         Last = new ModelEffect();
@@ -107,7 +108,7 @@ public sealed partial class JobModel
             )
                 continue;
             dependency.Version = version;
-            dependency.Failure = failure;
+            (dependency.Failure, dependency.DependsOnRejection) = (failure, dependsOnRejection);
             Change(dependency, status, wasCancelled, result);
         }
 
@@ -177,26 +178,6 @@ public sealed partial class JobModel
         ];
 
     /// <summary>
-    /// Returns the dependencies that an enqueue adds to an existing job when it replaces that job through its unique key. Returns
-    /// null if they cannot be added, for example because the job has already run or they could form a cycle.
-    /// </summary>
-    private List<JobId>? AddedBy(PlainJob replacement, ModelJob holder)
-    {
-        if (replacement.DependsOn.Count == 0)
-            return [];
-        if (holder.IsExternal)
-            return null;
-        List<ModelDependency> original =
-            holder.Waits.Count == 0 ? holder.Dependencies : holder.Dependencies[..holder.Waits[0].First];
-        if (original.Count > 0 && holder.RunsAfterFailure != replacement.RunsAfterFailure)
-            return null;
-        List<JobId> added = Resolve(replacement.DependsOn).FindAll(id => !original.Exists(one => one.Id == id));
-        bool mayFormCycle = holder.HasDependents || added.Contains(new JobId(holder.Sequence, Shard, 0));
-        bool fits = holder.Dependencies.Count + added.Count <= JobLimits.MaxDependencies;
-        return added.Count == 0 || (holder is { Attempt: 0, Waits.Count: 0 } && !mayFormCycle && fits) ? added : null;
-    }
-
-    /// <summary>
     /// Adds dependencies to a job that has never waited. If one of them has already failed, returns the state in which the job
     /// must end; otherwise null.
     /// </summary>
@@ -221,7 +202,7 @@ public sealed partial class JobModel
         foreach (JobId id in ids)
         {
             ModelDependency dependency = id.Shard == Shard ? DependencyOn(id.Sequence) : _subscriptionsOfCommand[id];
-            JobState? failure = Attach(job, dependency);
+            JobState? failure = dependency.Attach(job);
             end ??= failure;
         }
 
@@ -229,15 +210,6 @@ public sealed partial class JobModel
         if (job.AwaitsDependencies)
             job.Reason = JobReason.Dependency;
         return end;
-    }
-
-    private static JobState? Attach(ModelJob job, ModelDependency dependency)
-    {
-        job.Dependencies.Add(dependency);
-        dependency.Dependents.Add(job);
-        if (!dependency.IsFinal)
-            dependency.Links.Add((false, job.Sequence, job.ToleratesFailure ? 1 : 0));
-        return Track(job, dependency);
     }
 
     /// <summary>
@@ -264,7 +236,7 @@ public sealed partial class JobModel
         if (dependency.HasSucceeded)
             dependency.Result = job!.Result;
         if (job is { State: JobState.Dead or JobState.Cancelled })
-            dependency.Failure = job.FailureFor(job.Reason);
+            (dependency.Failure, dependency.DependsOnRejection) = (job.FailureFor(job.Reason), job.DependsOnRejection);
         if (job is not null)
             job.AsDependency = dependency;
         return dependency;

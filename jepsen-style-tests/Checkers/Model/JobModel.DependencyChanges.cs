@@ -17,7 +17,7 @@ public sealed partial class JobModel
         if (job.AsDependency is not { } dependency)
             return;
         DependencyStatus status = state != JobState.Succeeded ? DependencyStatus.Failed : DependencyStatus.Succeeded;
-        dependency.Failure = job.FailureFor(reason);
+        (dependency.Failure, dependency.DependsOnRejection) = (job.FailureFor(reason), job.DependsOnRejection);
         Change(dependency, status, state == JobState.Cancelled, job.Result);
     }
 
@@ -43,7 +43,7 @@ public sealed partial class JobModel
         if (job.AsDependency is not { IsFinal: false } dependency)
             return;
         if (dependency.Status == DependencyStatus.Pending)
-            dependency.Failure = default;
+            (dependency.Failure, dependency.DependsOnRejection) = (default, false);
         Change(dependency, DependencyStatus.Lost, dependency is { Status: DependencyStatus.Failed, WasCancelled: true }, null);
     }
 
@@ -123,7 +123,7 @@ public sealed partial class JobModel
         if (!SettleClaims(job))
             return;
         bool hadFailed = job.Unmet.GetValueOrDefault(dependency) == DependencyStatus.Failed;
-        JobState? end = Track(job, dependency);
+        JobState? end = dependency.Track(job);
         bool isReleased = job is { EndedBy: "release", Waits.Count: > 0, State: not JobState.Leased };
         bool hasNotStarted = !job.State.IsFinished() && (job.Attempt == 0 || isReleased);
         if (!job.AwaitsDependencies && hasNotStarted && dependency.Status == DependencyStatus.Pending)
@@ -142,18 +142,24 @@ public sealed partial class JobModel
         }
         else if (!job.AwaitsDependencies)
         {
+            bool wasRetried = hadFailed && dependency.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
+            if (wasRetried && job is { EndedByDependency: true, DependsOnRejection: false })
+            {
+                CoverLongJob(job, "revival");
+                Coverage.Add(
+                    MakeReadyAgain(job) == ResultCode.Ok
+                        ? "jobs that were retried with their dependency"
+                        : "jobs that could not be retried with their dependency"
+                );
+            }
+
             if (
-                !hadFailed
-                || dependency.Status is not (DependencyStatus.Pending or DependencyStatus.Succeeded)
-                || !job.EndedByDependency
+                job.AsDependency is not { Status: DependencyStatus.Failed } own
+                || own.DependsOnRejection == job.DependsOnRejection
             )
                 return;
-            CoverLongJob(job, "revival");
-            Coverage.Add(
-                MakeReadyAgain(job) == ResultCode.Ok
-                    ? "jobs that were retried with their dependency"
-                    : "jobs that could not be retried with their dependency"
-            );
+            own.DependsOnRejection = job.DependsOnRejection;
+            Change(own, own.Status, own.WasCancelled, null);
         }
         else if (end is { } state)
         {
@@ -189,35 +195,9 @@ public sealed partial class JobModel
         {
             if (force)
                 job.Unmet.Remove(dependency);
-            Track(job, dependency);
+            dependency.Track(job);
             if (job.Unmet.GetValueOrDefault(dependency) == DependencyStatus.Failed)
                 Coverage.Add("retries that wait for a cancelled dependency");
         }
-    }
-
-    /// <summary>
-    /// Records a dependency's current status on a dependent job. Returns the state in which a blocked job must end if the
-    /// dependency has failed, or was removed or moved without having succeeded; otherwise null.
-    /// </summary>
-    private static JobState? Track(ModelJob job, ModelDependency dependency)
-    {
-        bool wasUnmet = job.Unmet.Remove(dependency, out DependencyStatus seen);
-        bool hadFailed = wasUnmet && seen == DependencyStatus.Failed;
-        bool wasInterrupted = (job.Interrupted.Remove(dependency) || job.State == JobState.Cancelled) && wasUnmet;
-        bool isTolerated = job.ToleratesFailure && !(wasInterrupted && dependency.WasCancelled);
-        if (dependency.HasSucceeded || (isTolerated && dependency.Status != DependencyStatus.Pending))
-            return null;
-        job.Unmet.Add(dependency, dependency.Status);
-        if (job.ToleratesFailure && wasInterrupted)
-        {
-            job.Interrupted.Add(dependency);
-            return dependency.Status == DependencyStatus.Lost ? JobState.Dead : null;
-        }
-
-        if (dependency.Status == DependencyStatus.Pending)
-            return null;
-        return dependency.WasCancelled && (dependency.Status == DependencyStatus.Failed || !hadFailed)
-            ? JobState.Cancelled
-            : JobState.Dead;
     }
 }

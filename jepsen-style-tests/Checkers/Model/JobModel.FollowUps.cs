@@ -48,7 +48,11 @@ public sealed partial class JobModel
     /// Checks the follow-up jobs that are to be enqueued when a job finishes. Returns the result code and list position of the
     /// first one that must be rejected, or null if all are accepted.
     /// </summary>
-    private (ResultCode Code, int Position)? Refusal(IReadOnlyList<ModelFollowUp> followUps, ModelJob? succeeding)
+    private (ResultCode Code, int Position)? Refusal(
+        IReadOnlyList<ModelFollowUp> followUps,
+        ModelJob? succeeding,
+        bool isCancelled
+    )
     {
         if (FirstUnresolvable(followUps) is { } unresolvable)
             return (ResultCode.ReferencesOtherShard, unresolvable);
@@ -59,6 +63,8 @@ public sealed partial class JobModel
                 continue;
             if (FirstMissing(job, earlierJobs: i) is not null)
                 return (ResultCode.JobNotFound, i);
+            if (isCancelled)
+                continue;
             ModelQueue? queue = Queue(name);
             bool isTaken =
                 job.Key is not null && followUps.Take(i).Any(earlier => earlier.Queue == name && earlier.Job.Key == job.Key);
@@ -70,8 +76,18 @@ public sealed partial class JobModel
                 return (ResultCode.UniqueConflict, i);
         }
 
+        List<ModelFollowUp?> own = [.. followUps.Select(one => IsOwn(one.Queue) && !isCancelled ? one : null)];
+        foreach ((int position, _) in Replacements(succeeding).Conflicts(own, followUps.SelectMany(one => one.Job.DependsOn)))
+            return (ResultCode.UniqueConflict, position);
         return AdmitFollowUps(followUps);
     }
+
+    private ModelReplacements Replacements(ModelJob? freed) =>
+        new(
+            Shard,
+            one => KeyOf(Queue(one.Queue), one.Job),
+            (name, key) => Queue(name) is { } queue && Holder(queue, key) is { } holder && holder != freed ? holder : null
+        );
 
     /// <summary>
     /// Returns the position of the first follow-up whose shard cannot learn the id of a follow-up that it refers to, or null. A
@@ -131,7 +147,7 @@ public sealed partial class JobModel
         Subscribe(followUps.Where(one => IsOwn(one.Queue)).SelectMany(one => one.Job.DependsOn).Concat(item.DependsOn));
         foreach ((string name, PlainJob job) in followUps)
         {
-            PlainJob child = job with
+            PlainJob child = (parent.CancelRequested ? job.StoreAs(JobState.Cancelled) : job) with
             {
                 Parent = new JobId(parent.Sequence, Shard, 0),
                 ParentRevision = job.IsExternal ? revision : 0,

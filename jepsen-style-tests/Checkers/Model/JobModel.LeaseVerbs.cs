@@ -135,7 +135,11 @@ public sealed partial class JobModel
                 && IsTokenValid(item.Token, verb, out ModelJob? ending, out _)
                 && (
                     RefusalOfWait(ending!, item)
-                    ?? Refusal(item.FollowUps, verb == "ack" && ending!.WindowEnd is null ? ending : null)
+                    ?? Refusal(
+                        item.FollowUps,
+                        verb == "ack" && ending!.WindowEnd is null ? ending : null,
+                        ending!.CancelRequested
+                    )
                 )
                     is { } refusal
             )

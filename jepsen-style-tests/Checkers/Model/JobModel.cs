@@ -382,9 +382,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
         job.Version++;
         job.FinishedAt = Now;
         job.FinishedIn = Index;
+        bool isKeptAsDead = state == JobState.Dead || job.WasCreatedCancelled;
         job.RemoveAt =
-            Now
-            + (state == JobState.Dead ? job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs : job.KeepMs ?? Settings.DefaultKeepMs);
+            Now + (isKeptAsDead ? job.Spec.KeepDeadMs ?? Settings.DefaultKeepDeadMs : job.KeepMs ?? Settings.DefaultKeepMs);
         if (job.WindowEnd is null)
             ReleaseKey(job);
         job.RemoveAt = Math.Max(job.RemoveAt, job.KeptUntil ?? 0);
@@ -416,7 +416,7 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     {
         if (job.State == JobState.Dead)
             job.Queue.Dead.AddLast(job.ListNode);
-        else if (job.KeptUntil is null)
+        else if (job.KeptUntil is null && !job.WasCreatedCancelled)
             job.Queue.Finished.AddLast(job.ListNode);
     }
 

@@ -15,4 +15,11 @@ public sealed record UniqueOptions(string Key)
 
     /// <summary>What happens if another job holds the key. By default, that job is returned.</summary>
     public UniqueConflict? OnConflict { get; init; }
+
+    /// <summary>
+    /// Bounds a debounce: the job is due no later than this long after its creation or latest reschedule, however often it is
+    /// replaced. Requires <see cref="UniqueConflict.Replace"/>.
+    /// </summary>
+    [JsonPropertyName("maxDelayMs")]
+    public TimeSpan? MaxDelay { get; init; }
 }

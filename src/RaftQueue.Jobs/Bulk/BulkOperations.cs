@@ -257,6 +257,9 @@ internal sealed class BulkOperations(
         // A retry would reopen a rejected or superseded approval, and so would a move, whose copy waits again.
         if (job.State.IsFinished() && job.Reason == JobReason.External && action != BulkAction.Delete)
             return false;
+        // The dependents of such an approval would only be blocked again, and would hold their unique keys meanwhile.
+        if (action == BulkAction.Retry && _state.Dependencies.Unmet.AnyRejected(job.Sequence))
+            return false;
         if (action.IsMove())
             return action.AppliesTo(job.State) && TryMove(operation, queue, slot, ref job);
         if (!_operations.Matches(operation, job))

@@ -18,6 +18,9 @@ public ref struct EnqueueCommand
     /// <summary>Whether any job has <c>onConflict: reject</c>, so that a unique key conflict rejects the whole batch.</summary>
     public bool HasReject;
 
+    /// <summary>See <see cref="JobSpec.IsRejectableReplacement"/>.</summary>
+    public bool HasRejectableReplacement;
+
     public bool HasDependencies;
 
     /// <summary>
@@ -63,6 +66,7 @@ public ref struct EnqueueCommand
         {
             if (!JobSpec.TryRead(ref reader, out JobSpec job))
                 return false;
+            command.HasRejectableReplacement |= job.IsRejectableReplacement;
             command.HasReject |= job.OnConflict == ConflictChoice.Reject;
             command.HasNewWork |= !job.IsExternal || job.Parent is null;
             dependencies += new DependencyList(job.DependsOn).Count;

@@ -23,14 +23,18 @@ internal sealed partial class Dependencies
     /// <summary>
     /// Replaces the reason and error in a record. They outlast a retry, because a dependent may already be acting on the failure.
     /// </summary>
-    public void SetFailure(long slot, JobReason reason, ReadOnlySpan<byte> error)
+    public void SetFailure(long slot, JobReason reason, ReadOnlySpan<byte> error, bool dependsOnRejection = false)
     {
         DependencyRecord record = this[slot];
         Invariant.That(!record.HasSucceeded, "a recorded success is final");
-        if (record.Reason == reason && error.SequenceEqual(ReadOutcome(record)))
+        if (
+            record.Reason == reason
+            && record.DependsOnRejection == dependsOnRejection
+            && error.SequenceEqual(ReadOutcome(record))
+        )
             return;
         FreeOutcome(slot, record);
-        (record.Reason, record.Outcome) = (reason, BlobRef.None);
+        (record.Reason, record.Outcome, record.DependsOnRejection) = (reason, BlobRef.None, dependsOnRejection);
         if (!error.IsEmpty)
         {
             (record.Outcome, long hash, bool isShared) = FindOrWriteOutcome(error);
@@ -39,6 +43,21 @@ internal sealed partial class Dependencies
         }
 
         _records.Write(slot, record);
+    }
+
+    /// <summary>
+    /// Notifies the dependents of a job that has already failed if an event on which it depends has since been rejected or
+    /// reopened. Passing this on link by link spares a redrive from searching the graph.
+    /// </summary>
+    public void UpdateRejection(ulong sequence, long now)
+    {
+        if (!TryFindCurrent(sequence, out long slot) || this[slot] is not { Status: DependencyStatus.Failed } record)
+            return;
+        if (record.DependsOnRejection == Unmet.AnyRejected(sequence))
+            return;
+        record.DependsOnRejection = !record.DependsOnRejection;
+        _records.Write(slot, record);
+        Change(slot, record.Status, record.WasCancelled, default, now);
     }
 
     private void FreeOutcome(long slot, in DependencyRecord record)

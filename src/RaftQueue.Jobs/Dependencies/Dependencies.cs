@@ -131,7 +131,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
             DependencyRecord record = this[slot];
             if (record.IsFinal || report.Version <= record.Version)
                 continue;
-            SetFailure(slot, report.Reason, report.Error);
+            SetFailure(slot, report.Reason, report.Error, report.DependsOnRejection);
             record = this[slot];
             (record.Version, record.Status) = (report.Version, report.Status);
             if (record.HasSucceeded && !report.Result.IsEmpty)

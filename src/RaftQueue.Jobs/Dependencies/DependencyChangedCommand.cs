@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// Another shard reports the status of a job that this shard subscribed to with an <see cref="AwaitCommand"/>:
-/// <c>[ envelope, [ number, version, status, wasCancelled, result ; otherNumbers, reason, error ] ]</c>.
+/// <c>[ envelope, [ number, version, status, wasCancelled, result ; otherNumbers, reason, error, dependsOnRejection ] ]</c>.
 /// </summary>
 public ref struct DependencyChangedCommand
 {
@@ -38,6 +38,9 @@ public ref struct DependencyChangedCommand
     public JobReason Reason;
     public ReadOnlySpan<byte> Error;
 
+    /// <summary>Whether a rejected event keeps the failed job from running, directly or through other jobs.</summary>
+    public bool DependsOnRejection;
+
     private readonly bool HasValidFailure =>
         Status != DependencyStatus.Succeeded
             ? Reason is not (JobReason.AwaitsDependencies or JobReason.Limit)
@@ -65,6 +68,8 @@ public ref struct DependencyChangedCommand
             writer.WriteInt64((byte)Reason);
         if (record.BeginOptional(!Error.IsEmpty))
             writer.WriteString(Error);
+        if (record.BeginOptional(DependsOnRejection))
+            writer.WriteBool(true);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out DependencyChangedCommand command)
@@ -80,6 +85,7 @@ public ref struct DependencyChangedCommand
             && (reader.TryReadAbsent(ref contentRest) || TryReadNumbers(ref reader, out command.OtherNumbers))
             && (reader.TryReadAbsent(ref contentRest) || reader.TryReadEnum(out command.Reason))
             && (reader.TryReadAbsent(ref contentRest) || reader.TryReadStringOrNil(JobLimits.MaxErrorBytes, out command.Error))
+            && reader.TryReadOptionalFlag(ref contentRest, out command.DependsOnRejection)
             && command.HasValidFailure
             && reader.TryEndRecord(contentRest)
             && reader.TryEndRecord(rest);

@@ -59,11 +59,13 @@ internal sealed class DependencyChanges(
 
         // If this job ended because its dependency failed, and the dependency has been retried, retry this job too. The
         // dependency may already have succeeded without this job seeing it as Pending, as it does through a late ack. The job
-        // stays unchanged if its retry is rejected, because its unique key is taken or another dependency is lost.
+        // stays unchanged if its retry is rejected, because its unique key is taken or another dependency is lost, and also
+        // while it depends on a rejected event.
         bool wasRetried =
             previous == UnmetDependency.Failed && record.Status is DependencyStatus.Pending or DependencyStatus.Succeeded;
-        if (wasRetried && job.EndedByDependency)
+        if (wasRetried && job.EndedByDependency && !_state.Dependencies.Unmet.AnyRejected(job.Sequence))
             commands.TryRetry(queue, slot, job.Sequence);
+        _state.Dependencies.UpdateRejection(job.Sequence, _entry.Now);
     }
 
     /// <summary>A job that has waited and was last released has no backoff or token to keep, whatever failed earlier.</summary>

@@ -6,7 +6,12 @@ internal static class DependencyError
 {
     /// <summary>Copies a failed job's reason and error to its dependency record. The job's run data must be loaded.</summary>
     public static void RecordFailure(ShardState state, long record, in JobRecord job, JobReason reason) =>
-        state.Dependencies.SetFailure(record, reason, reason == JobReason.Dependency ? Of(state, job) : state.Jobs.Run.LastError);
+        state.Dependencies.SetFailure(
+            record,
+            reason,
+            reason == JobReason.Dependency ? Of(state, job) : state.Jobs.Run.LastError,
+            state.Dependencies.Unmet.AnyRejected(job.Sequence)
+        );
 
     /// <summary>Returns the <c>error</c> of a job that ended because of a dependency, which names that dependency.</summary>
     public static byte[] Of(ShardState state, in JobRecord job)

@@ -11,6 +11,9 @@ namespace RaftQueue.Jobs;
 [StructLayout(LayoutKind.Sequential, Pack = 2)]
 internal struct DependencyRecord
 {
+    private const byte NotifyingBit = 1;
+    private const byte RejectionBit = 2;
+
     /// <summary>The record's id, which is unique within the shard because it is taken from the job sequence.</summary>
     public ulong Number;
     private ulong _jobSequence;
@@ -45,7 +48,7 @@ internal struct DependencyRecord
     public uint References;
     public DependencyStatus Status;
     private byte _reasonAndWasCancelled;
-    private byte _isNotifying;
+    private byte _flags;
     public DependencyIndexing Indexing;
 
     public JobId Job
@@ -103,9 +106,19 @@ internal struct DependencyRecord
     /// <summary>A timer is notifying the dependents of <see cref="Status"/>.</summary>
     public bool IsNotifying
     {
-        readonly get => _isNotifying != 0;
-        set => _isNotifying = value ? (byte)1 : (byte)0;
+        readonly get => (_flags & NotifyingBit) != 0;
+        set => _flags = (byte)(value ? _flags | NotifyingBit : _flags & ~NotifyingBit);
     }
+
+    /// <summary>For a failed job, the result of <see cref="UnmetDependencies.AnyRejected"/> in its shard.</summary>
+    public bool DependsOnRejection
+    {
+        readonly get => (_flags & RejectionBit) != 0;
+        set => _flags = (byte)(value ? _flags | RejectionBit : _flags & ~RejectionBit);
+    }
+
+    /// <summary>Whether the job is a rejected or superseded event, or has failed and depends on one.</summary>
+    public readonly bool IsRejected => Status != DependencyStatus.Pending && (Reason == JobReason.External || DependsOnRejection);
 
     public readonly bool HasSucceeded => Status == DependencyStatus.Succeeded;
 

@@ -128,7 +128,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         // outlasts the retry, because a bulk cancel, or its report from another shard, can reach a dependency after that.
         bool mustRun =
             link.RunsAfterFailure
-            && previous != UnmetDependency.None
+            && (previous != UnmetDependency.None || job.WasCreatedCancelled)
             && (previous != UnmetDependency.Pending || job.State == JobState.Cancelled);
         UnmetDependency unmet = record.Status switch
         {
@@ -141,6 +141,8 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         if (unmet == UnmetDependency.None)
             return null;
         _dependencies.Unmet.Add(link.Dependent, slot, record.Number, unmet);
+        if (record.IsRejected)
+            _dependencies.Unmet.Add(link.Dependent, slot, record.Number, UnmetDependency.Rejected);
         if (link.RunsAfterFailure || unmet == UnmetDependency.Pending)
             return unmet == UnmetDependency.Lost ? JobState.Dead : null;
 
@@ -265,6 +267,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
             WasCancelled = record.WasCancelled,
             Result = record.HasSucceeded ? _dependencies.ReadOutcome(record) : default,
             Reason = record.Reason,
+            DependsOnRejection = record.DependsOnRejection,
             Error = record.HasSucceeded ? default : _dependencies.ReadOutcome(record),
         }.WriteContent(new MessagePackWriter(body));
         _state.Send(shard, CommandType.DependencyChanged, body.WrittenSpan);

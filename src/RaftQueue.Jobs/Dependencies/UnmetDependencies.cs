@@ -36,6 +36,9 @@ internal sealed class UnmetDependencies(OrderedTree tree)
         tree.TryNext(Entry(dependent, record: 0, firstNumber, reason), out TreeEntry next)
         && next.IsBefore(Entry(dependent, TreeEntry.MaxValue, lastNumber, reason));
 
+    /// <summary>Returns whether a rejected event keeps the job from running, directly or through other jobs.</summary>
+    public bool AnyRejected(ulong dependent) => tree.Count > 0 && Any(dependent, UnmetDependency.Rejected, firstNumber: 0);
+
     /// <summary>Records why a dependency that has no entry is unmet.</summary>
     public void Add(ulong dependent, long record, ulong recordNumber, UnmetDependency reason) =>
         tree.Insert(Entry(dependent, record, recordNumber, reason));
@@ -45,8 +48,11 @@ internal sealed class UnmetDependencies(OrderedTree tree)
     {
         foreach (UnmetDependency reason in MostCommonFirst)
         {
-            if (tree.Remove(Entry(dependent, record, recordNumber, reason)))
-                return reason;
+            if (!tree.Remove(Entry(dependent, record, recordNumber, reason)))
+                continue;
+            if (reason is UnmetDependency.Failed or UnmetDependency.Lost)
+                tree.Remove(Entry(dependent, record, recordNumber, UnmetDependency.Rejected));
+            return reason;
         }
 
         return UnmetDependency.None;

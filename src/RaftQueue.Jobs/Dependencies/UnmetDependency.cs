@@ -13,4 +13,9 @@ internal enum UnmetDependency : byte
     /// dependency. Cancelling the dependency then makes it <see cref="Failed"/> instead of met.
     /// </summary>
     MustRun = 4,
+
+    /// <summary>
+    /// A second entry for a <see cref="Failed"/> or <see cref="Lost"/> dependency that is a rejected event or depends on one.
+    /// </summary>
+    Rejected = 5,
 }

@@ -18,6 +18,7 @@ internal sealed partial class Enqueues(
     private readonly DerivedKey _derivedKey = new();
     private readonly ResumeStates _resumeStates = new(state);
     private readonly Revisions _revisions = new(state, states, lifecycle, dependents);
+    private readonly Replacements _replacements = new(state, states, lifecycle, dependents);
 
     // The ids of the current command's jobs so far, which later jobs in the command can depend on by index. For a duplicate
     // unique key, this is the id of the existing job.
@@ -54,6 +55,8 @@ internal sealed partial class Enqueues(
             return full;
         if (command.HasDependencies && IsAnyMissing(command))
             return ResultCode.JobNotFound;
+        if (command.HasRejectableReplacement && schedule is null && HasReplacementConflict(command))
+            return ResultCode.UniqueConflict;
         if (CheckQuotas(queue, command) is not ResultCode.Ok and var exceeded)
             return exceeded;
 
@@ -122,7 +125,7 @@ internal sealed partial class Enqueues(
     {
         queue.Settings.Defaults.ApplyTo(ref spec, _content);
         ReadOnlySpan<byte> key = KeyOf(queue, spec);
-        long holder = key.IsEmpty ? 0 : current.FindHolder(queue, key);
+        long holder = key.IsEmpty || spec.IsCancelled ? 0 : current.FindHolder(queue, key);
         if (holder != 0 && _revisions.IsOutdated(holder, spec))
         {
             _revisions.Supersede(queue, holder);
@@ -132,7 +135,14 @@ internal sealed partial class Enqueues(
         isNew = holder == 0;
         replaced = null;
         if (!isNew && spec.OnConflict == ConflictChoice.Replace)
-            replaced = !spec.IsDead && TryReplace(queue, holder, spec, schedule, scheduledForMs, owner);
+            replaced = _replacements.TryReplace(queue, holder, spec, _earlier, schedule, scheduledForMs, owner);
+        // It is too late for a rejection, but the replacement of a waiting job must not be dropped.
+        if (replaced == false && _jobs.Load(holder).WaitsToRun)
+        {
+            (isNew, replaced, spec.IsDead, spec.IsConflicting) = (true, null, true, true);
+            spec.Error = Replacements.ConflictError;
+        }
+
         LastSlot = isNew ? Create(queue, spec, key, schedule, scheduledForMs, owner) : holder;
         _entry.MixOutcome((ulong)LastSlot);
     }
@@ -254,6 +264,32 @@ internal sealed partial class Enqueues(
         return true;
     }
 
+    /// <summary>
+    /// Returns whether any job cannot replace the waiting holder of its key. If so, writes the conflicts as the command's result.
+    /// </summary>
+    private bool HasReplacementConflict(scoped in EnqueueCommand command)
+    {
+        var check = new ReplacementCheck(_state, this, current, dependents);
+        var rows = new List<(int Index, long Holder)>();
+        MessagePackReader jobs = command.Jobs;
+        for (int i = 0; i < command.Count; i++)
+        {
+            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
+            if (!check.TryAdd(command.Queue, spec, freed: 0, out long holder))
+                rows.Add((i, holder));
+        }
+
+        if (rows.Count > 0 && _entry.NeedsResult)
+        {
+            var writer = new MessagePackWriter(_entry.Reply);
+            writer.WriteRowsStart(rows.Count);
+            foreach ((int index, long holder) in rows)
+                WriteRejection(writer, index, holder);
+        }
+
+        return rows.Count > 0;
+    }
+
     private bool IsAnyForbidden(scoped in EnqueueCommand command)
     {
         MessagePackReader jobs = command.Jobs;
@@ -344,7 +380,7 @@ internal sealed partial class Enqueues(
         ulong owner
     )
     {
-        long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
+        long runAt = Math.Min(_entry.DueTime(spec.DelayMs, spec.RunAtMs), (_entry.Now + spec.UniqueMaxDelayMs) ?? long.MaxValue);
         int district = _state.DistrictOf(runAt);
         long slot = _jobs.Allocate(district, isPacked: runAt > _entry.Now);
         var job = new JobRecord
@@ -352,6 +388,7 @@ internal sealed partial class Enqueues(
             Sequence = ++_state.Root.LastSequence,
             Queue = queue.Page.Value,
             Priority = (byte)(spec.Priority ?? 0),
+            Flags = spec.IsCancelled ? JobFlags.CancelRequested : JobFlags.None,
             Version = 1,
             MaxAttempts = (uint)(spec.MaxAttempts ?? _state.Settings.DefaultMaxAttempts),
             CreatedAt = _entry.Now,
@@ -373,12 +410,13 @@ internal sealed partial class Enqueues(
         if (rare.Parent is { } parent)
             _state.Successors.Add(parent, id);
         job.IsLimited = !spec.Limits.IsEmpty;
-        JobState? end = spec.IsDead ? JobState.Dead : null;
+        JobState? end = spec.InitialEnd;
         if (!spec.DependsOn.IsEmpty)
         {
             bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
             List<JobId> dependencies = dependents.Resolve(spec.DependsOn, _earlier);
-            List<long> records = dependents.Link(slot, job, dependencies, runsAfterFailure, out end);
+            List<long> records = dependents.Link(slot, job, dependencies, runsAfterFailure, out JobState? failure);
+            end ??= failure;
             rare.DependsOn = default(StoredDependencies).Append(records, runsAfterFailure);
         }
 
@@ -404,7 +442,7 @@ internal sealed partial class Enqueues(
         return slot;
     }
 
-    /// <summary>Finishes a job that is imported as dead, or whose dependency has already failed.</summary>
+    /// <summary>Finishes a job that is created as dead or cancelled, or whose dependency has already failed.</summary>
     private void FinishNew(QueueState queue, in JobId id, ref JobRecord job, scoped in JobSpec spec, JobState state, int district)
     {
         if (!spec.Error.IsEmpty)
@@ -418,7 +456,8 @@ internal sealed partial class Enqueues(
         // still be resolved.
         if (_referenced.Contains(_earlier.Count))
             dependents.Hold(id);
-        lifecycle.Finish(queue, id.Slot, ref job, state, spec.IsDead ? JobReason.None : JobReason.Dependency, runLoaded: false);
+        JobReason reason = spec.InitialEnd is null ? JobReason.Dependency : JobReason.None;
+        lifecycle.Finish(queue, id.Slot, ref job, state, reason, runLoaded: false);
     }
 
     private bool HasUnmetDependencies(in JobRecord job) =>
@@ -427,6 +466,14 @@ internal sealed partial class Enqueues(
     private void TakeKey(QueueState queue, long slot, ref JobRecord job, scoped in JobSpec spec, scoped ref RareFields rare)
     {
         UniqueUntil until = spec.UniqueKey.IsEmpty ? UniqueUntil.Finished : spec.UniqueUntil;
+        if (spec.IsCancelled || spec.IsConflicting)
+        {
+            // Only a retry takes the key. A retry opens no window, so the job then holds such a key until it finishes.
+            job.Set(until == UniqueUntil.Leased ? JobFlags.KeyUntilLeased : JobFlags.None);
+            lifecycle.RememberKey(slot, ref job, rare.UniqueKey);
+            return;
+        }
+
         if (until == UniqueUntil.Window)
         {
             job.Set(JobFlags.KeyUntilWindow);

@@ -16,6 +16,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
 
     // The revision of the current item's job during its lease. A follow-up may replace that job.
     private long _parentRevision;
+    private bool _isParentCancelled; // Whether the cancellation of the current item's job was requested.
 
     /// <summary>
     /// Checks whether any follow-up would be rejected as an enqueue. A full queue or shard is no reason to reject one, because
@@ -30,6 +31,10 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         if (HasUnresolvableReference(followUps, out rejectedIndex))
             return ResultCode.ReferencesOtherShard;
         rejectedIndex = 0;
+        bool isCancelled = parent.Has(JobFlags.CancelRequested);
+        if (isCancelled)
+            succeeding = Enqueues.AllHolders;
+        bool checksReplacements = false;
         HashSet<ulong>? keys = null;
         bool createsQueue = _state.Admission.CreatesRemoteQueue;
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); rejectedIndex++)
@@ -38,7 +43,8 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
                 continue;
             if (dependents.IsAnyMissing(each.Current.Job.DependsOn, earlierJobs: rejectedIndex, out _))
                 return ResultCode.JobNotFound;
-            ReadOnlySpan<byte> key = each.Current.Job.UniqueKey;
+            checksReplacements |= !isCancelled && each.Current.Job.IsRejectableReplacement;
+            ReadOnlySpan<byte> key = isCancelled ? default : each.Current.Job.UniqueKey;
             bool isTaken =
                 !key.IsEmpty
                 && !(keys ??= []).Add(SplitMix64.Mix(StableHash.Hash64(each.Current.Queue)) ^ StableHash.Hash64(key));
@@ -56,6 +62,15 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             long holder = current.FindHolder(queue, key);
             if (holder != 0 && holder != succeeding)
                 return ResultCode.UniqueConflict;
+        }
+
+        if (
+            checksReplacements
+            && new ReplacementCheck(_state, enqueues, current, dependents).FindConflict(followUps, succeeding) is { } conflict
+        )
+        {
+            rejectedIndex = conflict;
+            return ResultCode.UniqueConflict;
         }
 
         return createsQueue || _state.Admission.HasQuotas
@@ -132,6 +147,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     public void Prepare(in JobRecord job, ReadOnlySpan<byte> followUps, ReadOnlySpan<byte> awaited)
     {
         _parentRevision = _jobs.Rare(job).Revision;
+        _isParentCancelled = job.Has(JobFlags.CancelRequested);
         _held.Clear();
         for (var each = new FollowUp.Reader(followUps); each.MoveNext(); )
         {
@@ -197,7 +213,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             areAllLocal &= isLocal;
             SetParent(ref each.Current.Job, parent);
             if (isLocal)
-                EnqueueOne(ref each.Current, _state.Caller.Owner).Format(id);
+                EnqueueOne(ref each.Current, _state.Caller.Owner, _isParentCancelled).Format(id);
             else
                 enqueues.Skip();
             if (_entry.NeedsResult)
@@ -230,7 +246,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
 
         dependents.Subscriptions.Begin(holdsJobs: shard => shard == sender);
         for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )
-            EnqueueOne(ref each.Current, owner);
+            EnqueueOne(ref each.Current, owner, command.AreCancelled);
         enqueues.EndList();
         return ResultCode.Ok;
     }
@@ -241,8 +257,9 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         job.ParentRevision = job.IsExternal ? _parentRevision : 0;
     }
 
-    private JobId EnqueueOne(scoped ref FollowUp followUp, ulong owner)
+    private JobId EnqueueOne(scoped ref FollowUp followUp, ulong owner, bool isCancelled)
     {
+        followUp.Job.IsCancelled = isCancelled;
         QueueState queue = _queues.Find(followUp.Queue) ?? _queues.Create(followUp.Queue);
         _queues.MarkDirty(queue);
         return enqueues.Add(queue, ref followUp.Job, owner);
@@ -294,6 +311,8 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
             MessagePackPatching.SetCount(body, listOffset, count);
             if (content.BeginOptional(_state.Caller.Owner != 0))
                 writer.WriteUInt64(_state.Caller.Owner);
+            if (content.BeginOptional(_isParentCancelled))
+                writer.WriteBool(true);
             _state.Send(new ShardId(shard), CommandType.FollowUps, body.WrittenSpan);
         }
     }

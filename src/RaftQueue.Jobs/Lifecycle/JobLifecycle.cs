@@ -140,19 +140,18 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         RareFields rare = _jobs.Rare(job);
         if (state == JobState.Dead)
             TallyOf(queue, rare)?.Add(Measure.Dead);
+        bool isKeptAsDead = state == JobState.Dead || job.WasCreatedCancelled;
         job.Time =
             _entry.Now
             + (
-                state == JobState.Dead
-                    ? rare.KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs
-                    : rare.KeepMs ?? _state.Settings.DefaultKeepMs
+                isKeptAsDead ? rare.KeepDeadMs ?? _state.Settings.DefaultKeepDeadMs : rare.KeepMs ?? _state.Settings.DefaultKeepMs
             );
         if (rare is { IsExternal: true, WindowEndMs: { } windowEndMs })
             job.Time = Math.Max(job.Time, windowEndMs);
         _timers.Insert(TimerKind.Retention, job.Time, job.Sequence, slot);
         // A dead job is retained much longer than the other jobs in its page. Move its data elsewhere, so that it does not keep
         // an otherwise empty page allocated.
-        if (state == JobState.Dead)
+        if (isKeptAsDead)
             _jobs.Move(slot, ref job, _state.DistrictOf(job.Time), isPacked: false);
         job.State = state;
         job.Reason = reason;
@@ -174,7 +173,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         {
             _jobs.PushBack(ref queue.Record.Dead, slot, ref job);
         }
-        else if (_jobs.IsExternalWithWindow(job))
+        else if (job.WasCreatedCancelled || _jobs.IsExternalWithWindow(job))
         {
             _jobs.PushBack(ref queue.Record.KeptEvents, slot, ref job);
             queue.Record.KeptEventCount++;

@@ -62,7 +62,7 @@ internal sealed class StateChanges : JobStorePart
             case JobState.Succeeded or JobState.Cancelled:
                 _timers.Remove(TimerKind.Retention, job.Time, job.Sequence, slot);
                 _state.History.Remove(queue, slot, job);
-                bool isKeptEvent = _jobs.IsExternalWithWindow(job);
+                bool isKeptEvent = job.WasCreatedCancelled || _jobs.IsExternalWithWindow(job);
                 LeaveList(ref isKeptEvent ? ref queue.Record.KeptEvents : ref queue.Record.Finished, slot, ref job);
                 if (isKeptEvent)
                     queue.Record.KeptEventCount--;

@@ -22,7 +22,7 @@ internal sealed class Revisions(ShardState state, StateChanges states, JobLifecy
             || !spec.Payload.SequenceEqual(_jobs.ReadBlob(job.Payload));
     }
 
-    /// <summary>Clears the resume state and the waits of a job that is not leased. The caller must save the job.</summary>
+    /// <summary>Clears the resume state, waits and failures of a job that is not leased. The caller must save it.</summary>
     public void StartOver(QueueState queue, long slot, ref JobRecord job)
     {
         // The job's original dependencies were met before its first lease.
@@ -36,6 +36,14 @@ internal sealed class Revisions(ShardState state, StateChanges states, JobLifecy
         _resumeStates.Replace(ref job, default, _jobs.DistrictOf(slot));
         if (job.Fence == 0)
             return;
+        // A finished job reports its failures until it is retried.
+        if (job.Attempt > 0 && !job.State.IsFinished())
+        {
+            _jobs.Run.Load(job.Run);
+            (_jobs.Run.ForgivenAttempts, _jobs.Run.FailureResets) = (job.Attempt, 0);
+            _jobs.SaveRun(ref job, _jobs.DistrictOf(slot));
+        }
+
         RareFields rare = _jobs.Rare(job);
         rare.Revision++;
         _jobs.SetRare(ref job, rare, _jobs.DistrictOf(slot));

@@ -5,6 +5,9 @@ namespace RaftQueue.Jobs;
 
 internal sealed partial class Enqueues
 {
+    /// <summary>The value of <c>freed</c> for jobs that are created regardless of who holds their keys.</summary>
+    public const long AllHolders = -1;
+
     /// <summary>
     /// Estimates by how many bytes a job makes its queue grow. A duplicate adds nothing, and a replacement only what exceeds the
     /// job that it replaces. This does not modify the state, so a unique key that has just expired may still count as taken.
@@ -16,9 +19,12 @@ internal sealed partial class Enqueues
     {
         ReadOnlySpan<byte> key = KeyOf(queue, spec);
         long holder = queue is null || key.IsEmpty ? 0 : _keys.Find(queue.Page.Value, key);
-        if (holder == 0 || holder == freed || _revisions.IsOutdated(holder, spec))
+        if (holder == 0 || holder == freed || freed == AllHolders || _revisions.IsOutdated(holder, spec))
             return QueueBytes.Estimate(spec, queue) + key.Length;
         JobRecord job = _jobs.Load(holder);
+        // The holder may be the job whose lease is ending, and the replacement is then stored as a dead job.
+        if (job.State == JobState.Leased && spec.IsRejectableReplacement)
+            return QueueBytes.Estimate(spec, queue) + spec.UniqueKey.Length;
         if (spec.OnConflict != ConflictChoice.Replace || job.State == JobState.Leased || job.State.IsFinished())
             return 0;
         return Math.Max(0, QueueBytes.OfContent(spec) - job.Payload.Length - _jobs.Rare(job).Content.Length);

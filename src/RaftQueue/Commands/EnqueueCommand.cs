@@ -44,6 +44,17 @@ internal static class EnqueueCommand
         HelpName = "KEY",
     };
 
+    private static readonly Option<bool> Replace = new("--replace")
+    {
+        Description = "Replace the job with the same --unique-key. The key is then held only until the job starts.",
+    };
+
+    private static readonly Option<TimeSpan?> MaxDelay = Durations.Option(
+        "--max-delay",
+        "1m",
+        "With --replace, make the job due no later than this long after it was first enqueued."
+    );
+
     private static readonly Option<string?> Group = new("--group")
     {
         Description = "The job's group. Jobs in the same group run one at a time, in order.",
@@ -117,6 +128,8 @@ internal static class EnqueueCommand
                 RunAt,
                 Priority,
                 UniqueKey,
+                Replace,
+                MaxDelay,
                 Group,
                 Limits,
                 DependsOn,
@@ -202,9 +215,25 @@ internal static class EnqueueCommand
             Source = $"raftqueue {Primitives.Release.Version}",
             MaxAttempts = parsed.GetValue(MaxAttempts),
             Tags = parsed.GetValue(Tags) is { Length: > 0 } tags ? tags : null,
-            Unique = parsed.GetValue(UniqueKey) is { } key ? new UniqueOptions(key) : null,
+            Unique = ParseUnique(parsed),
         };
     }
+
+    private static UniqueOptions? ParseUnique(ParseResult parsed) =>
+        (parsed.GetValue(UniqueKey), parsed.GetValue(Replace), parsed.GetValue(MaxDelay)) switch
+        {
+            (_, false, not null) => throw new UsageException("--max-delay requires --replace."),
+            (null, true, _) => throw new UsageException("--replace requires --unique-key."),
+            (null, _, _) => null,
+            ({ } key, false, _) => new UniqueOptions(key),
+            // A running job cannot be replaced, so the latest version would be dropped if that job still held the key.
+            ({ } key, true, var maxDelay) => new UniqueOptions(key)
+            {
+                Until = UniqueUntil.Leased,
+                OnConflict = UniqueConflict.Replace,
+                MaxDelay = maxDelay,
+            },
+        };
 
     internal static JsonText Parse(string payload, bool text)
     {

@@ -15,6 +15,7 @@ internal sealed partial class ClusterWorkload
         CopyLongJobs();
         InterruptWaits();
         ResetFailures();
+        EndChains();
         (string queue, string other) = (QueueOf(0, "importing"), QueueOf(1, "importing"));
         List<JobId> events = cluster.Enqueue(other, Jobs(2, i => new()
                 {
@@ -69,6 +70,33 @@ internal sealed partial class ClusterWorkload
             cluster.Run(queue, CommandType.Nack, ItemBodies.Of(CommandType.Nack, [nack]));
             cluster.Settle();
         }
+    }
+
+    /// <summary>Sends the other shard a replacement that becomes dead, a cancelled one, and an indirect rejection.</summary>
+    private void EndChains()
+    {
+        (string queue, string other) = (QueueOf(0, "chained"), QueueOf(1, "chained"));
+        JobId approval = cluster.Enqueue(queue, new PlainJob { IsExternal = true })[0];
+        JobId refund = cluster.Enqueue(queue, new PlainJob { DependsOn = [RecordedCluster.DependencyOn(approval)] })[0];
+        var save = new PlainJob
+        {
+            Key = "k",
+            OnConflict = ConflictChoice.Replace,
+            DelayMs = 5_000,
+            MaxDelayMs = 0,
+        };
+        cluster.Enqueue(other, save);
+        cluster.Run(other, CommandType.Nack, Bodies.Nack(cluster.Lease(other, 1)));
+        cluster.Enqueue(other, save with { Payload = "2" });
+        cluster.Enqueue(queue, Jobs(2, _ => new()));
+        List<LeaseToken> leases = cluster.Lease(queue, 2);
+        cluster.Run(queue, CommandType.Cancel, Bodies.CancelOrRetry(leases[0].Job));
+        PlainJob next = save with { DependsOn = [RecordedCluster.DependencyOn(refund)] };
+        cluster.Run(queue, CommandType.Ack, Bodies.Ack(leases, followUps: [new(other, next)]));
+        cluster.Run(queue, CommandType.Complete, ItemBodies.Complete(approval, error: "declined"));
+        cluster.Settle();
+        Bulk(BulkAction.Retry, new() { Queue = other });
+        cluster.Settle();
     }
 
     /// <summary>Dead-letters a resume state into the other shard and moves it back. A rejected external job stays dead.</summary>

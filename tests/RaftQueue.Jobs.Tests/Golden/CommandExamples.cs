@@ -33,6 +33,7 @@ internal static class CommandExamples
         Until = UniqueUntil.Window,
         WindowMs = 5,
         OnConflict = ConflictChoice.Replace,
+        MaxDelayMs = 60_000,
         MaxAttempts = 6,
         Retry = new RetryPolicy(BackoffKind.Linear, 7, 8, 9),
         ExpireAfterMs = 10,

@@ -85,7 +85,7 @@ public sealed class GroupAndKeyTests : IDisposable
             CommandType.Enqueue,
             Bodies.Enqueue(Queue, false, [ordinary with { Payload = "2", IsExternal = true }])
         );
-        Assert.EndsWith("duplicate replaced:False", result, StringComparison.Ordinal);
+        Assert.StartsWith("UniqueConflict", result, StringComparison.Ordinal);
         Assert.Equal("1", _shard.Replica.Snapshot(job)!.Payload);
     }
 

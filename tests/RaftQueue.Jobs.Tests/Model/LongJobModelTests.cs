@@ -41,6 +41,8 @@ public sealed class LongJobModelTests
         .. Each("waits dropped by {0}", "a replacement", "a new payload"),
         "retries that wait for a cancelled dependency",
         "superseded events",
+        "dependents of rejections that a bulk retry skipped",
+        .. Each("jobs stored as {0} without their key", "Cancelled", "Dead"),
         "repeated events",
         "external jobs that stayed out of the dead letter queue",
         "rejections that a bulk operation skipped",

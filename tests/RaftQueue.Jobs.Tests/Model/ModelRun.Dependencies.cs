@@ -144,10 +144,11 @@ public sealed partial class ModelRun
     {
         (JobReason, string?)[] failures = [default, (JobReason.Expired, null), (JobReason.Nacked, "boom"), (JobReason.None, "3")];
         (JobReason, string?) failure = status != DependencyStatus.Succeeded ? failures[(version + numbers[0]) % 4] : default;
+        bool isRejected = status != DependencyStatus.Succeeded && version % 3 == 0;
         Add(
             CommandType.DependencyChanged,
-            Bodies.DependencyChanged(numbers[0], version, status, wasCancelled, result, key, numbers[1..], failure),
-            () => _model.DependencyChanged(numbers, version, status, wasCancelled, result, key, failure)
+            Bodies.DependencyChanged(numbers[0], version, status, wasCancelled, result, key, numbers[1..], failure, isRejected),
+            () => _model.DependencyChanged(numbers, version, status, wasCancelled, result, key, failure, isRejected)
         );
     }
 

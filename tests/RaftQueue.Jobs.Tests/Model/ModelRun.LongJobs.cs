@@ -255,7 +255,11 @@ public sealed partial class ModelRun
     private void Steer(ModelJob job, Choices choices)
     {
         (JobId id, string queue) = (_ids[job.Sequence], job.Queue.Name);
-        if (job.State.IsFinished() && !choices.OneIn(3))
+        if (job is { State: JobState.Dead, DependsOnRejection: true } && choices.OneIn(2))
+        {
+            Add(CommandType.Redrive, Bodies.Operation(queue), () => _model.PurgeOrRedrive(queue, isPurge: false));
+        }
+        else if (job.State.IsFinished() && !choices.OneIn(3))
         {
             Add(CommandType.Retry, Bodies.CancelOrRetry(id), () => _model.Retry(id.Sequence, null));
         }
@@ -310,7 +314,11 @@ public sealed partial class ModelRun
     private void ReceiveFollowUps(Choices choices)
     {
         List<ModelFollowUp> followUps = WithReferences([new(OwnQueue, Job(choices)), new(OwnQueue, Job(choices))], choices);
-        Add(CommandType.FollowUps, ItemBodies.FollowUps(followUps), () => _model.FollowUps(followUps, owner: 0, key: null));
+        bool areCancelled = choices.OneIn(4);
+        followUps = followUps.ConvertAll(one => one.CancelIf(areCancelled));
+        Add(CommandType.FollowUps, ItemBodies.FollowUps(followUps, areCancelled), () =>
+            _model.FollowUps(followUps, owner: 0, key: null)
+        );
     }
 
     /// <summary>Checks how a message with follow-up jobs has translated their references.</summary>

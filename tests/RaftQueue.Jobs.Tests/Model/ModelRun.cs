@@ -245,6 +245,8 @@ public sealed partial class ModelRun : IDisposable
             Limits = _hasLimits && choices.OneIn(2) ? SomeLimits(choices) : [],
             IsExternal = choices.OneIn(10),
         };
+        if (job is { Key: not null, OnConflict: ConflictChoice.Replace } && choices.OneIn(2))
+            job = job with { MaxDelayMs = choices.Of(0, 200, 1000) };
         return NormalizeUniqueOptions(job);
     }
 

@@ -277,7 +277,8 @@ public static class Bodies
         string? result,
         (int Key, int Body)? idempotency = null,
         ulong[]? otherNumbers = null,
-        (JobReason Reason, string? Error) failure = default
+        (JobReason Reason, string? Error) failure = default,
+        bool dependsOnRejection = false
     ) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
@@ -292,6 +293,7 @@ public static class Bodies
                     WasCancelled = wasCancelled,
                     Reason = failure.Reason,
                     Error = Utf8(failure.Error),
+                    DependsOnRejection = dependsOnRejection,
                     Result = Utf8(result),
                 }.WriteContent(writer);
             }

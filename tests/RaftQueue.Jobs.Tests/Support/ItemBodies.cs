@@ -47,13 +47,16 @@ public static class ItemBodies
         );
 
     /// <summary>Encodes the follow-up jobs that another shard sends.</summary>
-    public static byte[] FollowUps(IReadOnlyList<ModelFollowUp> followUps) =>
+    public static byte[] FollowUps(IReadOnlyList<ModelFollowUp> followUps, bool areCancelled = false) =>
         Command.Encode(
             (in MessagePackWriter writer) =>
             {
                 default(CommandEnvelope).WriteStart(writer, 2);
-                writer.WriteRecordHeader(1);
+                RecordWriter record = writer.WriteRecordHeader(1);
                 writer.WriteRaw(ModelFollowUp.Encode(followUps));
+                record.BeginOptional(isPresent: false);
+                if (record.BeginOptional(areCancelled))
+                    writer.WriteBool(true);
             }
         );
 

@@ -126,7 +126,7 @@ internal sealed class RandomRequests(ObservedNode node, int seed, int step)
             return job;
         }
 
-        if (_choices.OneIn(5))
+        if (_choices.OneIn(5) && !(isFollowUp && (string?)job["unique"]?["onConflict"] == "replace"))
             job["external"] = true;
         if (_choices.OneIn(4))
             job["group"] = $"from-{queue}";
@@ -135,14 +135,21 @@ internal sealed class RandomRequests(ObservedNode node, int seed, int step)
         return job;
     }
 
-    /// <summary>In a follow-up for another shard, <c>reject</c> is documented to act as <c>return</c>.</summary>
+    /// <summary>
+    /// A follow-up for another shard cannot be rejected. As documented, <c>reject</c> then acts as <c>return</c>, and an
+    /// impossible replacement becomes a dead job.
+    /// </summary>
     private JsonObject AnyKey(bool hasDependencies, bool isFollowUp)
     {
         var unique = new JsonObject
         {
             ["key"] = hasDependencies ? "dependent" : "independent",
             ["until"] = hasDependencies ? "window" : _choices.Of("finished", "leased", "window"),
-            ["onConflict"] = _choices.Of("return", "replace", isFollowUp ? "return" : "reject"),
+            ["onConflict"] = _choices.Of(
+                "return",
+                isFollowUp && hasDependencies ? "return" : "replace",
+                isFollowUp ? "return" : "reject"
+            ),
         };
         if ((string?)unique["until"] == "window")
             unique["windowMs"] = Duration(5, 20);

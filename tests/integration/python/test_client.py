@@ -88,6 +88,11 @@ class EnqueueTests(Case):
         for number in (0, 999, 1499):
             self.assertEqual(number, (await self.client.get_job(jobs[number].id)).payload)
 
+    async def test_max_delay_bounds_a_debounce(self):
+        unique = Unique("key", on_conflict="replace", max_delay=timedelta(0))
+        job_id = await self.enqueue("saved", delay=timedelta(hours=1), unique=unique)
+        self.assertEqual("ready", (await self.client.get_job(job_id)).state)
+
     async def test_a_rejected_job_fails_only_its_own_caller(self):
         holder = await self.enqueue("holder", unique="key")
         api("PATCH", f"queues/{self.queue}", {"maxJobs": 3})

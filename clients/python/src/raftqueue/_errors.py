@@ -47,7 +47,7 @@ class QuotaExceededError(RequestFailedError):
 
 
 class UniqueConflictError(RequestFailedError):
-    """The job `job_id` holds the unique key, and `on_conflict` was `reject`."""
+    """The job `job_id` holds the unique key, and `on_conflict` was `reject` or that job cannot accept the replacement."""
 
 
 class OutcomeUnknownError(RaftQueueError):

@@ -25,12 +25,14 @@ class Unique:
     Attributes:
         until: How long the job holds the key. The default is `window` if `window` is set, and otherwise `finished`.
         on_conflict: What happens if another job holds the key. The default, `return`, returns that job as a duplicate.
+        max_delay: With `replace`, the job is due no later than this long after its creation or latest reschedule.
     """
 
     key: str
     until: Literal["leased", "finished", "window"] | None = None
     window: Duration | None = None
     on_conflict: Literal["return", "reject", "replace"] | None = None
+    max_delay: Duration | None = None
 
 
 @dataclass(frozen=True)
@@ -160,7 +162,13 @@ def _unique(unique: str | Unique) -> Json:
         return {"key": unique}
     until = unique.until or (None if unique.window is None else "window")
     return without_none(
-        {"key": unique.key, "until": until, "windowMs": milliseconds(unique.window), "onConflict": unique.on_conflict}
+        {
+            "key": unique.key,
+            "until": until,
+            "windowMs": milliseconds(unique.window),
+            "onConflict": unique.on_conflict,
+            "maxDelayMs": milliseconds(unique.max_delay),
+        }
     )
 
 

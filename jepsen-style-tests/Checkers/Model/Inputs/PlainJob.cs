@@ -33,6 +33,7 @@ public sealed record PlainJob
     public UniqueUntil Until { get; init; } = UniqueUntil.Finished;
     public long WindowMs { get; init; }
     public ConflictChoice OnConflict { get; init; }
+    public long? MaxDelayMs { get; init; }
     public int? MaxAttempts { get; init; }
     public RetryPolicy? Retry { get; init; }
     public long? ExpireAfterMs { get; init; }
@@ -83,10 +84,23 @@ public sealed record PlainJob
     /// <summary>The resume state that a dead letter or moved job inherits.</summary>
     public string? ResumeState { get; init; }
 
+    /// <summary>
+    /// The final state of a job that is stored without taking its key: cancelled if its parent's cancellation was requested, and
+    /// dead if it could not replace the holder. It is not encoded.
+    /// </summary>
+    public JobState? StoredAs { get; private init; }
+
     public PayloadKind PayloadKind =>
         Payload is null ? PayloadKind.None
         : Bytes ? PayloadKind.Bytes
         : PayloadKind.Json;
+
+    public PlainJob StoreAs(JobState state) =>
+        this with
+        {
+            StoredAs = state,
+            Until = Until == UniqueUntil.Window ? UniqueUntil.Finished : Until,
+        };
 
     public void Write(in MessagePackWriter writer)
     {
@@ -103,6 +117,7 @@ public sealed record PlainJob
             UniqueUntil = Until,
             UniqueWindowMs = WindowMs,
             OnConflict = OnConflict,
+            UniqueMaxDelayMs = MaxDelayMs,
             MaxAttempts = MaxAttempts,
             Retry = Retry,
             ExpireAfterMs = ExpireAfterMs,

@@ -17,6 +17,8 @@ public sealed partial class JobModel
             Unblock(job);
         DropWaits(job, by);
         ClearResumeState(job, by);
+        if (!job.State.IsFinished())
+            (job.Failures, job.FailureResets) = (0, 0);
         job.StartedOverAt.Add(Index);
         if (job.Fence != 0)
             job.Revision++;

@@ -161,7 +161,7 @@ public sealed partial class JobModel
         Detach(job);
         job.Dependencies.Clear();
         job.Waits.Clear();
-        kept.ForEach(dependency => Attach(job, dependency));
+        kept.ForEach(dependency => dependency.Attach(job));
         Coverage.Add($"waits dropped by {by}");
     }
 }

@@ -25,6 +25,9 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
     /// <summary>How the job last failed.</summary>
     public (JobReason Reason, string? Error) Failure { get; set; }
 
+    /// <summary>For a failed job, its <see cref="ModelJob.DependsOnRejection"/>.</summary>
+    public bool DependsOnRejection { get; set; }
+
     /// <summary>
     /// For a dependency in another shard: the version of the latest status report received, so that older reports are ignored.
     /// </summary>
@@ -90,5 +93,42 @@ public sealed class ModelDependency(ulong number, JobId id, ModelJob? job)
             );
         return ViewText.Dependency(id.Sequence, id.Shard, state, dependent.AwaitsDependencies && !isMet, Result)
             + (state is JobState.Dead or JobState.Cancelled ? ViewText.Failure(Failure.Reason, Failure.Error) : "");
+    }
+
+    internal JobState? Attach(ModelJob job)
+    {
+        job.Dependencies.Add(this);
+        Dependents.Add(job);
+        if (!IsFinal)
+            Links.Add((false, job.Sequence, job.ToleratesFailure ? 1 : 0));
+        return Track(job);
+    }
+
+    /// <summary>
+    /// Records the dependency's current status on a dependent job. Returns the state in which a blocked job must end if the
+    /// dependency has failed, or was removed or moved without having succeeded; otherwise null.
+    /// </summary>
+    internal JobState? Track(ModelJob job)
+    {
+        bool wasUnmet = job.Unmet.Remove(this, out DependencyStatus seen);
+        bool hadFailed = wasUnmet && seen == DependencyStatus.Failed;
+        bool wasInterrupted = (job.Interrupted.Remove(this) || job.State == JobState.Cancelled) && wasUnmet;
+        wasInterrupted |= job.WasCreatedCancelled;
+        bool isTolerated = job.ToleratesFailure && !(wasInterrupted && WasCancelled);
+        if (HasSucceeded || (isTolerated && Status != DependencyStatus.Pending))
+            return null;
+        job.Unmet.Add(this, Status);
+        job.Rejections.Remove(this);
+        if (Status != DependencyStatus.Pending && (Failure.Reason == JobReason.External || DependsOnRejection))
+            job.Rejections.Add(this);
+        if (job.ToleratesFailure && wasInterrupted)
+        {
+            job.Interrupted.Add(this);
+            return Status == DependencyStatus.Lost ? JobState.Dead : null;
+        }
+
+        if (Status == DependencyStatus.Pending)
+            return null;
+        return WasCancelled && (Status == DependencyStatus.Failed || !hadFailed) ? JobState.Cancelled : JobState.Dead;
     }
 }

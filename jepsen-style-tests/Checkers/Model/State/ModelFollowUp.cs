@@ -1,4 +1,5 @@
 using System.Text;
+using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.MessagePack;
 
@@ -10,6 +11,8 @@ public sealed record ModelFollowUp(string Queue, PlainJob Job)
     /// <inheritdoc cref="RequestedJob.Payload"/>
     public string PayloadText =>
         Job.Payload is null ? "" : ViewText.PayloadText(Job.PayloadKind, Encoding.UTF8.GetBytes(Job.Payload));
+
+    public ModelFollowUp CancelIf(bool isCancelled) => isCancelled ? this with { Job = Job.StoreAs(JobState.Cancelled) } : this;
 
     /// <summary>Encodes follow-ups in the command format. Returns an empty array if there are none.</summary>
     public static byte[] Encode(IReadOnlyList<ModelFollowUp> followUps)

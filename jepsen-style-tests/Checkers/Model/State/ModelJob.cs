@@ -183,6 +183,16 @@ public sealed class ModelJob
     /// <summary>The unmet dependencies that a job which tolerates failures was waiting for while it was cancelled.</summary>
     public HashSet<ModelDependency> Interrupted { get; } = [];
 
+    /// <summary>The dependencies that were rejected events, or depended on one, when they were last found unmet.</summary>
+    public HashSet<ModelDependency> Rejections { get; } = [];
+
+    public bool DependsOnRejection => Rejections.Any(Unmet.ContainsKey);
+
+    public bool WaitsToRun => !IsExternal && State is JobState.Scheduled or JobState.Ready or JobState.Blocked;
+
+    /// <summary>Whether the job follows one whose cancellation was requested, and has not been retried.</summary>
+    public bool WasCreatedCancelled => CancelRequested && Fence == 0;
+
     /// <summary>Whether the job is blocked by its dependencies.</summary>
     public bool AwaitsDependencies { get; set; }
 
@@ -489,6 +499,13 @@ public sealed class ModelJob
             IsExternal = IsExternal,
             ResumeState = ResumeState,
         };
+
+    /// <summary>Limits a due time to <c>unique.maxDelayMs</c> after the job's creation or latest known reschedule.</summary>
+    internal long Debounce(long runAt, long? maxDelayMs, long now)
+    {
+        long since = Attempts.FindLast(attempt => attempt.Outcome == AttemptOutcome.Rescheduled)?.EndedAt ?? CreatedAt;
+        return maxDelayMs is { } max ? Math.Clamp(since + max, now, runAt) : runAt;
+    }
 
     /// <summary>Returns what the job's dependents learn if it fails for this reason.</summary>
     internal (JobReason Reason, string? Error) FailureFor(JobReason reason) =>

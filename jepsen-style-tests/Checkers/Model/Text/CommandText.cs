@@ -180,7 +180,12 @@ internal static class CommandText
                 return DeadLetter(model, body);
             case CommandType.FollowUps:
                 Require.Readable(FollowUpsCommand.TryRead(body, out FollowUpsCommand followUps));
-                return model.FollowUps(Plain(followUps.FollowUps), followUps.Owner, KeyOf(followUps.Envelope));
+                bool areCancelled = followUps.AreCancelled;
+                return model.FollowUps(
+                    Plain(followUps.FollowUps).ConvertAll(one => one.CancelIf(areCancelled)),
+                    followUps.Owner,
+                    KeyOf(followUps.Envelope)
+                );
             case CommandType.NameQueue:
                 Require.Readable(NameQueueCommand.TryRead(body, out NameQueueCommand naming));
                 return model.NameQueue(Text(naming.Queue), Text(naming.Source), naming.IsNamed, KeyOf(naming.Envelope));
@@ -195,7 +200,8 @@ internal static class CommandText
                     changed.WasCancelled,
                     ViewText.Text(changed.Result),
                     KeyOf(changed.Envelope),
-                    (changed.Reason, ViewText.WithoutSlots(ViewText.Text(changed.Error)))
+                    (changed.Reason, ViewText.WithoutSlots(ViewText.Text(changed.Error))),
+                    changed.DependsOnRejection
                 );
         }
     }
@@ -377,6 +383,7 @@ internal static class CommandText
             Key = ViewText.Text(spec.UniqueKey),
             Until = hasKey ? spec.UniqueUntil : UniqueUntil.Finished,
             WindowMs = spec.UniqueWindowMs,
+            MaxDelayMs = spec.UniqueMaxDelayMs,
             OnConflict = hasKey ? spec.OnConflict : ConflictChoice.Return,
             MaxAttempts = spec.MaxAttempts,
             Retry = spec.Retry,

@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
 /// Enqueues follow-up jobs in this shard on behalf of a job that finished in another shard:
-/// <c>[ envelope, [ [ followUp, … ], owner? ] ]</c>. See <see cref="FollowUp"/>.
+/// <c>[ envelope, [ [ followUp, … ], owner?, areCancelled? ] ]</c>. See <see cref="FollowUp"/>.
 /// </summary>
 public ref struct FollowUpsCommand
 {
@@ -17,6 +17,9 @@ public ref struct FollowUpsCommand
     /// <summary>The <see cref="CommandCaller.Owner"/> of the command that ended the job.</summary>
     public ulong Owner;
 
+    /// <summary>Whether the jobs are created as cancelled, because their parent's cancellation was requested.</summary>
+    public bool AreCancelled;
+
     public static bool TryRead(ReadOnlySpan<byte> body, out FollowUpsCommand command)
     {
         command = default;
@@ -24,6 +27,7 @@ public ref struct FollowUpsCommand
             && reader.TryReadRecordHeader(RequiredContentFields, out int contentRest)
             && FollowUp.TryReadAll(ref reader, out command.FollowUps)
             && (reader.TryReadAbsent(ref contentRest) || reader.TryReadUInt64(out command.Owner))
+            && reader.TryReadOptionalFlag(ref contentRest, out command.AreCancelled)
             && reader.TryEndRecord(contentRest)
             && reader.TryEndRecord(rest);
     }

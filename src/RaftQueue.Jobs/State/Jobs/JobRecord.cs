@@ -110,6 +110,15 @@ internal struct JobRecord
     /// <summary>Whether the job is in <see cref="QueueRecord.Dependent"/>. Any other blocked job waits for its group.</summary>
     public readonly bool IsAwaiting => AwaitsDependencies || AwaitsEvent;
 
+    /// <summary>Whether the job is neither leased, finished nor external.</summary>
+    public readonly bool WaitsToRun => State is JobState.Scheduled or JobState.Ready or JobState.Blocked && !AwaitsEvent;
+
+    /// <summary>
+    /// Whether the job has inherited its parent's cancellation request and has not been retried. Any other job receives such a
+    /// request only while it is leased.
+    /// </summary>
+    public readonly bool WasCreatedCancelled => Has(JobFlags.CancelRequested) && Fence == 0;
+
     /// <summary>Whether the job died or was cancelled because a dependency did.</summary>
     public readonly bool EndedByDependency => State.IsFinished() && Reason == JobReason.Dependency;
 

@@ -68,10 +68,10 @@ internal sealed class RunData(BlobStore blobs)
     /// <summary>The highest <see cref="ResumeWrite.Sequence"/> of the last lease, or 0 if there was none.</summary>
     public long ResumeSequence { get; set; }
 
-    /// <summary>The attempts that failed before the job last progressed. They no longer count as its failures.</summary>
+    /// <summary>The attempts that failed before the job last progressed or got other work. They no longer count.</summary>
     public uint ForgivenAttempts { get; set; }
 
-    /// <summary>How often <see cref="ForgivenAttempts"/> has increased.</summary>
+    /// <summary>How often progress has increased <see cref="ForgivenAttempts"/>.</summary>
     public int FailureResets { get; set; }
 
     /// <summary>The bytes that the data, its log and its resume state took up when the data was last loaded or saved.</summary>
@@ -372,7 +372,7 @@ internal sealed class RunData(BlobStore blobs)
             writer.WriteLittleEndian(Log.Value);
         }
 
-        if (!ResumeState.IsNone || ResumeSequence != 0 || FailureResets != 0)
+        if (!ResumeState.IsNone || ResumeSequence != 0 || ForgivenAttempts != 0)
         {
             bytes[0] |= HasResumeFields;
             writer.WriteLittleEndian(ResumeState.Value);

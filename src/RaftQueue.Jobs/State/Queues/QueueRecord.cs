@@ -89,8 +89,8 @@ internal struct QueueRecord
     public long JobBytes;
 
     /// <summary>
-    /// The succeeded and cancelled external jobs that have a unique window. They are not in <see cref="Finished"/>, because only
-    /// their retention time may remove them.
+    /// The succeeded and cancelled external jobs that have a unique window, and the jobs that were created as cancelled. They
+    /// are not in <see cref="Finished"/>, because only their retention time may remove them.
     /// </summary>
     public JobList KeptEvents;
     public long KeptEventCount;

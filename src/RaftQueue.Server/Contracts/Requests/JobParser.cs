@@ -16,7 +16,7 @@ public sealed class JobParser(
     DependencyParser? dependencies = null
 )
 {
-    private static readonly Fields UniqueNames = new("key", "until", "windowMs", "onConflict");
+    private static readonly Fields UniqueNames = new("key", "until", "windowMs", "onConflict", "maxDelayMs");
     private static readonly Fields UntilValues = new("leased", "finished", "window");
     private static readonly Fields ConflictValues = new("return", "reject", "replace");
     private static readonly Fields RetryNames = new("backoff", "baseMs", "maxMs", "jitter");
@@ -368,6 +368,9 @@ public sealed class JobParser(
                         FieldReading.Choice(ref reader, _errors, name, UntilValues) ?? (int)UniqueUntil.Finished
                     );
                     break;
+                case "maxDelayMs":
+                    job.UniqueMaxDelayMs = FieldReading.Duration(ref reader, _errors, name, 0);
+                    break;
                 case "windowMs":
                     window = FieldReading.Duration(ref reader, _errors, name, 1);
                     break;
@@ -388,6 +391,8 @@ public sealed class JobParser(
         _errors.Enter("unique");
         if (job.UniqueKey.IsEmpty)
             _errors.Add("key", "This field is required.");
+        if (job.UniqueMaxDelayMs is not null && job.OnConflict != ConflictChoice.Replace)
+            _errors.Add("maxDelayMs", "Is only allowed with \"onConflict\": \"replace\".");
         if (isWindow && window is null)
             _errors.Add("windowMs", "This field is required if until is \"window\".");
         if (!isWindow && window is not null)

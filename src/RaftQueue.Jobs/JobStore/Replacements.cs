@@ -1,29 +1,37 @@
 namespace RaftQueue.Jobs;
 
-internal sealed partial class Enqueues
+/// <summary>Gives the job that holds a unique key the work of a newer job with that key.</summary>
+internal sealed class Replacements(ShardState state, StateChanges states, JobLifecycle lifecycle, Dependents dependents)
+    : JobStorePart(state)
 {
+    private readonly Revisions _revisions = new(state, states, lifecycle, dependents);
+
+    /// <summary>The error of a replacement that is stored as a dead job, because no rejection could be returned.</summary>
+    public static ReadOnlySpan<byte> ConflictError => "unique_conflict: this job cannot replace the job that holds its key"u8;
+
     /// <summary>
     /// Implements <c>onConflict: replace</c>: replaces the payload, content, priority and due time of the job that holds the
     /// unique key with those of the new job. The existing job also gets the new job's dependencies, because the new payload must
     /// not run before them. Returns false if the existing job is leased, has finished, or cannot accept those dependencies.
     /// The job keeps its position in its group if it is due now and gains no unmet dependency.
     /// </summary>
-    private bool TryReplace(
+    public bool TryReplace(
         QueueState queue,
         long slot,
         scoped in JobSpec spec,
+        List<JobId> earlier,
         byte[]? schedule,
         long scheduledForMs,
         ulong owner
     )
     {
         JobRecord job = _jobs.Load(slot);
-        if (job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
+        if (spec.IsDead || job.State is not (JobState.Scheduled or JobState.Ready or JobState.Blocked))
             return false;
         // A worker would receive the payload of the external job, which must never be leased.
         if (spec.IsExternal && !job.AwaitsEvent)
             return false;
-        List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, _earlier);
+        List<JobId>? added = spec.DependsOn.IsEmpty ? null : dependents.Resolve(spec.DependsOn, earlier);
         bool runsAfterFailure = new DependencyList(spec.DependsOn).RunsAfterFailure;
         if (added is not null && !dependents.CanAdd(job, added, runsAfterFailure))
             return false;
@@ -37,8 +45,8 @@ internal sealed partial class Enqueues
             dependsOn = stored.Append(dependents.Link(slot, job, added, runsAfterFailure, out end), runsAfterFailure);
         }
 
-        long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
-        bool isBlocked = dependsOn is not null && HasUnmetDependencies(job);
+        long runAt = DueTime(job, spec);
+        bool isBlocked = dependsOn is not null && _state.Dependencies.Unmet.Worst(job.Sequence, out _) != UnmetDependency.None;
         bool keepsPosition = runAt <= _entry.Now && !isBlocked;
         long turn = keepsPosition && job is { State: JobState.Blocked, IsAwaiting: false } ? job.Previous : 0L;
         long blockedSinceMs = job.Next;
@@ -67,6 +75,23 @@ internal sealed partial class Enqueues
         if (end is { } state)
             lifecycle.Finish(queue, slot, ref job, state, JobReason.Dependency, runLoaded: false);
         return true;
+    }
+
+    private long DueTime(in JobRecord holder, scoped in JobSpec spec)
+    {
+        long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
+        if (spec.UniqueMaxDelayMs is not { } maxDelayMs)
+            return runAt;
+        // If many failures have displaced the reschedule from the history, the creation gives a stricter bound.
+        long since = holder.CreatedAt;
+        _jobs.Run.Load(holder.Run);
+        for (int i = 0; i < _jobs.Run.AttemptCount; i++)
+        {
+            if (_jobs.Run.Attempt(i).Outcome == AttemptOutcome.Rescheduled)
+                since = _jobs.Run.Attempt(i).EndedAt;
+        }
+
+        return Math.Min(runAt, Math.Max(since + maxDelayMs, _entry.Now));
     }
 
     /// <summary>Gives a job the payload, content, priority and origin of the job that replaces it. Does not save it.</summary>

@@ -88,11 +88,24 @@ public static class LossChecker
                     && (
                         record.BulkChangesAffecting(BulkAction.Cancel, id).Any()
                         || record.BulkChangesAffecting(BulkAction.Move, id).Any()
+                        || MayFollowCancelledJob(record, id)
                     )
                 );
             Require.That(wanted, $"P1: job {id} is {job.State} on node {node} although no client requested it");
         }
     }
+
+    /// <summary>Returns whether the job is a follow-up of an outcome that a request to cancel its parent preceded.</summary>
+    private static bool MayFollowCancelledJob(RunRecord record, JobId id) =>
+        record.Created.GetValueOrDefault(id.Key()) is { Parent: { } parent } created
+        && (
+            from ending in record.EndingsByJob[parent]
+            where ending.FollowUps.Any(followUp => followUp.PayloadText == created.Payload)
+            from cancel in record.CallsByJob[parent].Concat(record.BulkChangesAffecting(BulkAction.Cancel, parent))
+            where cancel.Kind is OperationKind.Cancel or OperationKind.Bulk
+            where cancel.IsOpen || (cancel.IsOk && cancel.Index <= ending.Index)
+            select cancel
+        ).Any();
 
     /// <summary>Returns the call's kind, counting a completion without an error as an ack.</summary>
     private static OperationKind EffectOf(Operation call) =>

@@ -103,7 +103,7 @@ class OpenApiTests(unittest.IsolatedAsyncioTestCase):
                 self.assertEqual(set(unread.split()), response.unread)
 
     def test_every_field_of_the_nested_job_options_is_sent(self):
-        job = _options.job_json(None, {"retry": Backoff("fixed", 1, 1, 0), "unique": Unique("key", "window", 1, "reject")})
+        job = _options.job_json(None, {"retry": Backoff("fixed", 1, 1, 0), "unique": Unique("key", "window", 1, "replace", 1)})
         self.assertEqual(fields_of("Retry"), set(job["retry"]))
         self.assertEqual(fields_of("Unique"), set(job["unique"]))
 

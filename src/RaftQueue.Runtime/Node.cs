@@ -221,6 +221,9 @@ public sealed class Node : IAsyncDisposable
     /// </summary>
     public void Revoke(ShardId shard, ReadOnlySpan<byte> leaseResult) => RouterOf(shard).Revoke(leaseResult);
 
+    /// <summary>Makes a graceful stop accept requests until the result is disposed or the drain time has passed.</summary>
+    public IDisposable DelayStop() => _shared.StopDelays.Begin();
+
     /// <summary>
     /// Runs <paramref name="read"/> on the apply loop between two entries, either linearizably or on the locally applied state.
     /// </summary>

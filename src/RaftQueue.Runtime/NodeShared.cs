@@ -41,6 +41,8 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
 
     public ReadTable Reads { get; } = new(options.MaxOpenReads);
 
+    public StopDelays StopDelays { get; } = new();
+
     public RecentRefusals Refusals { get; } = new(environment.Clock);
 
     /// <summary>Whether the apply code is JIT-compiled before the first entry is applied.</summary>

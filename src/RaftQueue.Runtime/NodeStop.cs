@@ -28,7 +28,7 @@ internal sealed class NodeStop(NodeShared node, long deadlineMicroseconds)
 
         // The check and the closing are one step. A request that arrived between them could be sent to the log just before the
         // node stops, and would end with an unknown outcome instead of being rejected.
-        if ((!leads && node.Replies.CloseIfEmpty()) || nowMicroseconds >= deadlineMicroseconds)
+        if ((!leads && !node.StopDelays.Any && node.Replies.CloseIfEmpty()) || nowMicroseconds >= deadlineMicroseconds)
             _drained.TrySetResult();
     }
 }

@@ -30,6 +30,7 @@ internal static class FetchHandler
         ];
         if (queues.Length > JobLimits.MaxQueuesPerLease)
             throw new FaktoryException($"a worker can fetch from at most {JobLimits.MaxQueuesPerLease} queues");
+        using IDisposable delivery = context.FrontEnd.Requests.Services.Leases.BeginDelivery(context.Caller);
         LeaseOutcome outcome = await context.FrontEnd.Requests.LeaseAsync(context.Caller, Order, WaitMs, context.Aborted);
         if (outcome.IsGrant)
             return await DeliverAsync(context, outcome);
@@ -64,6 +65,13 @@ internal static class FetchHandler
             );
             if (extended.State == LeaseVerbState.LeaseLost)
                 return Reply.Null;
+            // The revocation probably fails too, and the job then waits for the default lease and loses an attempt. That is
+            // better than delivering it only if a retry could start while this worker is still within its reservation.
+            if (extended.State != LeaseVerbState.Ok && job.ReserveMs > Reservation.DefaultMs && job.HasRetriesLeft)
+            {
+                context.FrontEnd.Requests.Services.Leases.Revoke(context.Caller, leased);
+                return Reply.Null;
+            }
         }
 
         if (context.FrontEnd.Requests.Services.Leases.RevokeIfAbandoned(context.Caller, leased, context.Aborted))

@@ -15,12 +15,17 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
 {
     private static readonly SearchValues<byte> LineEnds = SearchValues.Create("\r\n"u8);
 
+    public bool HasRetriesLeft { get; private init; }
+
     public static FetchedJob Read(ShardId shard, scoped in GrantView grant)
     {
         var id = new JobId(grant.Job.Sequence, shard, grant.Job.Slot);
         using JsonDocument? fields = PreservedFields.Find(grant.Job.Content);
         string jid = PreservedFields.JidOf(fields, id);
-        return new FetchedJob(jid, new LeaseToken(id, grant.Fence), Reservation.OfMs(fields), Write(grant.Job, jid, fields));
+        return new FetchedJob(jid, new LeaseToken(id, grant.Fence), Reservation.OfMs(fields), Write(grant.Job, jid, fields))
+        {
+            HasRetriesLeft = grant.Job.Failures + 1 < grant.Job.MaxAttempts,
+        };
     }
 
     private static ReadOnlyMemory<byte> Write(scoped in JobView job, string jid, JsonDocument? fields)

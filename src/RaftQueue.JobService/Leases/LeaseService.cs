@@ -60,9 +60,18 @@ public sealed class LeaseService(Node node)
     {
         if (!aborted.IsCancellationRequested || outcome.HasKey || !outcome.IsGrant)
             return false;
-        node.Revoke(outcome.Leased.Shard, outcome.Leased.Result.Span);
+        Revoke(caller, outcome);
         return true;
     }
+
+    /// <summary>
+    /// Delays a graceful stop until the result is disposed. A protocol that needs further requests to deliver a leased job calls
+    /// this before it leases.
+    /// </summary>
+    public IDisposable BeginDelivery(Caller caller) => node.DelayStop();
+
+    /// <summary>Releases granted jobs of which no part has reached the client.</summary>
+    public void Revoke(Caller caller, in LeaseOutcome outcome) => node.Revoke(outcome.Leased.Shard, outcome.Leased.Result.Span);
 
     /// <summary>
     /// Submits the batch's commands to all shards concurrently. Its buffers may be reused as soon as this method returns its

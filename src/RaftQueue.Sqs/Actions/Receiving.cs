@@ -69,6 +69,7 @@ internal static class Receiving
         long waitMs
     )
     {
+        using IDisposable delivery = context.Cluster.Services.Leases.BeginDelivery(context.Caller);
         long startMs = context.Cluster.Requests.UnixMs;
         long elapsedMs = 0;
         while (elapsedMs <= waitMs + MaxOverrunMs)

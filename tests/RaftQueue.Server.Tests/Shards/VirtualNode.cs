@@ -61,6 +61,8 @@ internal sealed class VirtualNode : IDisposable
 
     public FakeDisk Disk => _disk;
 
+    public ServerContext Server => _server;
+
     public NodeStatus Status => _server.Node.Status();
 
     /// <summary>The number of times that the node has synced a file.</summary>

@@ -171,7 +171,7 @@ public ref struct JobFilter
         return Ids.IsEmpty;
     }
 
-    internal readonly bool AllowsState(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;
+    public readonly bool AllowsState(JobState state) => States == 0 || (States & (1 << (int)state)) != 0;
 
     /// <summary>
     /// Checks the criteria that need only the job's fixed-size record: state, enqueue time and retry status. The caller must

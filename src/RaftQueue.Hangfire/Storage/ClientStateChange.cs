@@ -65,6 +65,8 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
         string tag = $"deleted:{job.Id}";
         if (await _client.ChangeAsync(job.Id, new JobChange { Tags = [tag] }).ConfigureAwait(false) is not { } tagged)
             return job;
+        if (tagged.State is not (JobState.Succeeded or JobState.Dead or JobState.Cancelled))
+            throw Requeued();
         var filter = new JobFilter
         {
             Queue = job.Queue,
@@ -74,9 +76,9 @@ internal sealed class ClientStateChange(StorageConnection connection, StateChang
         string operation = await _client.ChangeJobsAsync(filter, BulkAction.Delete).ConfigureAwait(false);
         while (await _client.GetOperationAsync(operation).ConfigureAwait(false) is { State: OperationState.Running })
             await BlockingCalls.DelayAsync(RemovalPollInterval, CancellationToken.None).ConfigureAwait(false);
-        return await _client.GetJobAsync(job.Id).ConfigureAwait(false) is null
-            ? job
-            : throw new InvalidOperationException($"Job {job.Id} was requeued while it was being deleted.");
+        return await _client.GetJobAsync(job.Id).ConfigureAwait(false) is null ? job : throw Requeued();
+
+        InvalidOperationException Requeued() => new($"Job {job.Id} was requeued while it was being deleted.");
     }
 
     private async Task<QueueJob?> MoveAsync(QueueJob job)

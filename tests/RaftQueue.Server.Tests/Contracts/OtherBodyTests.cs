@@ -186,6 +186,8 @@ public sealed class OtherBodyTests
     [InlineData("""{"filter":{"createdAfter":"soon"},"action":"cancel"}""", "/filter/createdAfter")]
     [InlineData("""{"filter":{"group":""},"action":"cancel"}""", "/filter/group")]
     [InlineData("""{"filter":{"priority":1},"action":"cancel"}""", "/filter/priority")]
+    [InlineData("""{"filter":{"state":["ready","blocked"]},"action":"delete"}""", "/filter")]
+    [InlineData("""{"filter":{"state":"ready","retrying":true},"action":"cancel"}""", "/filter")]
     public void ABulkChangeErrorPointsToTheInvalidField(string json, string pointer)
     {
         Problem? problem = Parsing.Bulk(Encoding.UTF8.GetBytes(json), out _);

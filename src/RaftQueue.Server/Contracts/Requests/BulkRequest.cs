@@ -67,8 +67,35 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
         _searchesPayloads = filter.SearchesPayloads;
         if (filter.IsEmpty && !_all)
             _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
+        if (filter.Retrying == true && !filter.AllowsState(JobState.Scheduled))
+            _errors.Add("filter", "Can never match, because a retrying job is always scheduled. Omit the state.");
+        else if (!CanMatch(action, filter))
+            _errors.Add("filter", $"Can never match. {ScopeOf(action)}");
         Change = new BulkChange(scratch.Command, key, action, filter, _to);
     }
+
+    private static bool CanMatch(BulkAction action, JobFilter filter)
+    {
+        for (int i = 0; i < JobStates.Count; i++)
+        {
+            var state = (JobState)i;
+            if (action.AppliesTo(state) && filter.AllowsState(state) && (filter.Retrying != true || state == JobState.Scheduled))
+                return true;
+        }
+
+        return false;
+    }
+
+    private static string ScopeOf(BulkAction action) =>
+        action switch
+        {
+            BulkAction.Delete => "Only finished jobs can be deleted. Cancel the jobs first ('raftqueue jobs cancel'), "
+                + "or delete all of a queue's jobs that are not running ('raftqueue queues purge').",
+            BulkAction.Cancel => "Succeeded and dead jobs cannot be cancelled. Delete them instead ('raftqueue jobs delete').",
+            BulkAction.Retry => "Only dead and cancelled jobs can be retried in bulk. "
+                + "Retry a succeeded job by its id ('raftqueue job retry').",
+            _ => "Only waiting and dead jobs can be moved. Retry cancelled jobs first ('raftqueue jobs retry').",
+        };
 
     private void ReadField(scoped ref ValueReader reader, string name)
     {

@@ -145,3 +145,4 @@
         - href: decisions/0037-leases-share-entries.md
         - href: decisions/0038-statistics-are-derived.md
         - href: decisions/0039-steps-follow-temporal.md
+        - href: decisions/0040-shards-can-grow-later.md

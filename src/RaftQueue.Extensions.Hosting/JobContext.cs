@@ -37,8 +37,8 @@ public sealed partial class JobContext
     public int Attempt => _run.Job.Attempt;
 
     /// <summary>
-    /// Gets the fencing token, which increases with every lease. Pass it to downstream systems that must reject a worker whose
-    /// lease has expired.
+    /// Gets the fencing token, which increases with every lease in the queue. Pass it to downstream systems that must reject a
+    /// worker whose lease has expired.
     /// </summary>
     public long Fence => _run.Fence;
 

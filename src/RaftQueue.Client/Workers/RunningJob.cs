@@ -23,7 +23,7 @@ public sealed partial class RunningJob
     public string Token { get; }
 
     /// <summary>
-    /// Gets the fencing token, which increases with every lease in the shard. Pass it to downstream systems that must reject
+    /// Gets the fencing token, which increases with every lease in the queue. Pass it to downstream systems that must reject
     /// writes from a worker whose lease has expired.
     /// </summary>
     public long Fence => Job.Lease!.Fence;

@@ -1,7 +1,9 @@
 """Listings, retries, queues and limits."""
 
+from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 
+from aiohttp import test_utils, web
 from support import NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, new_name
 from test_openapi import fields_of
 
@@ -12,6 +14,19 @@ from raftqueue import Backoff, Rate
 class ManagementTests(Case):
     async def listed(self, **filters):
         return [job.id async for job in self.client.list_jobs(self.queue, **filters)]
+
+    async def test_event_ids_and_indexes_may_gain_shards(self):
+        following = {"6": "7", "7": "7-0-3.1", "7-0-3.1": "8-0-4"}
+        data = '{"job": "j", "queue": "q", "at": "2026-12-31T00:00:00Z"}'
+
+        async def respond(request):
+            text = f"id: {following.get(request.headers.get('Last-Event-ID'))}\ndata: {data}\n\n"
+            return web.Response(text=text, content_type="text/event-stream", headers={"RaftQueue-Index": "0:7,2:3"})
+
+        async with test_utils.RawTestServer(respond) as server:
+            client = self.connect(str(server.make_url("")))
+            async with aclosing(client.watch(after="6")) as events:
+                self.assertEqual(list(following.values()), [(await anext(events)).id for _ in following])
 
     async def test_a_listing_reads_further_pages_only_when_they_are_needed(self):
         ids = await self.enqueue_all(range(150))

@@ -118,3 +118,18 @@ describe("a connection", { concurrency: true }, () => {
     await assert.rejects(client.enqueue("q", {}), RequestFailedError);
   });
 });
+
+test("event ids and indexes may gain shards", async (t) => {
+  const next = { 6: "7", 7: "7-0-3.1", "7-0-3.1": "8-0-4" };
+  const server = createServer((request, response) => {
+    response.setHeader("RaftQueue-Index", "0:7,2:3");
+    if (request.url !== "/v1/events") return response.end('{"id":"j"}');
+    response.setHeader("Content-Type", "text/event-stream");
+    response.end(`id: ${next[request.headers["last-event-id"]]}\ndata: {"job":"j"}\n\n`);
+  });
+  const client = new RaftQueue({ servers: [`http://${(await listen(t, server)).host}`] });
+  const ids = [];
+  for await (const { id } of client.watch(undefined, { after: "6" })) if (ids.push(id) === 3) break;
+  assert.deepEqual(ids, Object.values(next));
+  assert.equal((await client.getJob("j")).id, "j");
+});

@@ -38,7 +38,8 @@ class RunningJob(Job, StepMethods):
     """A job that a handler is processing. Its methods can be called from any thread. Only `step` and `create_external` block.
 
     Attributes:
-        fence: A number that increases with every lease. Other systems can compare it to reject a worker that lost its lease.
+        fence: A number that increases with every lease in the queue. Other systems can compare it to reject a worker that
+            lost its lease.
     """
 
     _run: Run | None = None

@@ -38,7 +38,7 @@ export interface BatchOptions {
 
 /** The job that a handler is running. Its functions can be destructured. */
 export interface RunningJob<Entry = any, Jobs = any> extends Omit<Job<PayloadOf<Entry>>, "lease">, Steps<Jobs> {
-  /** The fencing token, which increases with every lease. Other systems can use it to reject a worker that lost its lease. */
+  /** The fencing token, which increases with every lease in the queue. Other systems can use it to reject a late worker. */
   readonly fence: number;
   /** Aborted with a `JobAbortedError` when the job is cancelled, its lease is lost, or the grace period of a shutdown ends. */
   readonly signal: AbortSignal;

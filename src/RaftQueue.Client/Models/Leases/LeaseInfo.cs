@@ -9,8 +9,8 @@ public sealed record LeaseInfo
     public string? Token { get; init; }
 
     /// <summary>
-    /// The fencing token, which increases with every lease. A downstream system that has seen a higher value must reject this
-    /// one.
+    /// The fencing token, which increases with every lease in the queue. A downstream system that has seen a higher value from
+    /// that queue must reject this one.
     /// </summary>
     public long Fence { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 
@@ -80,6 +81,9 @@ public sealed record NodeOptions
     /// </summary>
     public ReplicatedSettings Settings { get; init; } = new();
 
+    /// <summary>The values of the settings that should be the same on all nodes, by name. Nodes warn about differences.</summary>
+    public IReadOnlyDictionary<string, string> SharedSettings { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+
     /// <summary>
     /// The maximum number of this node's client requests in flight. Further requests are rejected as overloaded.
     /// </summary>
@@ -115,6 +119,9 @@ public sealed record NodeOptions
     public int CheckpointLogMiB { get; init; } = 64;
 
     public long WalSegmentBytes { get; init; } = DefaultWalSegmentBytes;
+
+    /// <summary>This node's peer address in <see cref="Members"/>, or empty for a joining node that is not listed.</summary>
+    internal string PeerAdvertised => Members.FirstOrDefault(member => member.Id == NodeId)?.Peer ?? "";
 
     /// <summary>Returns the addresses that replace a member's stored ones, or null if the stored ones apply.</summary>
     internal MemberOptions? MovedMember(NodeId id) => MembersMoved ? Members.FirstOrDefault(member => member.Id == id) : null;

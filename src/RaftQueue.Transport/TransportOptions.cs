@@ -50,6 +50,9 @@ public sealed record TransportOptions
     /// <summary>Gets the delay after a dial that was rejected because the two nodes' settings differ.</summary>
     public int RefusedRetryMs { get; init; } = 2_000;
 
+    /// <summary>Gets the pause between checks that a peer can be dialed. It is longer after a successful check.</summary>
+    public int ProbeIntervalMs { get; init; } = 2_000;
+
     /// <summary>Gets the time allowed for sending queued data when a connection is closed gracefully.</summary>
     public int CloseTimeoutMs { get; init; } = 1_000;
 

@@ -561,7 +561,7 @@ public sealed class CommandTests(LocalCluster cluster) : IClassFixture<LocalClus
                     .All(node =>
                         Regex.IsMatch(
                             shown,
-                            $"\n  {node} +voter +[^ ]+ +[0-9]+ +[0-9]+ ms ",
+                            $"\n  {node} +voter +[^ ]+ +127.0.0.1:[0-9]+ +[0-9]+ +[0-9]+ ms ",
                             RegexOptions.None,
                             Run.DefaultTimeout
                         )

@@ -25,6 +25,9 @@ public sealed class FullDiskLeaderTests
         _cluster.RunFor(40_000);
         Assert.Equal(term, TermOf(1));
         Assert.NotEqual(full, _cluster.Leader(1));
+        Assert.All(_cluster.Nodes, node =>
+            Assert.Equal([false, true, false], node.Node!.Status().Shards[0].Members.Select(member => member.IsDiskFull))
+        );
 
         // Once space is available, the node leads its shard again.
         full.Disk.CapacityBytes = null;

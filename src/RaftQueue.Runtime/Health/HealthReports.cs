@@ -34,6 +34,9 @@ internal sealed class HealthReports(NodeShared node)
         : (node.Clock.MonotonicMicroseconds / 1000) - report.AtMs > SilentMs ? NodeProblem.Silent
         : report.Problem;
 
+    /// <summary>Returns whether a connected peer has reported that its disk is full. Thread-safe.</summary>
+    public bool IsDiskFull(NodeId peer) => _reports.GetValueOrDefault(peer) is { IsDiskFull: true };
+
     /// <summary>Returns the applied index that a connected peer last reported, or null.</summary>
     public LogIndex? AppliedIndexOf(NodeId peer, ShardId shard) => _reports.GetValueOrDefault(peer)?.Applied[shard.Value];
 
@@ -47,16 +50,16 @@ internal sealed class HealthReports(NodeShared node)
     }
 
     /// <summary>Records a peer's report. Returns false if the report is malformed.</summary>
-    public bool TryReceive(NodeId peer, ulong code, ReadOnlySpan<byte> indexes, long nowMicroseconds)
+    public bool TryReceive(NodeId peer, ulong[] numbers, ReadOnlySpan<byte> indexes, long nowMicroseconds)
     {
         if (indexes.Length < node.Options.Shards * sizeof(long))
             return false;
         // A problem that only a newer release knows still means that the peer is not ready.
-        NodeProblem problem = code <= (ulong)NodeProblem.Stopping ? (NodeProblem)code : NodeProblem.Behind;
+        NodeProblem problem = numbers[0] <= (ulong)NodeProblem.Stopping ? (NodeProblem)numbers[0] : NodeProblem.Behind;
         var applied = new LogIndex[node.Options.Shards];
         for (int shard = 0; shard < applied.Length; shard++)
             applied[shard] = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(indexes[(shard * sizeof(long))..]));
-        _reports[peer] = new Report(problem, applied, nowMicroseconds / 1000);
+        _reports[peer] = new Report(problem, IsDiskFull: numbers is [_, 1, ..], applied, nowMicroseconds / 1000);
         return true;
     }
 
@@ -75,7 +78,7 @@ internal sealed class HealthReports(NodeShared node)
         _sent = (problem, nowMs);
         Log(node.Self, problem, nowMs);
         using var report = new PooledBuffer();
-        NodeMessageCodec.Write(report, NodeMessageKind.Health, (ulong)problem);
+        NodeMessageCodec.Write(report, NodeMessageKind.Health, (ulong)problem, node.IsDiskFull ? 1UL : 0UL);
         foreach (ShardReplica shard in loop.Shards)
         {
             BinaryPrimitives.WriteInt64LittleEndian(report.GetSpan(sizeof(long)), shard.Link.AppliedIndex.Value);
@@ -110,5 +113,5 @@ internal sealed class HealthReports(NodeShared node)
 
     private string NameOf(NodeId id) => id == node.Self ? $"node {id} (this node)" : $"node {id}";
 
-    private sealed record Report(NodeProblem Problem, LogIndex[] Applied, long AtMs);
+    private sealed record Report(NodeProblem Problem, bool IsDiskFull, LogIndex[] Applied, long AtMs);
 }

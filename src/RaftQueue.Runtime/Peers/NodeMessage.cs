@@ -68,8 +68,10 @@ internal static class NodeMessage
             case (NodeMessageKind.StepApplied, [<= long.MaxValue and var index, ..]):
                 shard.FollowerSteps.Applied(peer, new LogIndex((long)index), nowMicroseconds);
                 return true;
-            case (NodeMessageKind.Health, [var problem, ..]):
-                return !loop.Peers.IsConnected(peer) || loop.Health.TryReceive(peer, problem, data.Span, nowMicroseconds);
+            case (NodeMessageKind.Health, [_, ..]):
+                return !loop.Peers.IsConnected(peer) || loop.Health.TryReceive(peer, numbers, data.Span, nowMicroseconds);
+            case (NodeMessageKind.Configuration, _):
+                return loop.Configuration.TryReceive(peer, data.Span);
             case (NodeMessageKind.SlowLeader, [<= long.MaxValue and var term, ..]):
                 shard.SlowLeader.RecordMove(new Term((long)term), nowMicroseconds / 1000);
                 return true;

@@ -91,10 +91,14 @@ internal enum NodeMessageKind : byte
     UpgradePollReply = 19,
 
     /// <summary>
-    /// To all peers, periodically. Payload: the <see cref="NodeProblem"/> u64, then each shard's applied index i64.
+    /// To all peers, periodically. Payload: the <see cref="NodeProblem"/> u64, disk full u64 (optional), then each shard's
+    /// applied index i64.
     /// </summary>
     Health = 20,
 
     /// <summary>To all peers: the sender is giving up its leadership because it is slow. Payload: its term i64.</summary>
     SlowLeader = 21,
+
+    /// <summary>To a peer, after connecting and after each change. Payload: a <see cref="ConfigurationReport"/>.</summary>
+    Configuration = 22,
 }

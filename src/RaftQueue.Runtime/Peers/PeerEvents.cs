@@ -27,6 +27,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         replica.Post(now =>
         {
             replica.Peers.Connected(peer, theirs);
+            replica.Configuration.Connected(peer);
             foreach (ShardReplica shard in replica.Shards)
             {
                 shard.Raft.ConnectionOpened(peer, now / 1000, theirs.HeartbeatMs, theirs.ElectionTimeoutMs);
@@ -64,6 +65,9 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         if (replica.Shards.Any(shard => shard.Link.View.Membership is not { } members || members.Find(peer) is not null))
             _unreachable.DialFailed(peer, address, reason);
     }
+
+    public void Probed(NodeId peer, string address, string? failure) =>
+        replica.Post(now => replica.Configuration.Probes.Record(peer, address, failure, now / 1000));
 
     public void UnknownPeerDialed(Handshake theirs) =>
         replica.Post(_ =>
@@ -126,7 +130,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
             Target = target,
             Blank = !replica.IsListedAsMember,
             HttpAddress = options.HttpAdvertised,
-            PeerAddress = options.Members.FirstOrDefault(member => member.Id == node.Self)?.Peer ?? "",
+            PeerAddress = options.PeerAdvertised,
         };
     }
 

@@ -129,6 +129,11 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
                 continue;
             if (!_responses.TryGetValue(member.Id, out BootstrapResponse? response))
                 return false;
+            if (response.ClusterId != node.Options.ClusterId || response.Shards != node.Options.Shards)
+                return false;
+            // The cluster already exists, so its nodes may have other lists of members.
+            if (!response.BlankShards[shard.Value])
+                return false;
             if (response.MembersDigest != _membersDigest)
             {
                 if (_warned.Add($"members of {member.Id}"))
@@ -139,10 +144,6 @@ internal sealed class BootstrapRounds(NodeShared node, CheckpointFiles files, Sh
                 return false;
             }
 
-            if (response.ClusterId != node.Options.ClusterId || response.Shards != node.Options.Shards)
-                return false;
-            if (!response.BlankShards[shard.Value])
-                return false;
             if (HasOtherState(response))
             {
                 if (_warned.Add($"state of {member.Id}"))

@@ -31,6 +31,8 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
 
     public HealthReports Health { get; } = new(node);
 
+    public ConfigurationWatch Configuration { get; } = new(node);
+
     public WaitingLeases Waiting { get; } = new(node);
 
     public ClusterChanges Changes { get; } = new(node);
@@ -191,6 +193,7 @@ internal sealed class ReplicaLoop(NodeShared node) : ILoopBody, IWalListener
             Removal.Sweep(this);
             Publish();
             Health.Sweep(this, now);
+            Configuration.Sweep(this, now / 1000);
             Delays.Sweep(now);
             if (now - _announcedAt >= AnnounceIntervalMicroseconds)
                 AnnounceMembership(now);

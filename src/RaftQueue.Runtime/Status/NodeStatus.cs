@@ -14,6 +14,8 @@ public sealed record NodeStatus(
     /// <summary>Whether the disk has no space for the log or for state pages.</summary>
     public bool IsDiskFull { get; init; }
 
+    public IReadOnlyList<ClusterWarning> Warnings { get; init; } = [];
+
     /// <summary>
     /// The cluster version that this node has applied in every shard, or <see cref="ClusterVersions.None"/> if it has no state.
     /// </summary>

@@ -19,6 +19,7 @@ internal static class StatusReader
         )
         {
             IsDiskFull = node.IsDiskFull,
+            Warnings = parts.Replica.Configuration.Warnings,
             ClusterVersion = parts.Applies.Min(static shard => shard.Link.Applied.ClusterVersion),
             MaxClusterVersion = node.Options.MaxClusterVersion,
         };
@@ -91,9 +92,14 @@ internal static class StatusReader
         }
 
         Handshake? peerHandshake = parts.Replica.Peers.HandshakeOf(member.Id);
-        string http = parts.Shared.Options.MovedMember(member.Id)?.Http ?? member.HttpAddress;
+        MemberOptions? moved = parts.Shared.Options.MovedMember(member.Id);
+        // Nodes never call each other over HTTP, so they need not agree on this address, and a member can change its own.
+        string? advertised = isSelf ? parts.Shared.Options.HttpAdvertised : peerHandshake?.HttpAddress;
+        string http = string.IsNullOrEmpty(advertised) ? moved?.Http ?? member.HttpAddress : advertised;
         return new MemberStatus(member.Id, http, isVoter, match, lagMs, isSelf || peerHandshake is not null)
         {
+            Peer = moved?.Peer ?? member.PeerAddress,
+            IsDiskFull = isSelf ? parts.Shared.IsDiskFull : parts.Replica.Health.IsDiskFull(member.Id),
             Problem = isSelf ? HealthReports.OwnProblem(parts.Replica) : parts.Replica.Health.ProblemOf(member.Id),
             Version = isSelf ? Release.Version : peerHandshake?.ReleaseVersion,
             Reconnections = parts.Replica.Peers.ReconnectionsOf(member.Id),

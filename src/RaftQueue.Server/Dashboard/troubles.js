@@ -31,9 +31,11 @@ export function troubles(cluster) {
   const found = new Map();
   const add = (title, advice, bad = true) => found.set(title, { title, advice, bad });
   const here = `Node ${cluster.nodeId}`;
-  if (cluster.diskFull) {
+  for (const { code, message, advice } of cluster.warnings ?? []) add(message, advice, code !== 'setting_differs');
+  const full = cluster.shards.flatMap(({ members }) => members.filter((member) => member.diskFull).map(({ id }) => id));
+  for (const id of cluster.diskFull ? [cluster.nodeId, ...full] : full) {
     add(
-      `The disk of node ${cluster.nodeId} is full.`,
+      `The disk of node ${id} is full.`,
       'Free up disk space and the node will resume automatically. If a majority of the disks are full, ' +
         'new jobs are rejected, but running jobs can still finish.',
     );

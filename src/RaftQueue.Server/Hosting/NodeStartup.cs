@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Jobs;
@@ -89,6 +90,7 @@ internal static class NodeStartup
             MaxPendingBytes = (long)options.MaxPendingMiB << 20,
             LeaderWaitMs = options.LeaderWaitMs,
             RequestTimeoutMs = options.RequestTimeoutMs,
+            SharedSettings = SharedSettings(options),
             Settings = new ReplicatedSettings
             {
                 StateHighWaterPages = options.MaxStateMiB * PagesPerMiB,
@@ -112,5 +114,26 @@ internal static class NodeStartup
     {
         double share = (double)total / shards;
         return Math.Min(total, (long)Math.Ceiling(share + (8 * Math.Sqrt(share)) + 8));
+    }
+
+    /// <summary>Returns the settings of which only the leader's value applies, and the limits that must be equal.</summary>
+    private static Dictionary<string, string> SharedSettings(ServerOptions options)
+    {
+        return new(StringComparer.Ordinal)
+        {
+            [nameof(options.MaxStateMiB)] = Text(options.MaxStateMiB),
+            [nameof(options.IdempotencyWindowMs)] = Text(options.IdempotencyWindowMs),
+            [nameof(options.MaxIdempotencyKeys)] = Text(options.MaxIdempotencyKeys),
+            [nameof(options.MaxQueues)] = Text(options.MaxQueues),
+            [nameof(options.DefaultKeepMs)] = Text(options.DefaultKeepMs),
+            [nameof(options.DefaultKeepDeadMs)] = Text(options.DefaultKeepDeadMs),
+            [nameof(options.DefaultKeepFinished)] = Text(options.DefaultKeepFinished),
+            [nameof(options.DefaultMaxAttempts)] = Text(options.DefaultMaxAttempts),
+            [nameof(options.DefaultLeaseMs)] = Text(options.DefaultLeaseMs),
+            ["Limits:PayloadBytes"] = Text(options.Limits.PayloadBytes),
+            ["Limits:ResultBytes"] = Text(options.Limits.ResultBytes),
+        };
+
+        static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);
     }
 }

@@ -1,11 +1,15 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 
 namespace RaftQueue.Transport;
 
 /// <summary>An address in the form "host:port". An IPv6 address is written in brackets.</summary>
 public readonly record struct HostAndPort(string Host, int Port)
 {
+    /// <summary>Gets the listen address for the host <c>*</c>: IPv6 and IPv4, or only IPv4 if the system has no IPv6.</summary>
+    public static IPAddress AnyAddress => Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+
     public static bool TryParse(string text, out HostAndPort parsed)
     {
         parsed = default;
@@ -30,7 +34,7 @@ public readonly record struct HostAndPort(string Host, int Port)
         if (!TryParse(address, out HostAndPort parsed))
             throw new ArgumentException($"'{address}' is not in the form host:port.", nameof(address));
         if (parsed.Host == "*")
-            return new IPEndPoint(IPAddress.Any, parsed.Port);
+            return new IPEndPoint(AnyAddress, parsed.Port);
         IPAddress ip = IPAddress.TryParse(parsed.Host, out IPAddress? literal) ? literal : Dns.GetHostAddresses(parsed.Host)[0];
         return new IPEndPoint(ip, parsed.Port);
     }

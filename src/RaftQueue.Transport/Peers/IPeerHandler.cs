@@ -34,6 +34,12 @@ public interface IPeerHandler
     void DialFailed(NodeId peer, string address, string reason) { }
 
     /// <summary>
+    /// Called after each periodic check that a peer can be dialed, whether or not it is connected. <paramref name="failure"/> is
+    /// null if it can. The call may overlap any other.
+    /// </summary>
+    void Probed(NodeId peer, string address, string? failure) { }
+
+    /// <summary>
     /// Called when two processes run as <paramref name="node"/>, perhaps because one uses a copy of the other's data directory.
     /// The second process was rejected, because the first still responds. If <paramref name="node"/> is the local node, this
     /// process is the second one and must exit.

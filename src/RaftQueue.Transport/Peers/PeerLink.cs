@@ -22,6 +22,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     private readonly SemaphoreSlim _pingGate = new(1);
     private TaskCompletionSource<bool>? _pong;
     private PeerConnection? _dialing;
+    private DialProbe? _probe;
     private Task _dialLoop = Task.CompletedTask;
     private bool _insist;
     private bool _waitsForRival;
@@ -53,7 +54,11 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     /// <summary>Gets the callback for a connection that ends without a Goodbye. It is called outside the lock.</summary>
     public Action? OnBroken { get; init; }
 
-    public void Start() => _dialLoop = Task.Run(DialUntilStoppedAsync);
+    public void Start()
+    {
+        _probe = new DialProbe(Peer, Connector, options, handler);
+        _dialLoop = Task.WhenAll(Task.Run(DialUntilStoppedAsync), Task.Run(() => _probe.RunAsync(_stopping.Token)));
+    }
 
     public bool Send(FrameKind kind, ShardId shard, bool urgent, ReadOnlySpan<byte> payload, ReadOnlyMemory<byte> rest)
     {
@@ -249,6 +254,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         connection.CompleteHandshake(mine, theirs, handler);
         _insist = false;
         _waitsForRival = true;
+        _probe?.Reset();
         _current = connection;
         handler.Connected(Peer, theirs);
     }

@@ -62,6 +62,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
     {
         IPEndPoint endPoint = HostAndPort.ToListen(address);
         var listener = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        if (endPoint.Address.Equals(IPAddress.IPv6Any))
+            listener.DualMode = true;
         listener.Bind(endPoint);
         listener.Listen(MaxConnections);
         return listener;
@@ -270,7 +272,8 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         try
         {
             // Omit the port, so that repeated attempts from one host are reported as the same caller.
-            return (socket.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "unknown";
+            IPAddress? address = (socket.RemoteEndPoint as IPEndPoint)?.Address;
+            return (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "unknown";
         }
         catch (SocketException)
         {

@@ -25,11 +25,14 @@ internal sealed class FixedResponseServer : IDisposable
 
     public string Address => $"http://{_listener.LocalEndpoint}/";
 
+    /// <summary>The body of <c>GET /v1/cluster</c>, or null for a single node with one shard.</summary>
+    public string? Cluster { get; set; }
+
     public void Dispose() => _listener.Dispose();
 
     private async Task RespondAsync(TcpClient connection, string fixedResponse)
     {
-        string cluster = $$"""{"clusterId":"c","shards":[{"leader":1,"members":[{"id":1,"http":"{{Address}}"}]}]}""";
+        string single = $$"""{"clusterId":"c","shards":[{"leader":1,"members":[{"id":1,"http":"{{Address}}"}]}]}""";
         using var reader = new StreamReader(connection.GetStream());
         while (await reader.ReadLineAsync() is { } request)
         {
@@ -42,6 +45,7 @@ internal sealed class FixedResponseServer : IDisposable
 
             if (length > 0)
                 await reader.ReadBlockAsync(new char[length]);
+            string cluster = Cluster ?? single;
             string response = request.StartsWith("GET /v1/cluster", StringComparison.Ordinal)
                 ? $"HTTP/1.1 200 OK\r\nContent-Length: {cluster.Length}\r\n\r\n{cluster}"
                 : fixedResponse;

@@ -35,6 +35,8 @@ internal sealed class TestNode : IAsyncDisposable
                     TransferIdleMs = TimeoutMs,
                     CloseTimeoutMs = TimeoutMs,
                     UnacknowledgedMs = TimeoutMs,
+                    // Probes would add to the connections that tests count.
+                    ProbeIntervalMs = Timeout.Infinite,
                 }
             )
         );

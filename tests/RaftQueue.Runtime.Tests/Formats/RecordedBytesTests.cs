@@ -35,6 +35,7 @@ public sealed class RecordedBytesTests
         (NodeMessageKind.UpgradePollReply, 1, false, "130100000000" + One),
         (NodeMessageKind.Health, 1, true, "140102000000" + One + "abcd"),
         (NodeMessageKind.SlowLeader, 1, false, "150100000000" + One),
+        (NodeMessageKind.Configuration, 0, true, "160002000000abcd"),
     ];
 
     [Fact]

@@ -205,7 +205,7 @@ public sealed class QueuesTests(TestNode node) : IClassFixture<TestNode>
         );
         Assert.Equal(("leader", 1), (shard["role"]!.GetValue<string>(), shard["leader"]!.GetValue<int>()));
         Assert.Equal(
-            ["id", "http", "role", "matchIndex", "lagMs", "reachable", "version", "maxClusterVersion"],
+            ["id", "http", "peer", "role", "matchIndex", "lagMs", "reachable", "version", "maxClusterVersion"],
             shard["members"]![0]!.AsObject().Select(member => member.Key)
         );
         Assert.Equal(

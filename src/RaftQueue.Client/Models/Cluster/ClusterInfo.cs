@@ -23,5 +23,13 @@ public sealed record ClusterInfo
     /// </summary>
     public string? Durability { get; init; }
 
+    /// <summary>The misconfigurations of the responding node and of the members that it reaches.</summary>
+    public IReadOnlyList<ClusterWarning> Warnings
+    {
+        get => field ?? [];
+        init;
+    }
+
+    /// <summary>The shards. A later release may add shards to a running cluster.</summary>
     public IReadOnlyList<ShardInfo> Shards { get; init; } = [];
 }

@@ -9,6 +9,13 @@ public sealed record ClusterMember
 
     public string? Http { get; init; }
 
+    /// <summary>The stored address at which the other nodes dial the member.</summary>
+    public string? Peer { get; init; }
+
+    /// <summary>Whether the member is reachable and its disk is full.</summary>
+    [JsonPropertyName("diskFull")]
+    public bool IsDiskFull { get; init; }
+
     /// <summary>The member's role: <c>voter</c> or <c>learner</c>.</summary>
     public string? Role { get; init; }
 

@@ -91,6 +91,7 @@ function Node({ cluster, shard, member, isLost }) {
             ? 'Serving this dashboard'
             : html`<${ViewAt} cluster=${cluster} member=${member}>${member.http.replace(/\/$/, '')}<//>`
         }</small>
+        ${member.peer && html`<div><small>Peer address ${member.peer}</small></div>`}
         ${member.version && html`<div><small>Version ${member.version}</small></div>`}
       </div>
     </li>`;

@@ -57,6 +57,15 @@ internal static class ClusterEndpoints
             ["advice"] = usage.IsReached || usage.IsNearLimit ? usage.Bound.Advice : null,
         };
 
+    private static JsonObject Describe(ClusterWarning warning) =>
+        new()
+        {
+            ["code"] = warning.Code,
+            ["node"] = OrNull(warning.Node),
+            ["message"] = warning.Message,
+            ["advice"] = warning.Advice,
+        };
+
     internal static JsonObject Describe(
         NodeStatus status,
         Dictionary<ushort, (LogIndex Index, ulong Hash)?> hashes,
@@ -74,6 +83,7 @@ internal static class ClusterEndpoints
                 ? JsonReply.Time(expiresAt.ToUnixTimeMilliseconds())
                 : null,
             ["diskFull"] = status.IsDiskFull,
+            ["warnings"] = status.Warnings.Count == 0 ? null : status.Warnings.ToJsonArray(Describe),
             ["shards"] = status.Shards.ToJsonArray(shard => Describe(shard, hashes[shard.Id.Value])),
             ["loops"] = status.Loops.ToJsonArray(static loop => new JsonObject
             {
@@ -106,11 +116,13 @@ internal static class ClusterEndpoints
             {
                 ["id"] = member.Id.Value,
                 ["http"] = member.Http,
+                ["peer"] = member.Peer,
                 ["role"] = member.IsVoter ? "voter" : "learner",
                 ["matchIndex"] = member.MatchIndex.Value,
                 ["lagMs"] = member.LagMs,
                 ["reachable"] = member.Reachable,
                 ["problem"] = member.Problem == NodeProblem.None ? null : member.Problem.Name(),
+                ["diskFull"] = member.IsDiskFull ? true : (bool?)null,
                 ["version"] = member.Version,
                 ["maxClusterVersion"] = (int?)member.MaxClusterVersion,
             }),

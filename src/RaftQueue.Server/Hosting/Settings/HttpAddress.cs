@@ -1,4 +1,5 @@
 using System.Net;
+using RaftQueue.Transport;
 
 namespace RaftQueue.Server.Hosting;
 
@@ -25,6 +26,6 @@ public sealed record HttpAddress(string Text, IPAddress? Address, int Port, bool
             return new HttpAddress(text, null, uri.Port, uri.Scheme == "https");
         if (!IPAddress.TryParse(uri.IdnHost.Trim('[', ']'), out IPAddress? address))
             return null;
-        return new HttpAddress(text, text.Contains('*') ? IPAddress.IPv6Any : address, uri.Port, uri.Scheme == "https");
+        return new HttpAddress(text, text.Contains('*') ? HostAndPort.AnyAddress : address, uri.Port, uri.Scheme == "https");
     }
 }

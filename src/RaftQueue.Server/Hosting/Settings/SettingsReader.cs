@@ -43,7 +43,7 @@ internal static class SettingsReader
                 Http = http,
                 Faktory = faktory,
                 FaktoryPassword = faktory is null || adminToken is null ? null : new FaktoryPassword(adminToken, previousToken),
-                Peer = settings.Text("Peer", PeerRule, IsHostAndPort),
+                Peer = settings.Text("Peer", PeerRule, IsListenAddress),
                 PeerTls = settings.Has("PeerTls") ? new PeerCertificate(settings.Section("PeerTls")) : null,
                 ClusterSecret = ReadClusterSecret(settings),
                 AdminToken = adminToken is null ? null : new AdminToken(adminToken),
@@ -117,9 +117,7 @@ internal static class SettingsReader
         return text.Length == 0 ? null : Parse(text)! with { Text = text };
 
         HttpAddress? Parse(string text) =>
-            IsHostAndPort(text.Replace("*:", "0.0.0.0:", StringComparison.Ordinal))
-                ? HttpAddress.TryParse($"{(http.IsHttps ? "https" : "http")}://{text}")
-                : null;
+            IsListenAddress(text) ? HttpAddress.TryParse($"{(http.IsHttps ? "https" : "http")}://{text}") : null;
     }
 
     private static (string? Current, string? Previous) ReadAdminTokens(SettingsSection settings)
@@ -308,12 +306,15 @@ internal static class SettingsReader
         {
             throw new SettingsException(
                 $"{settings.PathOf("MembersMoved")} is \"true\"; it is only for clusters that 'raftqueue dev' created. "
-                    + "To change a node's address, replace the node."
+                    + "To change a node's address, follow \"Move a node\" in the operations guide."
             );
         }
     }
 
     private static bool IsName(string text) => QueueName.IsValid(System.Text.Encoding.UTF8.GetBytes(text));
+
+    private static bool IsListenAddress(string text) =>
+        IsHostAndPort(text.StartsWith("*:", StringComparison.Ordinal) ? $"0.0.0.0{text[1..]}" : text);
 
     internal static bool IsHostAndPort(string text)
     {

@@ -36,6 +36,7 @@ internal static class ClusterCommand
             leaders.Select(leader => run.QueryNodeAsync(leader.Http, node => node.GetClusterAsync()))
         );
         Write(seen, [seen, .. views.OfType<ClusterInfo>()]);
+        WriteWarnings(seen);
         return ExitCode.Success;
     }
 
@@ -71,7 +72,7 @@ internal static class ClusterCommand
             ShardInfo? atLeader = views
                 .SelectMany(node => node.Shards)
                 .FirstOrDefault(other => other.Id == shard.Id && other.Role == "leader");
-            var table = new TextTable("  NODE", "ROLE", "HTTP", "MATCH", "LAG", "REACHABLE", "VERSION", "PROBLEM");
+            var table = new TextTable("  NODE", "ROLE", "HTTP", "PEER", "MATCH", "LAG", "REACHABLE", "VERSION", "PROBLEM");
             foreach (ClusterMember member in shard.Members)
             {
                 ClusterMember? known =
@@ -80,17 +81,45 @@ internal static class ClusterCommand
                     $"  {member.Id}",
                     member.Role ?? "-",
                     member.Http ?? "-",
+                    member.Peer ?? "-",
                     known?.MatchIndex is { } match ? $"{match}" : "-",
                     known is { Reachable: true, Lag: { } lag } ? $"{lag.TotalMilliseconds:0} ms" : "-",
                     member.Reachable ? "yes" : new Cell("no", ConsoleColor.Red),
                     member.Version ?? "-",
-                    member.Problem is { } problem ? new Cell(problem, ConsoleColor.Red) : "-"
+                    ProblemsOf(cluster, member) is [_, ..] problems ? new Cell(problems, ConsoleColor.Red) : "-"
                 );
             }
 
             table.Write();
             if (atLeader is null && shard.Leader is not null)
                 Console.Out.WriteLine("  The leader did not respond, so the progress of the other members is unknown.");
+        }
+    }
+
+    private static string ProblemsOf(ClusterInfo cluster, ClusterMember member)
+    {
+        string?[] problems =
+        [
+            member.Problem,
+            member.IsDiskFull ? "disk_full" : null,
+            .. cluster.Warnings.Where(warning => warning.Node == member.Id).Select(warning => warning.Code),
+        ];
+        return string.Join(',', problems.OfType<string>());
+    }
+
+    private static void WriteWarnings(ClusterInfo cluster)
+    {
+        IEnumerable<ClusterMember> members = cluster.Shards.SelectMany(shard => shard.Members).DistinctBy(member => member.Id);
+        foreach (ClusterMember member in members.Where(member => member.IsDiskFull))
+        {
+            Console.Out.WriteLine($"warning: The disk of node {member.Id} is full.");
+            Console.Out.WriteLine("  Free up space. If a majority of the disks are full, new jobs are rejected.");
+        }
+
+        foreach (ClusterWarning warning in cluster.Warnings)
+        {
+            Console.Out.WriteLine($"warning: {warning.Message}");
+            Console.Out.WriteLine($"  {warning.Advice}");
         }
     }
 

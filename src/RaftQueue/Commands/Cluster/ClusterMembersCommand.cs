@@ -49,11 +49,13 @@ internal static class ClusterMembersCommand
         return ClientCommand.Build("remove", "Remove a node from the cluster. Its process then exits.", [node], async run =>
         {
             int id = run.Parsed.GetValue(node);
-            if (await run.Client.RemoveMemberAsync(id))
-                return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, _ =>
-                    Console.Out.WriteLine($"node {id} is removed")
-                );
-            return ExitCode.Fail($"there is no node {id} in the cluster.");
+            if (!await run.Client.RemoveMemberAsync(id))
+                return ExitCode.Fail($"there is no node {id} in the cluster.");
+            // The status is read only on request, because the removed node may be the only one that this client knows.
+            if (run.IsJson)
+                return await run.ShowAsync("v1/cluster", ClientJson.Default.ClusterInfo, static _ => { });
+            Console.Out.WriteLine($"node {id} is removed");
+            return ExitCode.Success;
         });
     }
 

@@ -1,0 +1,43 @@
+namespace RaftQueue.Cli.Tests;
+
+/// <summary>Checks what the commands report to an operator who needs to free up space.</summary>
+[Trait("Category", "Long")]
+public sealed class OperatorHintTests
+{
+    [Fact]
+    public async Task AFullDiskIsAProblemOfItsMember()
+    {
+        using var server = new FixedResponseServer("")
+        {
+            Cluster =
+                """{"clusterId":"c","nodeId":1,"shards":[{"members":[{"id":1},{"id":2,"reachable":true,"diskFull":true}]}]}""",
+        };
+        Run.Result result = await Run.ToEndAsync("cluster", "--server", server.Address);
+        Assert.Matches("\n  1 .* -\n  2 .* disk_full\n", result.Ok());
+        Assert.Contains("warning: The disk of node 2 is full.", result.Lines);
+    }
+
+    [Fact]
+    public async Task ABulkActionThatCanNeverMatchNamesTheRightCommand()
+    {
+        using var node = new ServedNode(1);
+        await ServedNode.StartClusterAsync(node);
+        (await node.CommandAsync("enqueue", "mail", "{}")).Ok();
+        (string Arguments, string Hint)[] cases =
+        [
+            ("delete mail --state ready", "raftqueue queues purge"),
+            ("delete mail --retrying", "raftqueue jobs cancel"),
+            ("cancel mail --state dead --state succeeded", "raftqueue jobs delete"),
+            ("retry mail --state succeeded", "raftqueue job retry"),
+            ("move mail --state cancelled --to other", "raftqueue jobs retry"),
+        ];
+        foreach ((string arguments, string hint) in cases)
+        {
+            Run.Result result = await node.CommandAsync(["jobs", .. arguments.Split(' ')]);
+            Assert.Contains(hint, result.Error, StringComparison.Ordinal);
+            Assert.NotEqual(0, result.Code);
+        }
+
+        Assert.Matches("1 job", (await node.CommandAsync("jobs", "cancel", "mail", "--state", "ready", "--state", "dead")).Ok());
+    }
+}

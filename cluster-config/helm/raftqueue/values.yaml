@@ -41,6 +41,8 @@ service:
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
   externalTrafficPolicy: ""
+  # Set to PreferDualStack to give the service both an IPv4 and an IPv6 address. The nodes always listen on both.
+  ipFamilyPolicy: ""
 
 # Admits only the nodes to the peer port, and only the nodes, backups and these clients to the client ports.
 networkPolicy:

@@ -109,8 +109,8 @@ invalid setting reaches only the pods that have been replaced.
   "ClusterId" (include "raftqueue.clusterId" .)
   "NodeId" "$(POD_INDEX)"
   "DataDirectory" "/var/lib/raftqueue/data"
-  "Http" (printf "%s://0.0.0.0:%s" $scheme $port)
-  "Peer" "0.0.0.0:9090"
+  "Http" (printf "%s://*:%s" $scheme $port)
+  "Peer" "*:9090"
   "AdminTokenFile" "/etc/raftqueue/admin-token"
   "ClusterSecretFile" "/etc/raftqueue/secrets/cluster-secret" }}
 {{- /* A node uses Members only if all of them are empty, so a pod that is added later needs no Join setting. */}}
@@ -121,7 +121,7 @@ invalid setting reaches only the pods that have been replaced.
   {{- $_ := set $settings (printf "Members:%d:Http" $index) (printf "%s://%s:%s" $scheme $host $port) }}
 {{- end }}
 {{- if .Values.faktory }}
-  {{- $_ := set $settings "Faktory" "0.0.0.0:7419" }}
+  {{- $_ := set $settings "Faktory" "*:7419" }}
 {{- end }}
 {{- if .Values.tls.peerSecretName }}
   {{- $_ := set $settings "PeerTls:Certificate" "/etc/raftqueue/peer/tls.crt" }}

@@ -104,6 +104,7 @@
     - href: development.md
     - href: releasing.md
     - href: formats.md
+    - href: command-costs.md
     - href: decisions/README.md
       items:
         - href: decisions/0001-own-consensus-core.md

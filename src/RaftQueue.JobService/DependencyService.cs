@@ -95,6 +95,27 @@ public sealed class DependencyService(Node node)
         });
 
     /// <summary>
+    /// Requires that the parents of external jobs are in the caller's queues. One that does not exist is not, because another
+    /// queue may be about to get its id. Returns whether all are leased, or null if a read fails.
+    /// </summary>
+    internal async Task<bool?> CheckParentsAsync(Caller caller, IEnumerable<JobId> parents)
+    {
+        var missing = new HashSet<JobId>();
+        bool areLeased = true;
+        bool isRead = await TryReadAllAsync(parents, missing, (parent, read) =>
+            {
+                JobView job = JobAccess.ViewOf(read);
+                if (!caller.MayUse(job.Queue))
+                    throw caller.Outside($"The parent {parent}");
+                areLeased &= job.State == JobState.Leased;
+            })
+            .ConfigureAwait(false);
+        if (caller.IsRestricted && missing.Count > 0)
+            throw caller.Outside($"The parent {missing.First()} does not exist or");
+        return isRead ? areLeased && missing.Count == 0 : null;
+    }
+
+    /// <summary>
     /// Checks what the shard of a waiting job cannot: that the jobs it names in other shards exist and are external. Neither an
     /// id nor whether its job is external ever changes, so the check remains valid. The jobs' outcomes are then retained for <see
     /// cref="JobLimits.DependencyHoldMs"/>, which covers the arrival of the subscriptions. Returns false if a step fails.

@@ -24,6 +24,11 @@ public sealed class JobsService(Node node)
         ReadOnlyMemory<byte> body = jobs.BodyFor(caller);
         caller.RequireQueue(jobs.Queue);
         jobs.Privileges.Authorize(caller);
+        bool? areParentsLeased = jobs.Privileges.Parents is { } parents
+            ? await _dependencies.CheckParentsAsync(caller, parents).ConfigureAwait(false)
+            : false;
+        if (areParentsLeased is null)
+            return new EnqueueOutcome(CommandOutcome.NotApplied(shard, NotAppliedReason.NoLeader), jobs.IsSingle);
         List<(int Job, JobId Id)>? missing = null;
         IEnumerable<JobId>? held = null;
         // The command does not require that the dependencies of a duplicate exist. If the duplicate's key is freed and the job is
@@ -48,7 +53,7 @@ public sealed class JobsService(Node node)
                 body = MissingDependencies.Replace(body.Span, ids);
         }
 
-        body = node.WithRemoteUsage(shard, body, jobs.Queue);
+        body = node.WithRemoteUsage(shard, body, areParentsLeased.Value, jobs.Queue);
         CommandOutcome outcome = await node.EnqueueAsync(shard, jobs.Queue, body, waitMs, aborted).ConfigureAwait(false);
         if (held is not null)
             await _dependencies.EndHoldsAsync(WithoutSubscription(held, shard, outcome)).ConfigureAwait(false);

@@ -65,7 +65,10 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>For every check of new work against quotas with <c>maxBytes</c>, in order, whether it exceeded one.</summary>
     public List<bool> ByteQuotaVerdicts { get; } = [];
 
-    /// <summary>The number of items with the status <see cref="LeaseVerbStatus.Deferred"/>.</summary>
+    /// <summary>For every valid item with follow-up jobs, in order, whether an overfull state deferred it.</summary>
+    public List<bool> OverfullVerdicts { get; } = [];
+
+    /// <summary>The number of items that were deferred for lack of room.</summary>
     public int DeferredItems { get; internal set; }
 
     /// <summary>The queue name of each succeeded job that was removed early. The arrays must not be modified.</summary>
@@ -177,6 +180,7 @@ public sealed class ApplyOutput : IDisposable
         FireCodes.Clear();
         MoveCodes.Clear();
         ByteQuotaVerdicts.Clear();
+        OverfullVerdicts.Clear();
         DeferredItems = 0;
         RemovedHistory.Clear();
         Buffer.Clear(MaxRetainedBytes);

@@ -85,6 +85,8 @@ public ref struct JobFilter
         || !Ids.IsEmpty
         || Parent is not null;
 
+    internal readonly int TagCount => new MessagePackReader(Tags).TryReadArrayHeader(out int count) ? count : 0;
+
     public readonly bool HasText => !PayloadContains.IsEmpty || !ErrorContains.IsEmpty;
 
     /// <summary>Whether the jobs that match reveal something about their payloads.</summary>

@@ -79,6 +79,9 @@ public ref struct JobSpec
     /// </summary>
     internal ProducerSettings ProducerSettings;
 
+    /// <summary>The position from which the job was read, which identifies it within its list.</summary>
+    internal int Position;
+
     public readonly void Write(in MessagePackWriter writer)
     {
         RecordWriter record = writer.WriteRecordHeader(RequiredFields);
@@ -122,6 +125,7 @@ public ref struct JobSpec
     public static bool TryRead(scoped ref MessagePackReader reader, out JobSpec spec)
     {
         JobSpec read = default;
+        read.Position = reader.Position;
         bool isValid =
             reader.TryReadRecordHeader(RequiredFields, out int rest)
             && read.TryReadFields(ref reader)

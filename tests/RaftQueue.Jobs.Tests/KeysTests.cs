@@ -358,11 +358,17 @@ public sealed class KeysTests
     [InlineData("", "12345678901234567890.0", "[12345678901234567890.0]")]
     [InlineData("/a", "{\"a\":", "[null]")]
     [InlineData("/a", "", "[null]")]
-    public void AKeyIsDerivedFromPointersIntoThePayload(string pointer, string payload, string expected)
+    [InlineData("/b /a/y /a! /a/x /", """{"":0,"a":{"x":1,"y":"2"},"a!":[3],"b":4}""", """[4,"2",[3],1,0]""")]
+    [InlineData("/a/x /a/y", """{"a":{"x":1},"\u0061":{"y":2}}""", "[null,2]")]
+    [InlineData("/a/x", """{"a":{"x":1},"a":2}""", "[null]")]
+    [InlineData("/1/0 /10 /0/0", """[1,{"0":5}]""", "[5,null,null]")]
+    [InlineData("/a /b /c", """{"a":"\ud800x","b":{"\udc00":1},"c":"\\ud800\n","\ud800":0}""", """[null,null,"\\ud800\u000a"]""")]
+    [InlineData("", "\"\\ud83d\\uDE00\"", "[\"\U0001F600\"]")]
+    public void AKeyIsDerivedFromPointersIntoThePayload(string pointers, string payload, string expected)
     {
         using var derived = new DerivedKey();
         ReadOnlySpan<byte> key = derived.Derive(
-            [Encoding.UTF8.GetBytes(pointer)],
+            new UniquePointers(pointers.Split(' ').Select(Encoding.UTF8.GetBytes)),
             PayloadKind.Json,
             Encoding.UTF8.GetBytes(payload)
         );
@@ -376,9 +382,9 @@ public sealed class KeysTests
         byte[] payload = Encoding.UTF8.GetBytes($"\"{new string('x', 5000)}\"");
         string key = Encoding.UTF8.GetString(
             derived.Derive(
-                [
+                new UniquePointers([
                     [],
-                ],
+                ]),
                 PayloadKind.Json,
                 payload
             )

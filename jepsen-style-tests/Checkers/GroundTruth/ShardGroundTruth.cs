@@ -150,7 +150,7 @@ public sealed class ShardGroundTruth
             output.Clear();
             long pagesBefore = pages.AllocatedPages;
             store.Apply(header, entry.Span, output);
-            CheckStateFull(store, Math.Max(pagesBefore, pages.AllocatedPages), output.Codes);
+            CheckStateFull(store, Math.Max(pagesBefore, pages.AllocatedPages), output);
             if (_audits?.Contains(header.Index.Value) == true)
                 _rootHashes.Add(header.Index.Value, pages.ComputeRootHash());
             RecordFired(store, output);
@@ -175,12 +175,14 @@ public sealed class ShardGroundTruth
     /// in the middle of a log entry cannot be observed, so the check only requires the number before or after the entry to be
     /// close to the limit (the high-water mark).
     /// </summary>
-    private void CheckStateFull(JobStore store, long pages, List<ResultCode> codes)
+    private void CheckStateFull(JobStore store, long pages, ApplyOutput output)
     {
-        if (!codes.Contains(ResultCode.StateFull))
+        // With several shards, another shard may have deferred the item.
+        bool isOverfull = store.Settings.Shards == 1 && output.OverfullVerdicts.Contains(true);
+        if (!isOverfull && !output.Codes.Contains(ResultCode.StateFull))
             return;
         long highWater = store.Settings.StateHighWaterPages;
-        if (highWater == 0 || pages + PagesFreedPerEntry < highWater)
+        if (highWater == 0 || pages + PagesFreedPerEntry < (isOverfull ? highWater * 5 / 4 : highWater))
             _truth.ReportDifference(
                 $"new work was rejected at {store.AppliedIndex} for lack of space, with only {pages} of {highWater} pages in use"
             );
@@ -220,7 +222,7 @@ public sealed class ShardGroundTruth
 
     private void CompareQuotas(JobStore store)
     {
-        if (_model.ByteQuotaVerdicts.Count > 0)
+        if (_model.Space.HasUnusedVerdicts)
             _truth.ReportDifference($"entry {store.AppliedIndex} checked a quota for something that is not new work");
         if (!_model.Quotas.SequenceEqual(store.Quotas.Rows.Select(row => (row.Quota, row.Local.Queues))))
             _truth.ReportDifference($"after entry {store.AppliedIndex}, the quotas should be {string.Join(", ", _model.Quotas)}");
@@ -232,7 +234,7 @@ public sealed class ShardGroundTruth
         _model.FireCodes.Clear();
         foreach (ResultCode code in output.FireCodes)
             _model.FireCodes.Enqueue(code);
-        output.ByteQuotaVerdicts.ForEach(_model.ByteQuotaVerdicts.Enqueue);
+        _model.Space.Add(output);
         _model.MoveCodes.Clear();
         foreach (ResultCode code in output.MoveCodes)
             _model.MoveCodes.Enqueue(code);

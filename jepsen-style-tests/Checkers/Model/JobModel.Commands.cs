@@ -24,8 +24,9 @@ public sealed partial class JobModel
         ModelQueue? queue = Queue(name);
         if (queue is null && _queues.Count >= Settings.MaxQueues)
             return (ResultCode.TooManyQueues, "");
-        bool isNewWork = !specs.All(spec => spec is { IsExternal: true, Parent: not null });
-        if (StateIsFull && isNewWork)
+        bool isNewWork =
+            RemoteUsage?.AreParentsLeased != true || !specs.All(spec => spec is { IsExternal: true, Parent: not null });
+        if (StateIsFull)
             return (ResultCode.StateFull, "");
         List<string> conflicts = UniqueConflicts(queue, specs);
         if (conflicts.Count > 0)

@@ -423,8 +423,8 @@ internal sealed partial class SeedEnd(
     private bool IsStateFull(string queue)
     {
         ShardApply apply = cluster.Nodes[0].Node!.Parts.Applies[ShardOf(queue).Value];
-        long max = apply.Store.Settings.StateHighWaterPages;
-        return max > 0 && apply.State.Pages.AllocatedPages > max;
+        (long pages, long jobBytes, long max) = apply.Store.Size;
+        return max > 0 && pages > max && (3 * jobBytes > max * 4096 || pages > 2 * max);
     }
 
     public Operation LeaseAndAck(string queue, int maxJobs = ClientRequests.MaxJobsPerLease)

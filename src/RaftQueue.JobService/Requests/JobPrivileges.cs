@@ -7,14 +7,17 @@ internal struct JobPrivileges
 {
     // The encoded lists of limits. The jobs of a batch usually have the same one, which is then stored once.
     private List<byte[]>? _limits;
-    private bool _namesParent;
 
     public bool HasDeadJobs { readonly get; private set; }
+
+    /// <summary>The parents that external jobs name, whose queues must be looked up. Null if there are none.</summary>
+    public HashSet<JobId>? Parents { readonly get; private set; }
 
     public void Add(scoped in JobSpec job)
     {
         HasDeadJobs |= job.IsDead;
-        _namesParent |= job.Parent is not null;
+        if (job.Parent is { } parent)
+            (Parents ??= []).Add(parent);
         if (!job.Limits.IsEmpty && (_limits is null || !job.Limits.SequenceEqual(_limits[^1])))
             (_limits ??= []).Add(job.Limits.ToArray());
     }
@@ -25,7 +28,7 @@ internal struct JobPrivileges
         if (HasDeadJobs)
             caller.Require(Roles.Admin, "Enqueuing a dead job");
         // Such a job may exceed a quota, which a producer must not do.
-        if (_namesParent)
+        if (Parents is not null)
             caller.Require(Roles.Work, "Enqueuing a job with a parent");
         if (_limits is null || !caller.IsRestricted)
             return;

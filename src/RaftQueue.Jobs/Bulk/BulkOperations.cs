@@ -25,6 +25,9 @@ internal sealed class BulkOperations(
     /// <summary>The number of bytes of a payload or error that can be searched for one point.</summary>
     private const int TextBytesPerPoint = 128;
 
+    /// <summary>The units of the <see cref="WorkMeter"/> that cost one more point. An ordinary job needs fewer.</summary>
+    private const int WorkPerPoint = 8_192;
+
     private const int MaxArrivalTextBytes = 512 * 1024;
 
     private readonly OperationScan _scan = new(state, readAhead);
@@ -90,8 +93,9 @@ internal sealed class BulkOperations(
     /// </summary>
     public void Advance()
     {
+        long arrivalWork = WorkMeter.Budget / Math.Max(1, _operations.Running.Length);
         foreach (RunningOperation operation in _operations.Running)
-            ScanArrivals(operation);
+            ScanArrivals(operation, workLimit: _entry.Work.Total + arrivalWork);
         if (_entry.StepPercent == 0)
             return;
         int standardPoints = _state.Settings.OperationJobsPerEntry * JobPoints;
@@ -154,9 +158,9 @@ internal sealed class BulkOperations(
     /// <summary>
     /// Scans one extra job, outside the work budget, for each job that was added or changed state since the last call, so that
     /// producers cannot outrun the scan. This work is proportional to the work that affected those jobs, except for searching
-    /// text, which is therefore limited. Later entries take the remaining steps.
+    /// text and tags, which is therefore limited. Later entries take the remaining steps.
     /// </summary>
-    private void ScanArrivals(RunningOperation operation)
+    private void ScanArrivals(RunningOperation operation, long workLimit)
     {
         int arrivals = operation.Record.Arrivals;
         if (arrivals == 0)
@@ -165,8 +169,13 @@ internal sealed class BulkOperations(
         JobFilter filter = operation.ReadFilter();
         readAhead.BeginTurn();
         long searchLimit = _state.Text.SearchedBytes + MaxArrivalTextBytes;
-        for (; arrivals > 0 && record.Phase == OperationPhase.Scanning && _state.Text.SearchedBytes < searchLimit; arrivals--)
-            _scan.Step(operation, filter, arrivals);
+        while (
+            arrivals > 0
+            && record.Phase == OperationPhase.Scanning
+            && _state.Text.SearchedBytes < searchLimit
+            && _entry.Work.Total < workLimit
+        )
+            _scan.Step(operation, filter, arrivals--);
         record.Arrivals = record.Phase == OperationPhase.Scanning ? arrivals : 0;
     }
 
@@ -185,7 +194,7 @@ internal sealed class BulkOperations(
             // When a queue is deleted, no client can observe the order in which its jobs are removed. They are therefore removed
             // as the scan finds them, which keeps the set of jobs awaiting processing small.
             bool mayProcess = record.Phase == OperationPhase.Processing || record.Type == CommandType.DeleteQueue;
-            long searchedBefore = _state.Text.SearchedBytes;
+            (long searchedBefore, long workBefore) = (_state.Text.SearchedBytes, _entry.Work.Total);
             if (record.Type == CommandType.DeleteQueue && TryDeleteLeased(record))
                 spent += JobPoints;
             else if (mayProcess && operation.Selection.TryFirst(out JobSelection.Entry next))
@@ -195,6 +204,7 @@ internal sealed class BulkOperations(
             else
                 spent += End(operation);
             spent += (int)((_state.Text.SearchedBytes - searchedBefore) / TextBytesPerPoint);
+            spent += (int)((_entry.Work.Total - workBefore) / WorkPerPoint);
         }
 
         return spent;

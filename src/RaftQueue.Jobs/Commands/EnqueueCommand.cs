@@ -22,7 +22,7 @@ public ref struct EnqueueCommand
 
     /// <summary>
     /// Whether any job is not an event that a handler creates. Accepted jobs need those events to finish, so they are admitted
-    /// like follow-up jobs.
+    /// like follow-up jobs while their parents are leased.
     /// </summary>
     public bool HasNewWork;
 

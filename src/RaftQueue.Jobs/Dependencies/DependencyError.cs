@@ -5,8 +5,11 @@ namespace RaftQueue.Jobs;
 internal static class DependencyError
 {
     /// <summary>Copies a failed job's reason and error to its dependency record. The job's run data must be loaded.</summary>
-    public static void RecordFailure(ShardState state, long record, in JobRecord job, JobReason reason) =>
+    public static void RecordFailure(ShardState state, long record, in JobRecord job, JobReason reason)
+    {
+        state.Entry.Work.AddParsed(reason == JobReason.Dependency ? job.Rare.Length : 0);
         state.Dependencies.SetFailure(record, reason, reason == JobReason.Dependency ? Of(state, job) : state.Jobs.Run.LastError);
+    }
 
     /// <summary>Returns the <c>error</c> of a job that ended because of a dependency, which names that dependency.</summary>
     public static byte[] Of(ShardState state, in JobRecord job)

@@ -80,7 +80,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
     }
 
     /// <summary>
-    /// Returns an upper bound on the size of the results and errors that are delivered with a lease of this job.
+    /// Returns the size of the dependencies, with their results and errors, that a lease of this job delivers.
     /// </summary>
     public long ResultBytes(in JobRecord job)
     {
@@ -90,7 +90,7 @@ internal sealed class DependencyViews(ShardState state) : JobStorePart(state)
         long bytes = 0;
         for (int i = 0; i < stored.Count; i++)
             bytes += _dependencies.OutcomeLength(_dependencies[stored[i]]);
-        return Math.Min(bytes, JobLimits.MaxDependencyResultBytes);
+        return Math.Min(bytes, JobLimits.MaxDependencyResultBytes) + (stored.Count * QueueBytes.PerDependency);
     }
 
     private void WriteRow(

@@ -70,16 +70,34 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         var stored = new StoredDependencies(all.WithoutWaits());
         if (job.AwaitsEvent || (stored.Count > 0 && stored.RunsAfterFailure != runsAfterFailure))
             return false;
-        var known = new HashSet<JobId>();
-        for (int i = 0; i < stored.Count; i++)
-            known.Add(_dependencies[stored[i]].Job);
-        ids.RemoveAll(known.Contains);
+        RemoveKnown(job, ids);
         if (ids.Count == 0)
             return true;
         ulong sequence = job.Sequence;
         bool mayFormCycle =
             _dependencies.HasDependents(sequence) || ids.Exists(id => id.Shard == _state.Shard && id.Sequence == sequence);
         return job.Attempt == 0 && !all.HasWaits && !mayFormCycle && stored.Count + ids.Count <= JobLimits.MaxDependencies;
+    }
+
+    /// <summary>Removes the ids that are among the dependencies with which a job was enqueued or replaced.</summary>
+    private void RemoveKnown(in JobRecord job, List<JobId> ids)
+    {
+        RareFields rare = _jobs.Rare(job);
+        var all = new StoredDependencies(rare.DependsOn);
+        ulong sequence = job.Sequence;
+        // The index avoids reading every dependency, but cannot distinguish them from the job's waits and its parent.
+        if (!all.HasWaits && !(rare.Parent is { } parent && ids.Exists(id => id with { Slot = parent.Slot } == parent)))
+        {
+            ids.RemoveAll(id => _state.Successors.Contains(id, sequence));
+            return;
+        }
+
+        var stored = new StoredDependencies(all.WithoutWaits());
+        _entry.Work.AddParsed(rare.DependsOn.Length);
+        HashSet<JobId> unknown = [.. ids];
+        for (int i = 0; i < stored.Count && unknown.Count > 0; i++)
+            unknown.Remove(_dependencies[stored[i]].Job);
+        ids.RemoveAll(id => !unknown.Contains(id));
     }
 
     /// <summary>Links a job to more dependencies, and returns their records for its <see cref="StoredDependencies"/>.</summary>
@@ -122,6 +140,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
     /// </summary>
     public JobState? Track(in JobRecord job, in DependencyLink link, long slot, out UnmetDependency previous)
     {
+        _entry.Work.AddSteps(1);
         DependencyRecord record = _dependencies[slot];
         previous = _dependencies.Unmet.Remove(link.Dependent, slot, record.Number);
         // A job that is cancelled together with its dependencies must not run without them when it is retried first. The mark
@@ -334,6 +353,7 @@ internal sealed partial class Dependents(ShardState state, CurrentJobs current) 
         ReadOnlySpan<byte> result = default
     )
     {
+        _entry.Work.AddCopied(result.Length);
         ulong number = ++_state.Root.LastSequence;
         return _dependencies.Add(
             new DependencyRecord

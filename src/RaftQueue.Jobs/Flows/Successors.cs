@@ -21,6 +21,12 @@ internal sealed class Successors(ShardState state, OrderedTree tree)
     public void Add(in JobId predecessor, in JobId successor) =>
         tree.Insert(Entry(predecessor, successor.Sequence, successor.Slot));
 
+    public bool Contains(in JobId predecessor, ulong successorSequence)
+    {
+        TreeEntry before = Entry(predecessor, successorSequence, slot: 0);
+        return tree.TryNext(before, out TreeEntry next) && (next.Major, next.Minor) == (before.Major, before.Minor);
+    }
+
     /// <summary>Removes the links from a job's parent and dependencies, whose records must still exist, to the job.</summary>
     public void Remove(long slot, in JobRecord job)
     {

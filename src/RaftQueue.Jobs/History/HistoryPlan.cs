@@ -58,7 +58,7 @@ public sealed class HistoryPlan
 
     private static long ExcessOfState(JobStore store) =>
         store.Settings.StateHighWaterPages is > 0 and var pages
-            ? Excess(store.StateBytes, pages * PageStore.PageSize, StatePercent)
+            ? Excess(store.Size.UsedBytes, pages * PageStore.PageSize, StatePercent)
             : 0;
 
     private static long ExcessOf(QuotaRow own, IReadOnlyList<JobStore> all, long nowMs)

@@ -39,6 +39,28 @@ internal sealed class JobHistory(ShardState state)
         return state.Jobs.Run.FinishedAt + MinAgeMs;
     }
 
+    /// <summary>Applies a <see cref="RemoveHistoryCommand"/>. The leader plans again for jobs beyond the work budget.</summary>
+    public ResultCode RemoveEarly(ReadOnlySpan<byte> body, CurrentJobs current, JobLifecycle lifecycle)
+    {
+        if (RemoveHistoryCommand.Read(body) is not { } command)
+            return ResultCode.InvalidCommand;
+        foreach ((long slot, ulong sequence) in command.Jobs.TakeWhile(_ => !state.Entry.Work.IsCommandSpent))
+        {
+            bool isRemovable =
+                current.TryTouch(slot, sequence, out JobRecord job, out QueueState queue)
+                && !IsKeptIn(queue)
+                && RemovableAtMs(job) <= state.Entry.Now;
+            if (!isRemovable)
+                continue;
+            // As at the end of its retention, the job leaves its result to its dependents, and its key to its window.
+            lifecycle.Evict(queue, slot, ref job);
+            state.Entry.MixOutcome(sequence);
+            state.Entry.Output.RemovedHistory.Add(queue.Name);
+        }
+
+        return ResultCode.Ok;
+    }
+
     private void Count(QueueState queue, long bytes)
     {
         queue.Record.HistoryBytes += bytes;

@@ -23,7 +23,6 @@ internal sealed partial class Enqueues(
     // unique key, this is the id of the existing job.
     private readonly List<JobId> _earlier = [];
     private readonly HashSet<int> _referenced = []; // The indexes of the command's jobs that later jobs depend on.
-    private ulong[] _batchHashes = new ulong[128];
 
     /// <summary>
     /// The slot of the most recently enqueued job or, if its unique key was already taken, of the existing job with that key.
@@ -46,7 +45,9 @@ internal sealed partial class Enqueues(
         QueueState? queue = _queues.Find(command.Queue);
         if (queue is null && _queues.Count >= _state.Settings.MaxQueues)
             return ResultCode.TooManyQueues;
-        if (_state.IsFull && command.HasNewWork)
+        BeginList();
+        command.HasNewWork |= !_state.Admission.AreParentsLeased;
+        if (command.HasNewWork ? _state.IsFull : _state.Size.IsOverfull)
             return ResultCode.StateFull;
         if (command.HasReject && HasUniqueConflict(queue, command))
             return ResultCode.UniqueConflict;
@@ -103,6 +104,9 @@ internal sealed partial class Enqueues(
                 _referenced.Add(each.Current.EarlierJob);
         }
     }
+
+    /// <summary>Must precede the first call of <see cref="KeyOf"/> for the jobs of a list.</summary>
+    public void BeginList() => _derivedKey.BeginList();
 
     public void EndList()
     {
@@ -171,9 +175,7 @@ internal sealed partial class Enqueues(
     {
         if (!spec.UniqueKey.IsEmpty)
             return spec.UniqueKey;
-        if (queue is null || queue.Settings.UniqueBy.Count == 0)
-            return default;
-        return _derivedKey.Derive(queue.Settings.UniqueBy, spec.PayloadKind, spec.Payload);
+        return queue?.Settings.UniquePointers is { } pointers ? _derivedKey.Of(pointers, spec, _entry.Work) : default;
     }
 
     /// <summary>
@@ -182,9 +184,6 @@ internal sealed partial class Enqueues(
     /// </summary>
     private bool HasUniqueConflict(QueueState? queue, scoped in EnqueueCommand command)
     {
-        if (command.Count > _batchHashes.Length)
-            _batchHashes = new ulong[command.Count];
-        uint page = queue?.Page.Value ?? 0;
         var writer = new MessagePackWriter(_entry.Reply);
         for (int pass = 0, rejections = 0; pass < 2; pass++)
         {
@@ -196,16 +195,17 @@ internal sealed partial class Enqueues(
                     writer.WriteRowsStart(rejections);
             }
 
+            HashSet<byte[]>? earlier = command.Count > 1 ? new(new NameComparer()) : null;
             MessagePackReader jobs = command.Jobs;
             for (int i = 0; i < command.Count; i++)
             {
                 Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
                 ReadOnlySpan<byte> key = KeyOf(queue, spec);
-                _batchHashes[i] = key.IsEmpty ? 0 : _keys.HashOf(page, key);
+                bool isRepeated = !key.IsEmpty && earlier?.Add(key.ToArray()) == false;
                 if (spec.OnConflict != ConflictChoice.Reject || spec.UniqueKey.IsEmpty)
                     continue;
                 long holder = queue is null ? 0 : current.FindHolder(queue, key);
-                if (holder == 0 && !IsTakenEarlier(queue, command, i, key))
+                if (holder == 0 && !isRepeated)
                     continue;
                 if (pass == 0)
                     rejections++;
@@ -291,22 +291,6 @@ internal sealed partial class Enqueues(
     {
         ReadOnlySpan<byte> key = KeyOf(queue, spec);
         return queue is not null && !key.IsEmpty && current.FindHolder(queue, key) != 0;
-    }
-
-    private bool IsTakenEarlier(QueueState? queue, scoped in EnqueueCommand command, int index, scoped ReadOnlySpan<byte> key)
-    {
-        ReadOnlySpan<ulong> earlier = _batchHashes.AsSpan(0, index);
-        if (!earlier.Contains(_batchHashes[index]))
-            return false;
-        MessagePackReader jobs = command.Jobs;
-        for (int i = 0; i < index; i++)
-        {
-            Invariant.That(JobSpec.TryRead(ref jobs, out JobSpec spec), "the jobs were already validated");
-            if (earlier[i] == _batchHashes[index] && KeyOf(queue, spec).SequenceEqual(key))
-                return true;
-        }
-
-        return false;
     }
 
     private void WriteRejection(in MessagePackWriter writer, int index, long holder)
@@ -457,6 +441,7 @@ internal sealed partial class Enqueues(
     {
         if (_queues.Find(command.Queue) is not { Settings.WaitsWhenFull: true } queue)
             return 0;
+        BeginList();
         int created = CountNew(queue, command, isReadOnly: true);
         return created <= queue.Settings.MaxJobs ? created : 0;
     }

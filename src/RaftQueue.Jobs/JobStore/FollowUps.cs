@@ -17,15 +17,29 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     // The revision of the current item's job during its lease. A follow-up may replace that job.
     private long _parentRevision;
 
+    /// <summary>Must be called before anything else is done with the follow-ups of an item.</summary>
+    public void BeginItem(ReadOnlySpan<byte> followUps)
+    {
+        enqueues.BeginList();
+        _entry.Work.AddSteps(new FollowUp.Reader(followUps).Count);
+    }
+
     /// <summary>
-    /// Checks whether any follow-up would be rejected as an enqueue. A full queue or shard is no reason to reject one, because
-    /// work that has started must be able to finish. Follow-ups for other shards are checked only for capacity.
+    /// Checks whether any follow-up would be rejected as an enqueue. Work that has started must be able to finish, so a full
+    /// queue or shard accepts them until the shard is overfull. Follow-ups for other shards are checked only for capacity.
     /// </summary>
     /// <param name="followUps">See <see cref="FollowUp.TryReadAll"/>.</param>
     /// <param name="parent">The job whose lease ends.</param>
     /// <param name="succeeding">The slot of a job whose unique key will be free by then, or 0.</param>
+    /// <param name="runsAgain">Whether the parent will run again without waiting for its follow-ups.</param>
     /// <param name="rejectedIndex">The index of the rejected follow-up, if any.</param>
-    public ResultCode Check(ReadOnlySpan<byte> followUps, in JobRecord parent, long succeeding, out int rejectedIndex)
+    public ResultCode Check(
+        ReadOnlySpan<byte> followUps,
+        in JobRecord parent,
+        long succeeding,
+        bool runsAgain,
+        out int rejectedIndex
+    )
     {
         if (HasUnresolvableReference(followUps, out rejectedIndex))
             return ResultCode.ReferencesOtherShard;
@@ -58,6 +72,9 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
                 return ResultCode.UniqueConflict;
         }
 
+        rejectedIndex = 0;
+        if (!followUps.IsEmpty && GrowsOverfullState(followUps, parent, succeeding, runsAgain))
+            return Defer(ResultCode.StateFull);
         return createsQueue || _state.Admission.HasQuotas
             ? Admit(followUps, parent, succeeding, out rejectedIndex)
             : ResultCode.Ok;
@@ -96,15 +113,32 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
         {
             long bytes = enqueues.GrowthOf(_queues.Find(each.Current.Queue), each.Current.Job, succeeding);
             ResultCode code = _state.Admission.AddFollowUp(each.Current.Queue, bytes, limitsBytes);
-            if (code == ResultCode.Ok)
-                continue;
-            _state.Admission.HasDeferredItem = true;
-            _entry.Output.DeferredItems++;
-            return code;
+            if (code != ResultCode.Ok)
+                return Defer(code);
         }
 
         _state.Admission.Accept();
         return ResultCode.Ok;
+    }
+
+    private ResultCode Defer(ResultCode code)
+    {
+        _state.Admission.HasDeferredItem = true;
+        _entry.Output.DeferredItems++;
+        return code;
+    }
+
+    /// <summary>Follow-ups may take the place of their parent in an overfull state, unless the parent keeps it.</summary>
+    private bool GrowsOverfullState(ReadOnlySpan<byte> followUps, in JobRecord parent, long succeeding, bool runsAgain)
+    {
+        (long bytes, bool isOverfull) = (0, false);
+        for (var each = new FollowUp.Reader(followUps); !isOverfull && each.MoveNext(); )
+            isOverfull = _state.Admission.IsOverfullFor(each.Current.Queue);
+        for (var each = new FollowUp.Reader(followUps); isOverfull && each.MoveNext(); )
+            bytes += enqueues.GrowthOf(_queues.Find(each.Current.Queue), each.Current.Job, succeeding);
+        bool grows = bytes > 0 && (runsAgain || _state.Bytes.Exceeds(bytes, parent));
+        _entry.Output.OverfullVerdicts.Add(grows);
+        return grows;
     }
 
     /// <summary>
@@ -219,6 +253,7 @@ internal sealed class FollowUps(ShardState state, Enqueues enqueues, CurrentJobs
     {
         if (!FollowUpsCommand.TryRead(body, out FollowUpsCommand command))
             return ResultCode.InvalidCommand;
+        enqueues.BeginList();
         ulong owner = command.Owner;
         ShardId? sender = null;
         for (var each = new FollowUp.Reader(command.FollowUps); each.MoveNext(); )

@@ -97,6 +97,7 @@ public sealed partial class JobStore
         _entry.MixOutcome(Root.LastSequence);
         _entry.MixOutcome(Root.LastFence);
         _entry.MixOutcome((ulong)_entry.TimersLeft);
+        _entry.MixOutcome((ulong)_entry.Work.Total);
         Root.AppliedIndex = header.Index.Value;
         Root.AppliedTerm = header.Term.Value;
         Root.LastTimestampMs = _entry.Now;
@@ -133,8 +134,7 @@ public sealed partial class JobStore
         bool numbered = !isInternal && type != CommandType.Lease && !frame.Origin.IsNone && frame.RequestNumber != 0;
         bool local = !frame.Origin.IsNone && frame.RequestNumber != 0 && frame.Origin == _entry.Output.Local;
         _queues.TrimSettings();
-        _entry.Reply.Clear(ApplyOutput.MaxRetainedBytes);
-        _entry.NeedsResult = local;
+        _entry.BeginCommand(needsResult: local);
         _leases.BeginCommand();
         _isLocal = local;
         _keyed = false;
@@ -199,7 +199,7 @@ public sealed partial class JobStore
             CommandType.TestOnly => ResultCode.Ok,
             CommandType.ScheduleTimes => _recurring.ApplyTimes(body),
             CommandType.SyncQuotas => _state.Quotas.Sync(body),
-            CommandType.RemoveHistory => RemoveHistory(body),
+            CommandType.RemoveHistory => _state.History.RemoveEarly(body, _current, _lifecycle),
             CommandType.Delivered => _shardMessages.ApplyDelivered(body),
             CommandType.ClaimName => ClaimNameCommand.TryRead(body, out NameClaim claim)
                 ? _state.Claims.Claim(claim)

@@ -15,8 +15,7 @@ public sealed partial class JobStore
         {
             _readAhead.DueTimers();
             _entry.TimersLeft--;
-            Fire(kind, timer);
-            _lifecycle.TrimAfterFinish();
+            Fire(kind, timer, isRecent: false);
         }
 
         if (_entry.TimersLeft == 0)
@@ -32,13 +31,7 @@ public sealed partial class JobStore
         while (_entry.RecentTimersLeft > 0 && _timers.TryRecent(_entry.Now, out TreeEntry timer))
         {
             _entry.RecentTimersLeft--;
-            TimerKind kind = Timers.KindOf(timer);
-            // The scheduled jobs and the retries of a queue have separate timers, but must become ready in one order.
-            if (kind == TimerKind.Due)
-                _current.TryPromoteEarliest(_queues.At((uint)(timer.Value >> 1)));
-            else
-                Fire(kind, timer);
-            _lifecycle.TrimAfterFinish();
+            Fire(Timers.KindOf(timer), timer, isRecent: true);
         }
     }
 
@@ -46,10 +39,15 @@ public sealed partial class JobStore
     /// Handles a due timer. Each handler removes the timer itself, using the same code as when a command makes the timer
     /// obsolete.
     /// </summary>
-    private void Fire(TimerKind kind, in TreeEntry timer)
+    private void Fire(TimerKind kind, in TreeEntry timer, bool isRecent)
     {
+        long workBefore = _entry.Work.Total;
         switch (kind)
         {
+            // The scheduled jobs and the retries of a queue have separate timers, but must become ready in one order.
+            case TimerKind.Due when isRecent:
+                _current.TryPromoteEarliest(_queues.At((uint)(timer.Value >> 1)));
+                break;
             case TimerKind.Due:
                 QueueState waiting = _queues.At((uint)(timer.Value >> 1));
                 _current.Promote(waiting, (timer.Value & 1) != 0 ? waiting.Retries : waiting.Scheduled);
@@ -87,6 +85,9 @@ public sealed partial class JobStore
                 FireForJob(kind, timer.Value);
                 break;
         }
+
+        _lifecycle.TrimAfterFinish();
+        _entry.EndTimer(workBefore);
     }
 
     private void FireForJob(TimerKind kind, long slot)

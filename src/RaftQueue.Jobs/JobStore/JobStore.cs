@@ -141,6 +141,7 @@ public sealed partial class JobStore : IDisposable
 
     public Views.TableUsage Usage =>
         new(
+            Size,
             _queues.Count,
             _state.Schedules.Count,
             _state.Limits.Count,

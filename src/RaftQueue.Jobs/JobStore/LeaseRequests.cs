@@ -180,7 +180,7 @@ internal sealed class LeaseRequests(
     {
         bool isClaimed = current.IsClaimed(queue, slot, job);
         ref int left = ref isClaimed ? ref budget.Claims : ref budget.Promotions;
-        if (left == 0)
+        if (left == 0 || _entry.Work.IsCommandSpent)
             return false;
         left--;
         if (isClaimed)
@@ -211,7 +211,7 @@ internal sealed class LeaseRequests(
         long bytes = job.Payload.Length + (long)job.Rare.Length + job.Run.Length + views.Dependencies.ResultBytes(job);
         bytes += _jobs.Run.BlobsOf(job.Run).ResumeState.Length;
         if (
-            (Granted.Count > 0 && bytes > budget.Bytes)
+            (Granted.Count > 0 && (bytes > budget.Bytes || _entry.Work.IsCommandSpent))
             || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry)
         )
         {

@@ -22,6 +22,7 @@ internal sealed class LeaseVerbs(
     private readonly ResumeStates _resumeStates = new(state);
 
     private bool _wasLate; // Whether the lease of the current item had expired.
+    private bool _willRetry; // Whether the current nack has follow-ups and leaves its job another attempt.
 
     // The due time that a change gave the current item's job after its lease had expired, or 0. A late call never shortens it.
     private long _postponedUntilMs;
@@ -37,15 +38,15 @@ internal sealed class LeaseVerbs(
     public ResultCode Apply(CommandType type, ReadOnlySpan<byte> body) =>
         type switch
         {
-            CommandType.Ack => ApplyToAll<AckItem>(body, Ack),
-            CommandType.Nack => ApplyToAll<NackItem>(body, Nack),
-            CommandType.Extend => ApplyToAll<ExtendItem>(body, Extend),
-            CommandType.Release => ApplyToAll<ReleaseItem>(body, Release),
-            CommandType.Revoke => ApplyToAll<ReleaseItem>(body, Revoke),
-            _ => ApplyToAll<RescheduleItem>(body, Reschedule),
+            CommandType.Ack => ApplyToAll<AckItem>(type, body, Ack),
+            CommandType.Nack => ApplyToAll<NackItem>(type, body, Nack),
+            CommandType.Extend => ApplyToAll<ExtendItem>(type, body, Extend),
+            CommandType.Release => ApplyToAll<ReleaseItem>(type, body, Release),
+            CommandType.Revoke => ApplyToAll<ReleaseItem>(type, body, Revoke),
+            _ => ApplyToAll<RescheduleItem>(type, body, Reschedule),
         };
 
-    private ResultCode ApplyToAll<TItem>(ReadOnlySpan<byte> body, ItemHandler<TItem> verb)
+    private ResultCode ApplyToAll<TItem>(CommandType type, ReadOnlySpan<byte> body, ItemHandler<TItem> verb)
         where TItem : ILeaseVerbItem<TItem>, allows ref struct
     {
         if (!LeaseVerbCommand.TryReadStart(body, out LeaseVerbCommand command))
@@ -70,11 +71,31 @@ internal sealed class LeaseVerbs(
         for (int i = 0; i < command.Count; i++)
         {
             Invariant.That(TItem.TryRead(ref items, out TItem item), "the items were already validated");
-            verb(item, writer);
+            // No client would repeat a revocation, whose work is bounded by that of its lease request.
+            if (_entry.Work.IsCommandSpent && type != CommandType.Revoke)
+                Defer(type, writer);
+            else
+                verb(item, writer);
             lifecycle.TrimAfterFinish();
         }
 
         return ResultCode.Ok;
+    }
+
+    /// <summary>Leaves an item for the worker to repeat, so that other commands can be applied first.</summary>
+    private void Defer(CommandType type, in MessagePackWriter writer)
+    {
+        _state.Admission.HasDeferredItem = true;
+        _entry.MixOutcome((ulong)LeaseVerbStatus.Deferred);
+        if (!_entry.NeedsResult)
+            return;
+        writer.WriteRecordHeader(type == CommandType.Extend ? ExtendRow.RequiredFields : LeaseVerbRow.RequiredFields);
+        writer.WriteInt64((byte)LeaseVerbStatus.Deferred);
+        if (type != CommandType.Extend)
+            return;
+        writer.WriteInt64(0);
+        writer.WriteInt64(0);
+        writer.WriteBool(false);
     }
 
     private void Ack(scoped in AckItem item, in MessagePackWriter writer)
@@ -94,6 +115,7 @@ internal sealed class LeaseVerbs(
     {
         LeaseEnd end = item.AllowsAck ? LeaseEnd.NackAllowingAck : LeaseEnd.Nack;
         ReadOnlySpan<byte> next = !item.ThenOnlyIfDead || IsFatal(item) ? item.FollowUps : default;
+        _willRetry = !next.IsEmpty && !IsFatal(item);
         if (!TryEnd(item.Lease, LeaseEnd.Nack, next, writer, out JobRecord job, out QueueState queue))
             return;
         long slot = item.Lease.Slot;
@@ -355,10 +377,12 @@ internal sealed class LeaseVerbs(
         if (!IsValidCall(lease, end, out JobRecord job, out QueueState queue, out _))
             return false;
         bool freesItsKey = end == LeaseEnd.Ack && !job.Has(JobFlags.KeyUntilWindow);
+        bool runsAgain = end == LeaseEnd.Nack ? _willRetry : end != LeaseEnd.Ack && awaited.IsEmpty;
+        followUps.BeginItem(jobs);
         int rejectedIndex = 0;
         ResultCode code = awaited.IsEmpty ? ResultCode.Ok : waitRules.Check(queue, job, jobs, awaited, out rejectedIndex);
         if (code == ResultCode.Ok)
-            code = followUps.Check(jobs, job, succeeding: freesItsKey ? lease.Slot : 0, out rejectedIndex);
+            code = followUps.Check(jobs, job, succeeding: freesItsKey ? lease.Slot : 0, runsAgain, out rejectedIndex);
         if (code == ResultCode.Ok)
             return false;
         _entry.MixOutcome((ulong)code << 8);

@@ -91,7 +91,7 @@ internal sealed class QueueCommands(
         _entry.ReportBacklog(queue, 0);
         _queues.MarkDeleted(queue);
         int ended = 0;
-        while (ended < JobLimits.LeasesEndedByDeletion && lifecycle.DeleteOldestLeased(queue) != 0)
+        while (ended < JobLimits.LeasesEndedByDeletion && !_entry.Work.IsCommandSpent && lifecycle.DeleteOldestLeased(queue) != 0)
             ended++;
         _entry.MixOutcome(queue.Page.Value);
         return ResultCode.Ok;

@@ -113,6 +113,7 @@ internal sealed class JobLogs(ShardState state) : JobStorePart(state)
                 Keep(line with { Attempt = attempt });
         }
 
+        _entry.Work.AddLogLines(count);
         using var encoded = new PooledBuffer();
         var writer = new MessagePackWriter(encoded);
         RecordWriter record = writer.WriteRecordHeader(JobLogView.RequiredFields);

@@ -11,6 +11,7 @@ internal sealed partial class Dependents
     public JobState? BeginWait(long slot, ref JobRecord job, List<JobId> ids, bool runsAfterFailure)
     {
         var stored = new StoredDependencies(_jobs.Rare(job).DependsOn.ToArray());
+        _entry.Work.AddSteps(stored.Count - stored.FindFirstUnsettled());
         for (int i = stored.FindFirstUnsettled(); i < stored.Count; i++)
             _dependencies.Unmet.Remove(job.Sequence, stored[i], _dependencies[stored[i]].Number);
         List<long> records = Link(slot, job, ids, runsAfterFailure, out JobState? end);

@@ -107,6 +107,7 @@ internal sealed class WaitRules(ShardState state, Enqueues enqueues, CurrentJobs
             links++;
             path.Push(at);
             JobRecord dependent = _jobs.Load(at.Link.DependentSlot);
+            _entry.Work.AddCopied(QueueBytes.PerJob + dependent.Rare.Length);
             if (dependents.IsSettled(dependent, at.Link, at.Record) || !visited.Add(dependent.Sequence))
                 continue;
             if (JobGroups.IsHeldForWait(_state, dependent))

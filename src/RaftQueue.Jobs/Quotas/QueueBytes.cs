@@ -62,6 +62,8 @@ internal sealed class QueueBytes(ShardState state, OrderedTree keptResults)
             return;
         QueueState queue = _last?.Page.Value == job.Queue ? _last : _last = state.Queues.At(job.Queue);
         queue.Record.JobBytes += bytes;
+        state.Root.JobBytes += bytes;
+        state.Entry.Work.AddResized(bytes);
         state.Queues.MarkDirty(queue);
         state.Quotas.Count(queue.Name, new QuotaUsage(0, bytes));
     }

@@ -28,6 +28,9 @@ internal sealed class QuotaAdmission(ShardState state)
     /// <summary>Whether the current command would create a queue in another shard.</summary>
     public bool CreatesRemoteQueue => _remote is { MissingQueues.Count: > 0 };
 
+    /// <inheritdoc cref="RemoteUsage.AreParentsLeased"/>
+    public bool AreParentsLeased => _remote is { AreParentsLeased: true };
+
     /// <summary>Takes the envelope's <see cref="RemoteUsage"/>, if any. Returns false if it is malformed.</summary>
     public bool TryBeginCommand(ReadOnlySpan<byte> remoteUsage) =>
         remoteUsage.IsEmpty || (_remote = RemoteUsage.Read(remoteUsage)) is not null;
@@ -94,6 +97,9 @@ internal sealed class QuotaAdmission(ShardState state)
     /// <summary>Returns whether the leader's disk, this shard or the shard of a queue is nearly full.</summary>
     public bool IsSpaceShortFor(ReadOnlySpan<byte> queue) =>
         state.Quotas.Table.IsDiskLow || state.Room.IsNearlyFull || RoomInShardOf(queue) is { IsNearlyFull: true };
+
+    /// <summary>Returns whether this shard, which also stores the jobs that it sends, or a queue's shard is overfull.</summary>
+    public bool IsOverfullFor(ReadOnlySpan<byte> queue) => state.Size.IsOverfull || RoomInShardOf(queue) is { IsOverfull: true };
 
     private ShardRoom? RoomInShardOf(ReadOnlySpan<byte> queue) =>
         _remote is { ByShard.Count: > 0 } && _remote.ByShard.TryGetValue(state.ShardOf(queue).Value, out ShardRoom room)

@@ -7,5 +7,6 @@ public static class QuotaResults
         code is ResultCode.QueueQuotaExceeded or ResultCode.ByteQuotaExceeded;
 
     /// <summary>Returns whether follow-up jobs with this result only defer their item, instead of making it invalid.</summary>
-    public static bool DefersItem(this ResultCode code) => code.IsQuotaExceeded() || code == ResultCode.TooManyQueues;
+    public static bool DefersItem(this ResultCode code) =>
+        code.IsQuotaExceeded() || code is ResultCode.TooManyQueues or ResultCode.StateFull;
 }

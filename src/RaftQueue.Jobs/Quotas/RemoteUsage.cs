@@ -5,8 +5,9 @@ namespace RaftQueue.Jobs;
 
 /// <summary>
 /// What the node that received a request knows about the other shards, as far as it concerns the request:
-/// <c>[ [ [ pattern, queues, bytes ], … ], [ queue, … ] ; [ [ shard, freeQueues, isNearlyFull ], … ] ]</c>. It travels in the
-/// <see cref="CommandEnvelope"/>, and is more recent than the last <see cref="SyncQuotasCommand"/>.
+/// <c>[ [ [ pattern, queues, bytes ], … ], [ queue, … ] ; [ [ shard, freeQueues, isNearlyFull ; isOverfull ], … ],
+/// areParentsLeased ]</c>. It is sent in the <see cref="CommandEnvelope"/>, and is more recent than the last
+/// <see cref="SyncQuotasCommand"/>.
 /// </summary>
 public sealed class RemoteUsage
 {
@@ -22,6 +23,9 @@ public sealed class RemoteUsage
     /// <summary>The room in the other shards to which the request adds work. A shard that is not listed has enough.</summary>
     public SortedDictionary<int, ShardRoom> ByShard { get; } = [];
 
+    /// <summary>Whether every job that an enqueue names as a parent, in any shard, is leased.</summary>
+    public bool AreParentsLeased { get; set; }
+
     public void Write(in MessagePackWriter writer)
     {
         RecordWriter record = writer.WriteRecordHeader(RequiredFields);
@@ -36,16 +40,21 @@ public sealed class RemoteUsage
         writer.WriteArrayHeader(MissingQueues.Count);
         foreach (string queue in MissingQueues)
             writer.WriteString(Encoding.ASCII.GetBytes(queue));
-        if (!record.BeginOptional(ByShard.Count > 0))
+        if (!record.BeginOptional(ByShard.Count > 0 || AreParentsLeased))
             return;
         writer.WriteArrayHeader(ByShard.Count);
         foreach ((int shard, ShardRoom room) in ByShard)
         {
-            writer.WriteRecordHeader(RequiredRowFields);
+            RecordWriter row = writer.WriteRecordHeader(RequiredRowFields);
             writer.WriteInt64(shard);
             writer.WriteInt64(room.FreeQueues);
             writer.WriteBool(room.IsNearlyFull);
+            if (row.BeginOptional(room.IsOverfull))
+                writer.WriteBool(true);
         }
+
+        if (record.BeginOptional(AreParentsLeased))
+            writer.WriteBool(true);
     }
 
     /// <summary>Returns null if the encoding is malformed.</summary>
@@ -73,7 +82,12 @@ public sealed class RemoteUsage
             read.MissingQueues.Add(queue!);
         }
 
-        return (reader.TryReadAbsent(ref rest) || read.TryReadShards(ref reader)) && reader.TryEndRecord(rest) ? read : null;
+        if (!reader.TryReadAbsent(ref rest) && !read.TryReadShards(ref reader))
+            return null;
+        if (!reader.TryReadOptionalFlag(ref rest, out bool areParentsLeased) || !reader.TryEndRecord(rest))
+            return null;
+        read.AreParentsLeased = areParentsLeased;
+        return read;
     }
 
     private bool TryReadShards(ref MessagePackReader reader)
@@ -84,9 +98,11 @@ public sealed class RemoteUsage
         {
             if (!reader.TryReadRecordHeader(RequiredRowFields, out int rest) || !reader.TryReadInt32(out int shard))
                 return false;
-            if (!reader.TryReadInt64(out long queues) || !reader.TryReadBool(out bool isNearlyFull) || !reader.TryEndRecord(rest))
+            if (!reader.TryReadInt64(out long queues) || !reader.TryReadBool(out bool isNearlyFull))
                 return false;
-            ByShard[shard] = new ShardRoom(queues, isNearlyFull);
+            if (!reader.TryReadOptionalFlag(ref rest, out bool isOverfull) || !reader.TryEndRecord(rest))
+                return false;
+            ByShard[shard] = new ShardRoom(queues, isNearlyFull, isOverfull);
         }
 
         return true;

@@ -184,6 +184,7 @@ internal sealed partial class RecurringJobs(ShardState state, Enqueues enqueues)
         schedule.DropFirst();
         _schedules.Save(slot, ref schedule);
         ScheduleSpec spec = SpecOf(schedule);
+        _entry.Work.AddCopied(schedule.Spec.Length);
         bool isLastMissed = schedule.Times[0] >= _entry.Now - JobLimits.MissedScheduleMs;
         bool isDropped =
             time < _entry.Now - JobLimits.MissedScheduleMs

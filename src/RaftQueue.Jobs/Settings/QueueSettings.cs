@@ -13,8 +13,8 @@ public sealed class QueueSettings
     /// <summary>The maximum length of a JSON pointer, in bytes.</summary>
     public const int MaxPointerBytes = 1024;
 
-    private const int FixedOverheadBytes = 416; // The size of this object, its defaults and four array headers.
-    private const int PointerOverheadBytes = 40; // The overhead per JSON pointer: array header, reference and padding.
+    private const int FixedOverheadBytes = 480; // The size of this object, those that it owns, and their array headers.
+    private const int PointerOverheadBytes = 88; // For both copies of a JSON pointer: array header, reference and padding.
 
     private bool _waitsWhenFull;
 
@@ -28,6 +28,9 @@ public sealed class QueueSettings
     /// derived.
     /// </summary>
     public IReadOnlyList<byte[]> UniqueBy { get; private set; } = [];
+
+    /// <summary>The sorted form of <see cref="UniqueBy"/>, or null if no key is derived.</summary>
+    internal UniquePointers? UniquePointers { get; private set; }
 
     /// <summary>The maximum number of succeeded and cancelled jobs to retain.</summary>
     public long? KeepFinished { get; private set; }
@@ -67,7 +70,7 @@ public sealed class QueueSettings
                 + Defaults.Limits.Length
                 + (DeadLetterQueue?.Length ?? 0);
             foreach (byte[] pointer in UniqueBy)
-                bytes += PointerOverheadBytes + pointer.Length;
+                bytes += PointerOverheadBytes + (2 * pointer.Length);
             return bytes;
         }
     }
@@ -143,6 +146,7 @@ public sealed class QueueSettings
         }
 
         UniqueBy = pointers;
-        return true;
+        UniquePointers = count == 0 ? null : new UniquePointers(pointers);
+        return UniquePointers is not { HasOverlap: true };
     }
 }

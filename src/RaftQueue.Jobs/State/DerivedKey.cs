@@ -1,10 +1,7 @@
-using System.Globalization;
-using System.Runtime.InteropServices;
+using System.Buffers;
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json;
 using RaftQueue.MessagePack;
-using RaftQueue.Primitives;
 
 namespace RaftQueue.Jobs.State;
 
@@ -15,11 +12,15 @@ namespace RaftQueue.Jobs.State;
 /// </summary>
 internal sealed class DerivedKey : IDisposable
 {
-    private const int MaxDepth = 512;
     private const int RetainedBytes = 4096;
-    private static readonly JsonReaderOptions ReaderOptions = new() { MaxDepth = MaxDepth };
+    private static readonly SearchValues<byte> Escaped = SearchValues.Create([
+        .. Enumerable.Range(0, 0x20).Select(static value => (byte)value),
+        (byte)'"',
+        (byte)'\\',
+    ]);
     private readonly PooledBuffer _key = new();
-    private readonly ScratchBuffer _token = new();
+    private readonly PointerResolver _resolver = new();
+    private readonly Dictionary<int, byte[]> _ofList = []; // By JobSpec.Position.
 
     private static ReadOnlySpan<byte> DigestPrefix => "sha256:"u8;
 
@@ -28,18 +29,29 @@ internal sealed class DerivedKey : IDisposable
         key is [(byte)'[', .., (byte)']']
         || (key.StartsWith(DigestPrefix) && key.Length == DigestPrefix.Length + (2 * SHA256.HashSizeInBytes));
 
+    public void BeginList() => _ofList.Clear();
+
+    /// <summary>Returns the key of a job in the current list. It is derived once, however many checks need it.</summary>
+    public byte[] Of(UniquePointers pointers, scoped in JobSpec job, WorkMeter work)
+    {
+        if (_ofList.TryGetValue(job.Position, out byte[]? key))
+            return key;
+        work.AddParsed(job.Payload.Length);
+        return _ofList[job.Position] = Derive(pointers, job.PayloadKind, job.Payload).ToArray();
+    }
+
     /// <summary>Returns the key for a payload. The span is valid until the next call.</summary>
-    public ReadOnlySpan<byte> Derive(IReadOnlyList<byte[]> pointers, PayloadKind kind, ReadOnlySpan<byte> payload)
+    public ReadOnlySpan<byte> Derive(UniquePointers pointers, PayloadKind kind, ReadOnlySpan<byte> payload)
     {
         _key.Clear();
-        using JsonDocument? document = kind == PayloadKind.Json ? Parse(payload) : null;
+        ReadOnlySpan<Range> values = _resolver.Resolve(pointers, kind == PayloadKind.Json ? payload : default);
         Append((byte)'[');
-        for (int i = 0; i < pointers.Count; i++)
+        for (int i = 0; i < values.Length; i++)
         {
             if (i > 0)
                 Append((byte)',');
             int start = _key.Length;
-            if (document is not null && TryAppendValue(pointers[i], document.RootElement))
+            if (TryAppendValue(payload[values[i]]))
                 continue;
             _key.Truncate(start);
             _key.Write("null"u8);
@@ -52,7 +64,9 @@ internal sealed class DerivedKey : IDisposable
     public void Trim()
     {
         _key.Clear(RetainedBytes);
-        _token.Trim();
+        _resolver.Trim();
+        _ofList.Clear();
+        _ofList.TrimExcess();
     }
 
     public void Dispose() => _key.Dispose();
@@ -72,72 +86,15 @@ internal sealed class DerivedKey : IDisposable
         return _key.WrittenSpan;
     }
 
-    /// <summary>Returns null for invalid JSON. Payloads are validated earlier, but applying an entry must never fail.</summary>
-    private static JsonDocument? Parse(ReadOnlySpan<byte> payload)
-    {
-        try
-        {
-            var reader = new Utf8JsonReader(payload, ReaderOptions);
-            return JsonDocument.ParseValue(ref reader);
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
-
-    /// <summary>Appends the value at the pointer. Returns false if the value is missing or contains invalid Unicode.</summary>
-    private bool TryAppendValue(ReadOnlySpan<byte> pointer, JsonElement value)
-    {
-        try
-        {
-            if (!TryResolvePointer(Encoding.UTF8.GetString(pointer), ref value))
-                return false;
-            var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(value), ReaderOptions);
-            return reader.Read() && AppendValue(ref reader);
-        }
-        catch (InvalidOperationException)
-        {
-            return false;
-        }
-    }
-
     /// <summary>
-    /// Resolves a JSON pointer relative to <paramref name="value"/>. The last of duplicate property names wins.
+    /// Appends a JSON value in canonical form: without whitespace, and with uniform string escapes. Returns false if the value is
+    /// missing or contains invalid Unicode.
     /// </summary>
-    private static bool TryResolvePointer(string pointer, ref JsonElement value)
+    private bool TryAppendValue(ReadOnlySpan<byte> json)
     {
-        foreach (string part in pointer.Split('/').Skip(1))
-        {
-            string name = part.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
-            bool isFound = value.ValueKind switch
-            {
-                JsonValueKind.Object => value.TryGetProperty(name, out value),
-                JsonValueKind.Array => TryEnterArray(name, ref value),
-                _ => false,
-            };
-            if (!isFound)
-                return false;
-        }
-
-        return true;
-    }
-
-    private static bool TryEnterArray(string part, ref JsonElement value)
-    {
-        bool isIndex =
-            int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int index) && (part == "0" || part[0] != '0');
-        if (!isIndex || index >= value.GetArrayLength())
+        var reader = new Utf8JsonReader(json, PointerResolver.ReaderOptions);
+        if (json.IsEmpty || !reader.Read())
             return false;
-        value = value[index];
-        return true;
-    }
-
-    /// <summary>
-    /// Appends the JSON value at the reader's position in canonical form: without whitespace, and with uniform string escapes.
-    /// </summary>
-    private bool AppendValue(scoped ref Utf8JsonReader reader)
-    {
         int depth = 0;
         bool comma = false;
         do
@@ -157,13 +114,13 @@ internal sealed class DerivedKey : IDisposable
                     depth--;
                     Append(reader.ValueSpan[0]);
                     break;
-                case JsonTokenType.PropertyName:
-                    AppendString(ref reader);
-                    Append((byte)':');
-                    comma = false;
-                    break;
-                case JsonTokenType.String:
-                    AppendString(ref reader);
+                case JsonTokenType.PropertyName or JsonTokenType.String:
+                    if (!_resolver.TryDecode(ref reader, out ReadOnlySpan<byte> text))
+                        return false;
+                    AppendString(text);
+                    comma = reader.TokenType == JsonTokenType.String;
+                    if (!comma)
+                        Append((byte)':');
                     break;
                 default:
                     _key.Write(reader.ValueSpan);
@@ -173,14 +130,14 @@ internal sealed class DerivedKey : IDisposable
         return depth == 0;
     }
 
-    private void AppendString(scoped ref Utf8JsonReader reader)
+    private void AppendString(ReadOnlySpan<byte> text)
     {
-        Invariant.That(!reader.HasValueSequence, "payloads are read from a single span");
-        Span<byte> text = _token.Take(reader.ValueSpan.Length);
-        text = text[..reader.CopyString(text)];
         Append((byte)'"');
-        foreach (byte value in text)
+        while (text.IndexOfAny(Escaped) is >= 0 and var next)
         {
+            _key.Write(text[..next]);
+            byte value = text[next];
+            text = text[(next + 1)..];
             if (value is (byte)'"' or (byte)'\\')
                 Append((byte)'\\');
             if (value < 0x20)
@@ -195,6 +152,7 @@ internal sealed class DerivedKey : IDisposable
             }
         }
 
+        _key.Write(text);
         Append((byte)'"');
     }
 

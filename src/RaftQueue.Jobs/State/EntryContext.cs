@@ -10,6 +10,9 @@ internal sealed class EntryContext : IDisposable
     private const int MaxReplyBytes = 256 * 1024 * 1024;
 
     private int _timersAllowed;
+    private long _timerWork;
+
+    public WorkMeter Work { get; } = new();
 
     public LogIndex Index { get; private set; }
 
@@ -52,6 +55,23 @@ internal sealed class EntryContext : IDisposable
         TimersLeft = _timersAllowed = StepPercent = 0;
         RecentTimersLeft = JobLimits.MinRecentTimersPerEntry;
         Outcome = 0;
+        _timerWork = 0;
+        Work.BeginEntry();
+    }
+
+    public void BeginCommand(bool needsResult)
+    {
+        Reply.Clear(ApplyOutput.MaxRetainedBytes);
+        NeedsResult = needsResult;
+        Work.BeginCommand();
+    }
+
+    /// <summary>Counts the work of a timer. Once the budget is spent, the remaining timers become a backlog.</summary>
+    public void EndTimer(long workBefore)
+    {
+        _timerWork += Work.Total - workBefore;
+        if (_timerWork >= WorkMeter.Budget)
+            (TimersLeft, RecentTimersLeft, _timersAllowed) = (0, 0, JobLimits.TimersPerEntry);
     }
 
     /// <summary>Lets this entry fire more timers, up to a total of <see cref="JobLimits.TimersPerEntry"/>.</summary>

@@ -38,7 +38,7 @@ internal struct RootPage
     public const int KeptResultsHeader = 2752;
 
     private const ulong Magic = 0x30_31_73_62_6f_4a_51_52; // "RQJobs10"
-    private const int SettingsField = 128;
+    private const int SettingsField = 256;
 
     private ulong _magic;
     public long AppliedIndex;
@@ -91,6 +91,9 @@ internal struct RootPage
 
     /// <summary>The sum of <see cref="QueueRecord.HistoryBytes"/> over all queues.</summary>
     public long HistoryBytes;
+
+    /// <summary>The sum of <see cref="QueueRecord.JobBytes"/> over all queues.</summary>
+    public long JobBytes;
 
     public static RootPage Create(PageStore pages, ShardId shard)
     {

@@ -146,11 +146,13 @@ internal sealed class ShardState
     /// <summary>
     /// Whether the state exceeds its high-water mark. New jobs are then rejected, so that existing ones can still finish.
     /// </summary>
-    public bool IsFull => Settings.StateHighWaterPages > 0 && Pages.AllocatedPages > Settings.StateHighWaterPages;
+    public bool IsFull => Size.IsFull;
+
+    public StateSize Size => new(Pages.AllocatedPages, Root.JobBytes, Settings.StateHighWaterPages);
 
     public bool HasRoomForQueue => Queues.Count < Settings.MaxQueues;
 
-    public ShardRoom Room => ShardRoom.Of(Settings, Queues.Count, Pages.AllocatedPages);
+    public ShardRoom Room => new(Math.Max(0, Settings.MaxQueues - Queues.Count), Size.IsNearlyFull, Size.IsOverfull);
 
     public bool IsLarge => Pages.AllocatedPages >= Settings.LargeStatePages;
 
@@ -170,6 +172,7 @@ internal sealed class ShardState
     public void Unlink(long slot, in JobRecord job)
     {
         var stored = new StoredDependencies(Jobs.Rare(job).DependsOn);
+        Entry.Work.AddSteps(stored.Count);
         Bytes.Add(job, -stored.Count * QueueBytes.PerDependency);
         for (int i = 0; i < stored.Count; i++)
         {
@@ -182,15 +185,28 @@ internal sealed class ShardState
     }
 
     /// <summary>Evaluates the filter conditions that need more than the job's record, the cheapest first.</summary>
-    public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job) =>
-        filter.AllowsId(Shard, job.Sequence) && Jobs.MatchesDetails(filter, job) && Text.Matches(filter, job);
+    public bool MatchesDetails(scoped in JobFilter filter, in JobRecord job)
+    {
+        if (!filter.AllowsId(Shard, job.Sequence))
+            return false;
+        long searchedBefore = Text.SearchedBytes;
+        bool matches = Jobs.MatchesDetails(filter, job) && Text.Matches(filter, job);
+        Entry.Work.AddCopied(
+            job.Rare.Length + (filter.Worker.IsEmpty ? 0 : job.Run.Length) + Text.SearchedBytes - searchedBefore
+        );
+        Entry.Work.AddSteps(Math.Max(0, filter.TagCount - 1));
+        return matches;
+    }
 
     /// <summary>
     /// Queues a command for another shard (see <see cref="ShardMessages"/>). <paramref name="content"/> is the part of the
     /// command that follows its envelope.
     /// </summary>
-    public void Send(ShardId to, CommandType type, ReadOnlySpan<byte> content) =>
+    public void Send(ShardId to, CommandType type, ReadOnlySpan<byte> content)
+    {
+        Entry.Work.AddCopied(content.Length);
         Messages.Add(++Root.LastSequence, to, type, content);
+    }
 
     /// <summary>
     /// Looks up a job by an id that may be invalid, such as one from a client. Returns false for a job of a deleted queue, and

@@ -14,7 +14,7 @@ public enum LeaseVerbStatus : byte
 
     /// <summary>
     /// Like <see cref="Refused"/>, but only until there is room. The command's idempotency key is not stored, so that the
-    /// worker can repeat the call.
+    /// worker can repeat the call. Without a code, the earlier items have used up the command's work budget.
     /// </summary>
     Deferred = 3,
 }

@@ -4,6 +4,7 @@ namespace RaftQueue.Jobs.Views;
 /// <param name="Secrets">The secrets of access tokens, which only the first shard stores.</param>
 /// <param name="RefusesKeys">Whether the table of idempotency keys is full and no key is old enough to be evicted.</param>
 public readonly record struct TableUsage(
+    StateSize State,
     int Queues,
     int Schedules,
     int Limits,

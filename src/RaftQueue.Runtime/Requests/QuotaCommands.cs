@@ -18,12 +18,21 @@ public static class QuotaCommands
         ShardId shard,
         ReadOnlyMemory<byte> body,
         params ReadOnlySpan<byte[]> queues
+    ) => node.WithRemoteUsage(shard, body, areParentsLeased: false, queues);
+
+    /// <summary>Also reports <see cref="RemoteUsage.AreParentsLeased"/>.</summary>
+    public static ReadOnlyMemory<byte> WithRemoteUsage(
+        this Node node,
+        ShardId shard,
+        ReadOnlyMemory<byte> body,
+        bool areParentsLeased,
+        params ReadOnlySpan<byte[]> queues
     )
     {
         QuotaTable table = node.QuotasOf(shard);
-        if (node.Shards.Count == 1 || (table.IsEmpty && !IsAnyMissingElsewhere(node, shard, queues)))
+        if (!areParentsLeased && (node.Shards.Count == 1 || (table.IsEmpty && !MayLackRoomElsewhere(node, shard, queues))))
             return body;
-        var usage = new RemoteUsage();
+        var usage = new RemoteUsage { AreParentsLeased = areParentsLeased };
         QuotaTable[] others = [.. node.Shards.Where(other => other != shard).Select(node.QuotasOf)];
         foreach (byte[] queue in queues)
         {
@@ -32,13 +41,13 @@ public static class QuotaCommands
                 usage.ByPattern.Add(row.Quota.Pattern, QuotaTable.Sum(others, row.Quota.Pattern));
             ShardId target = QueueName.ShardOf(queue, node.Shards.Count);
             bool isMissing = target != shard && !node.HasQueue(queue);
-            if (isMissing || (target != shard && rows.Length > 0))
+            if (isMissing || (target != shard && (rows.Length > 0 || node.StoreOf(target).Size.IsOverfull)))
                 usage.ByShard[target.Value] = node.StoreOf(target).Room;
             if (isMissing)
                 usage.MissingQueues.Add(Encoding.ASCII.GetString(queue));
         }
 
-        if (usage.ByPattern.Count == 0 && usage.ByShard.Count == 0)
+        if (usage.ByPattern.Count == 0 && usage.ByShard.Count == 0 && !areParentsLeased)
             return body;
         using var encoded = new PooledBuffer(256);
         usage.Write(new MessagePackWriter(encoded));
@@ -66,11 +75,12 @@ public static class QuotaCommands
         return ResultCode.Ok;
     }
 
-    private static bool IsAnyMissingElsewhere(Node node, ShardId shard, ReadOnlySpan<byte[]> queues)
+    private static bool MayLackRoomElsewhere(Node node, ShardId shard, ReadOnlySpan<byte[]> queues)
     {
         foreach (byte[] queue in queues)
         {
-            if (QueueName.ShardOf(queue, node.Shards.Count) != shard && !node.HasQueue(queue))
+            ShardId target = QueueName.ShardOf(queue, node.Shards.Count);
+            if (target != shard && (!node.HasQueue(queue) || node.StoreOf(target).Size.IsOverfull))
                 return true;
         }
 

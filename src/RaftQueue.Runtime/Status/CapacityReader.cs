@@ -33,11 +33,11 @@ internal static class CapacityReader
     private static BoundUsage[] Read(NodeShared node, ShardApply shard)
     {
         AppliedView applied = shard.Link.Applied;
-        (long pages, long maxPages) = (applied.Pages.AllocatedPages, applied.Settings.StateHighWaterPages);
+        StateSize size = applied.Tables.State;
         int segments = node.Wal.SegmentsPinnedBy(shard.Shard);
         return
         [
-            new(Bound.StateBytes, pages * PageStore.PageSize, maxPages * PageStore.PageSize) { IsReached = pages > maxPages },
+            new(Bound.StateBytes, size.UsedBytes, size.MaxPages * PageStore.PageSize) { IsReached = size.IsFull },
             new(Bound.Queues, applied.Tables.Queues, applied.Settings.MaxQueues),
             new(Bound.Schedules, applied.Tables.Schedules, JobLimits.MaxSchedules),
             new(Bound.Limits, applied.Tables.Limits, JobLimits.MaxLimitSettings),

@@ -15,7 +15,7 @@ public static class HistoryShare
             _ => null,
         };
 
-    private static string OfState(JobStore store) => Text(store.HistoryBytes, store.StateBytes, "the shard's state");
+    private static string OfState(JobStore store) => Text(store.HistoryBytes, store.Size.UsedBytes, "the shard's state");
 
     private static string? OfFullestQuota(Node node, QuotaRow[] rows)
     {

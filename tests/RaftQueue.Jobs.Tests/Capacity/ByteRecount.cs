@@ -17,6 +17,7 @@ internal static class ByteRecount
         state.Queues.Open();
         state.Schedules.Open();
         List<(byte[] Queue, long Bytes)> parts = [.. OfJobs(state)];
+        Assert.Equal(parts.Sum(part => part.Bytes), replica.Store.Size.JobBytes);
         for (int i = 0; i < state.Queues.Count; i++)
             parts.Add((state.Queues[i].Name, state.Queues.ReadSettings(state.Queues[i]).Length));
         foreach (ScheduleRecord schedule in state.Schedules.After([]).Select(state.Schedules.Load))

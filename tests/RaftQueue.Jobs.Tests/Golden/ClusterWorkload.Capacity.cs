@@ -44,6 +44,23 @@ internal sealed partial class ClusterWorkload
 
         DeferFollowUps();
         RemoveHistory();
+        SpendWorkBudget();
+    }
+
+    /// <summary>Rewrites a full log until the remaining items of the command are deferred.</summary>
+    private void SpendWorkBudget()
+    {
+        string queue = QueueOf(0, "expensive");
+        cluster.Enqueue(queue, new PlainJob());
+        var item = new ModelItem(cluster.Lease(queue, 1)[0]) { LeaseMs = 1_000 };
+        ModelItem[] items =
+        [
+            .. Enumerable
+                .Range(0, 70)
+                .Select(i => item with { Logs = [.. Enumerable.Repeat(new ModelLog.Line($"{i}"), i == 0 ? 4_000 : 1)] }),
+        ];
+        cluster.Run(queue, CommandType.Extend, ItemBodies.Of(CommandType.Extend, items));
+        DeleteQueue(queue);
     }
 
     /// <summary>Tries to remove jobs just before and after they are a minute old.</summary>
@@ -65,10 +82,26 @@ internal sealed partial class ClusterWorkload
     private void DeferFollowUps()
     {
         (string queue, string next) = (QueueOf(0, "overdraft"), QueueOf(1, "bounded"));
-        cluster.Enqueue(queue, new PlainJob());
+        JobId parent = cluster.Enqueue(queue, new PlainJob())[0];
         byte[] ack = Bodies.Ack(cluster.Lease(queue, 1), followUps: [new(next, new() { Payload = new string('1', 3_000) })]);
         var usage = new RemoteUsage { MissingQueues = { next }, ByShard = { [1] = new ShardRoom(0, IsNearlyFull: true) } };
         cluster.Run(queue, CommandType.Ack, QuotaBodies.WithUsage(ack, usage));
+        usage = new RemoteUsage { ByShard = { [1] = new ShardRoom(1, true, IsOverfull: true) }, AreParentsLeased = true };
+        cluster.Run(queue, CommandType.Ack, QuotaBodies.WithUsage(ack, usage));
+        byte[] external = Bodies.Enqueue(
+            next,
+            true,
+            [
+                new()
+                {
+                    IsExternal = true,
+                    Parent = parent,
+                    Payload = new string('1', 900),
+                },
+            ]
+        );
+        cluster.Run(next, CommandType.Enqueue, external);
+        cluster.Run(next, CommandType.Enqueue, QuotaBodies.WithUsage(external, new() { AreParentsLeased = true }));
         SyncQuotasCommand sync = SyncQuotasCommand.For(default, [cluster.StoreOf(0).Quotas, cluster.StoreOf(1).Quotas]);
         foreach (bool isDiskLow in new[] { true, false })
         {

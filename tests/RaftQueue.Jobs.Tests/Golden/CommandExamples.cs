@@ -171,6 +171,10 @@ internal static class CommandExamples
                         Bodies.Operation("q"),
                         new() { ByPattern = { ["q*"] = new(1, 2) }, MissingQueues = { "r" } }
                     ),
+                    QuotaBodies.WithUsage(
+                        Bodies.Operation("q"),
+                        new() { ByShard = { [1] = new(2, true, true) }, AreParentsLeased = true }
+                    ),
                 ]
             ),
         ];

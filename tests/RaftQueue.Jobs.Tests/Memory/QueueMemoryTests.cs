@@ -84,7 +84,7 @@ public sealed class QueueMemoryTests(ITestOutputHelper output) : IDisposable
         writer.WriteString("uniqueBy"u8);
         writer.WriteArrayHeader(pointers);
         for (int i = 0; i < pointers; i++)
-            writer.WriteString("/a"u8);
+            writer.WriteString($"/{i}");
         writer.WriteString("defaults"u8);
         writer.WriteMapHeader(1);
         writer.WriteString("type"u8);

@@ -69,14 +69,18 @@ public sealed partial class ModelRun
         usage.ByPattern.Add(choices.Of(QuotaPatterns), AnyUsage(choices));
         usage.MissingQueues.UnionWith(QueueNames.Where(_ => choices.OneIn(2)));
         for (int shard = choices.Below(3); shard < 2; shard++)
-            usage.ByShard.Add(shard, new ShardRoom(choices.Of(0, 1, 9), IsNearlyFull: choices.OneIn(2)));
+            usage.ByShard.Add(
+                shard,
+                new ShardRoom(choices.Of(0, 1, 9), IsNearlyFull: choices.OneIn(2), IsOverfull: choices.OneIn(4))
+            );
+        usage.AreParentsLeased = choices.OneIn(2);
         return usage;
     }
 
     /// <summary>Compares the follower too, whose usage is regularly rebuilt from its pages.</summary>
     private void CompareQuotas()
     {
-        Assert.Empty(_model.ByteQuotaVerdicts);
+        Assert.False(_model.Space.HasUnusedVerdicts);
         Assert.Equal(_model.Quotas, _local.Store.Quotas.Rows.Select(row => (row.Quota, row.Local.Queues)));
         Assert.Equal(
             _local.Store.Quotas.Rows.Select(row => (row.Quota, row.Local, row.Remote)),

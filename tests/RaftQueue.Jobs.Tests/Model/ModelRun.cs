@@ -486,7 +486,7 @@ public sealed partial class ModelRun : IDisposable
             _ids[id.Sequence] = id;
         foreach (ResultCode code in _local.Output.FireCodes)
             _model.FireCodes.Enqueue(code);
-        _local.Output.ByteQuotaVerdicts.ForEach(_model.ByteQuotaVerdicts.Enqueue);
+        _model.Space.Add(_local.Output);
         _model.EndsFull = _local.Output.IsStateFull;
         _model.Index = _index;
         _model.Begin(_now);

@@ -28,7 +28,7 @@ public sealed class Replica : IDisposable
 
     public JobStore Store { get; private set; }
 
-    public ApplyOutput Output { get; } =
+    public ApplyOutput Output { get; init; } =
         new()
         {
             Local = Local,

@@ -218,7 +218,7 @@ public sealed class OtherBodyTests
     {
         const string Json = """
             {"defaults":{"type":"t","priority":3,"delayMs":4,"maxAttempts":5,"retry":{"backoff":"fixed","baseMs":6,"maxMs":7,"jitter":0.5},
-             "expireAfterMs":8,"keepMs":9,"keepDeadMs":10,"tags":["a"],"headers":{"jitter":"v"},"leaseMs":1000},"uniqueBy":["/a","/b~1c",""],"keepFinished":11}
+             "expireAfterMs":8,"keepMs":9,"keepDeadMs":10,"tags":["a"],"headers":{"jitter":"v"},"leaseMs":1000},"uniqueBy":["/a","/b~1c","/"],"keepFinished":11}
             """;
         Assert.Null(Parsing.Settings(Encoding.UTF8.GetBytes(Json), out RequestScratch scratch));
         Assert.True(PutQueueCommand.TryRead(scratch.Command.WrittenSpan, out PutQueueCommand command));
@@ -228,7 +228,7 @@ public sealed class OtherBodyTests
             (3, 4L, 5, 1000L),
             (settings.Defaults.Priority, settings.Defaults.DelayMs, settings.Defaults.MaxAttempts, settings.Defaults.LeaseMs)
         );
-        Assert.Equal(["/a", "/b~1c", ""], settings.UniqueBy.Select(Encoding.UTF8.GetString));
+        Assert.Equal(["/a", "/b~1c", "/"], settings.UniqueBy.Select(Encoding.UTF8.GetString));
         Assert.Equal(11, settings.KeepFinished);
     }
 }

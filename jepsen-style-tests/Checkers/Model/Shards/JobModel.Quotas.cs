@@ -18,8 +18,7 @@ public sealed partial class JobModel
     private bool _hasDeferredItem;
     private bool _isDiskLow;
 
-    /// <summary>The store's <see cref="ApplyOutput.ByteQuotaVerdicts"/> for the current entry. The caller sets them.</summary>
-    public Queue<bool> ByteQuotaVerdicts { get; } = [];
+    public ModelSpace Space { get; } = new();
 
     /// <summary>What the next command's envelope says about the other shards. The caller sets this.</summary>
     public RemoteUsage? RemoteUsage { get; set; }
@@ -95,7 +94,7 @@ public sealed partial class JobModel
             Quota[] quotas = [.. _quotas.Values.Select(each => each.Quota).Where(quota => Applies(quota, queue))];
             ResultCode code =
                 creates && quotas.Any(quota => QueuesWithWanted(quota) > quota.MaxQueues) ? ResultCode.QueueQuotaExceeded
-                : quotas.Any(quota => quota.MaxBytes is not null) && NextByteVerdict(queue) ? ResultCode.ByteQuotaExceeded
+                : quotas.Any(quota => quota.MaxBytes is not null) && Space.ExceedsQuota(queue) ? ResultCode.ByteQuotaExceeded
                 : ResultCode.Ok;
             if (code == ResultCode.Ok)
                 continue;
@@ -111,7 +110,10 @@ public sealed partial class JobModel
     /// <summary>Returns the refusal of the first follow-up job that does not fit, or null if all are admitted.</summary>
     private (ResultCode Code, int Position)? AdmitFollowUps(IReadOnlyList<ModelFollowUp> followUps)
     {
-        if (ExceededQuota(followUps.Select(each => each.Queue), anyShard: true, checksShards: true) is var (code, position))
+        var refusal = Space.GrowsOverfullState(Settings, [.. followUps.Select(each => RoomFor(each.Queue))])
+            ? (ResultCode.StateFull, 0)
+            : ExceededQuota(followUps.Select(each => each.Queue), anyShard: true, checksShards: true);
+        if (refusal is var (code, position))
         {
             // The model does not know the size of its own state, only whether it has a limit.
             bool maySpaceBeShort =
@@ -145,12 +147,6 @@ public sealed partial class JobModel
                 ? usage.Queues
                 : _quotas[quota.Pattern].RemoteQueues
         );
-
-    private bool NextByteVerdict(string queue)
-    {
-        Require.That(ByteQuotaVerdicts.TryDequeue(out bool isExceeded), $"the store added to {queue} without checking its quota");
-        return isExceeded;
-    }
 
     private void EndQuotaCommand()
     {

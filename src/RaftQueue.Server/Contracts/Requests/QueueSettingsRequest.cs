@@ -172,6 +172,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     {
         if (!ArrayItems.TryOpen(ref reader, _errors, name, 0, JobLimits.MaxUniquePointers, out ArrayItems items))
             return;
+        var pointers = new List<byte[]>();
         while (items.Next(ref reader))
         {
             bool isText = reader.TryTakeString(out ReadOnlySpan<byte> pointer);
@@ -179,7 +180,12 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
                 reader.Skip();
             if (!isText || pointer.Length > MaxPointerBytes || !IsPointer(pointer))
                 _errors.Add($"Must be an RFC 6901 JSON pointer of at most {MaxPointerBytes} bytes, such as /customerId.");
+            else
+                pointers.Add(pointer.ToArray());
         }
+
+        if (new UniquePointers(pointers).HasOverlap)
+            _errors.Add(name, "A pointer must not repeat another one or point into its value, as /a/b does with /a.");
     }
 
     private static bool IsPointer(ReadOnlySpan<byte> pointer)

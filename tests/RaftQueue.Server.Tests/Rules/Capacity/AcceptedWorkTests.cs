@@ -75,6 +75,7 @@ public sealed class AcceptedWorkTests
         using var node = new SmallNode(shards, maxStateMiB: 1);
         (string refunds, string approvals) = (node.Queue("team"), node.Queue("team-approvals", 1));
         object approval = new { external = true, parent = node.Enqueue(refunds, new { }) };
+        node.Lease(refunds);
         node.Ok("PUT /v1/quotas/team*", new { maxBytes = 1 });
         Assert.Equal("quota_exceeded", node.TryEnqueue(approvals, new { external = true }).Code);
         Assert.Equal("quota_exceeded", node.TryEnqueue(approvals, new { jobs = new[] { approval, new { } } }).Code);

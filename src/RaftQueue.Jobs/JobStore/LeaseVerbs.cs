@@ -70,12 +70,15 @@ internal sealed class LeaseVerbs(
         items = command.Items;
         for (int i = 0; i < command.Count; i++)
         {
-            Invariant.That(TItem.TryRead(ref items, out TItem item), "the items were already validated");
             // No client would repeat a revocation, whose work is bounded by that of its lease request.
             if (_entry.Work.IsCommandSpent && type != CommandType.Revoke)
+            {
                 Defer(type, writer);
-            else
-                verb(item, writer);
+                continue;
+            }
+
+            Invariant.That(TItem.TryRead(ref items, out TItem item), "the items were already validated");
+            verb(item, writer);
             lifecycle.TrimAfterFinish();
         }
 

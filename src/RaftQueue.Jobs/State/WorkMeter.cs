@@ -15,7 +15,7 @@ internal sealed class WorkMeter
 
     private const int PerStep = 2_048;
     private const int PerLogLine = 256;
-    private const int PerParsedByte = 8;
+    private const int PerParsedByte = 16;
     private const int FreedBytesPerUnit = 16;
 
     private long _commandStart;

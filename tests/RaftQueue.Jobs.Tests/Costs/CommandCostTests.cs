@@ -12,7 +12,7 @@ public sealed class CommandCostTests(ITestOutputHelper output)
 
     // A command may take as long as enqueuing this many empty jobs, and one more for every few bytes of its body.
     private const int AllowedJobs = 400_000;
-    private const int BytesPerAllowedJob = 16;
+    private const int BytesPerAllowedJob = 8;
 
     private static readonly CostCase[] s_cases = [.. JobCosts.Cases, .. LeaseCosts.Cases, .. ResourceCosts.Cases];
 

@@ -49,7 +49,15 @@ internal static class JobCosts
         new(CommandType.MovedJob, "1 MB with the largest defaults", s =>
             s.After(
                 _ => s.Configure(LargestDefaults()),
-                Pack(null, Pack(Queue, Pack(5, 1, 5, "there"), Command.Encode(s_large.Write)))
+                Pack(
+                    null,
+                    Pack(
+                        Queue,
+                        Pack(5, 1, 5, "there"),
+                        Command.Encode(s_large.Write),
+                        Command.Encode((in writer) => writer.WriteBool(true))
+                    )
+                )
             )
         ),
         new(CommandType.FollowUps, "1,000 jobs with the largest defaults", s =>

@@ -82,6 +82,9 @@ public ref struct JobSpec
     /// </summary>
     internal ProducerSettings ProducerSettings;
 
+    /// <summary>The position from which the job was read, which identifies it within its list.</summary>
+    internal int Position;
+
     /// <summary>Whether the job follows one whose cancellation was requested. It is not part of the encoding.</summary>
     internal bool IsCancelled;
 
@@ -141,6 +144,7 @@ public ref struct JobSpec
     public static bool TryRead(scoped ref MessagePackReader reader, out JobSpec spec)
     {
         JobSpec read = default;
+        read.Position = reader.Position;
         bool isValid =
             reader.TryReadRecordHeader(RequiredFields, out int rest)
             && read.TryReadFields(ref reader)

@@ -147,3 +147,4 @@
         - href: decisions/0038-statistics-are-derived.md
         - href: decisions/0039-steps-follow-temporal.md
         - href: decisions/0040-shards-can-grow-later.md
+        - href: decisions/0041-order-does-not-depend-on-timing.md

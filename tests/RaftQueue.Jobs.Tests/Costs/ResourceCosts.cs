@@ -45,6 +45,7 @@ internal static class ResourceCosts
         new(CommandType.LimitPermits, "The largest request", s =>
             s.After(UseLimits, Pack(null, Pack("n0-0", 1, null, int.MaxValue, 0, 0, 0)))
         ),
+        new(CommandType.ReserveTurn, "80,000 limits in use", s => s.After(UseLimits, Pack("n0-0", "q", 5_000))),
         new(CommandType.PutQuota, "1,000 quotas and 10,000 queues", s =>
             s.After(_ => AddQueues(s.Run(CommandType.SyncQuotas, Quotas(s))), QuotaBodies.Put("*", maxBytes: 1))
         ),

@@ -108,7 +108,7 @@ public sealed partial class RaftQueueClient : IDisposable
         CancellationToken cancellationToken
     )
     {
-        ApiRequest keyed = ToApiRequest(request, key) with
+        ApiRequest keyed = ApiRequest.ForLease(request, key) with
         {
             FailFast = request.Finish is not null && !isRepeat,
             IsNewPoll = key is not null && !isRepeat,
@@ -121,7 +121,11 @@ public sealed partial class RaftQueueClient : IDisposable
             when (key is not null && request.Queues.Count > 1 && exception.Errors.Any(error => error.Pointer == "/queues"))
         {
             // The server rejects an idempotency key if the queues belong to different shards, so retry without the key.
-            LeaseReply reply = await SendLeaseRequestAsync(ToApiRequest(request, key: null), request.Finish, cancellationToken)
+            LeaseReply reply = await SendLeaseRequestAsync(
+                    ApiRequest.ForLease(request, key: null),
+                    request.Finish,
+                    cancellationToken
+                )
                 .ConfigureAwait(false);
             _leasesFromSeveralShards = true;
             return reply;
@@ -390,13 +394,6 @@ public sealed partial class RaftQueueClient : IDisposable
         }
     }
 
-    private static ApiRequest ToApiRequest(LeaseRequest request, string? key) =>
-        Post("v1/leases", request, ClientJson.Relaxed.LeaseRequest, key) with
-        {
-            Wait = request.Wait,
-            IsWorkerRequest = true,
-        };
-
     private async Task<LeaseReply> SendLeaseRequestAsync(
         ApiRequest request,
         LeaseItems? finish,
@@ -462,7 +459,7 @@ public sealed partial class RaftQueueClient : IDisposable
         {
             IReadOnlyList<Job> jobs = (
                 await SendLeaseRequestAsync(
-                        ToApiRequest(request with { Wait = TimeSpan.Zero }, key),
+                        ApiRequest.ForLease(request with { Wait = TimeSpan.Zero }, key),
                         request.Finish,
                         timeout.Token
                     )

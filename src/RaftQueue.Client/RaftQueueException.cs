@@ -42,5 +42,8 @@ public sealed class RaftQueueException(string code, string message, Exception? i
         && (Code is "queue_full" or "quota_exceeded" || Status is (>= 400 and < 500 and not (401 or 429)) or 501);
 
     /// <summary>Whether to split a batch of idempotent items, such as acks. A proxy's 413 has an unknown outcome.</summary>
-    internal bool ShouldSplitIdempotentItems => MayDependOnContent || Status == 413;
+    internal bool ShouldSplitIdempotentItems => MayDependOnContent || IsUndeliverable || Status == 413;
+
+    /// <summary>Whether the request's content keeps it from being processed, although no node has rejected it.</summary>
+    internal bool IsUndeliverable => Code == Diagnosis.Undeliverable || (Status == 413 && IsOutcomeUnknown);
 }

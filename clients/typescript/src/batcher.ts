@@ -1,5 +1,7 @@
 import { currentScope, detached, type Scope } from "./async-context.js";
 import { after, deferred, nextTurn, onAbort } from "./async.js";
+import type { RequestError } from "./errors.js";
+import { UNDELIVERABLE } from "./http/diagnosis.js";
 
 export const MAX_ITEMS = 1_000;
 
@@ -90,8 +92,10 @@ export class Batcher<Result> {
     } catch (error) {
       if (calls.length === 1 || !this.#protocol.canSplit(error)) return calls.forEach((call) => call.reject(error));
       const half = Math.ceil(calls.length / 2);
-      await this.#send(calls.slice(0, half), batchSentAt ?? now);
-      await this.#send(calls.slice(half), batchSentAt ?? now);
+      const first = this.#send(calls.slice(0, half), batchSentAt ?? now);
+      // A diagnosis takes time, for which the other half must not wait.
+      if ((error as RequestError).code !== UNDELIVERABLE) await first;
+      await Promise.all([first, this.#send(calls.slice(half), batchSentAt ?? now)]);
     }
   }
 

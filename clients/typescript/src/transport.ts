@@ -1,5 +1,6 @@
 import { backoffMs, sleep } from "./async.js";
 import { OutcomeUnknownError, RequestError, RequestFailedError, type RequestErrorDetails } from "./errors.js";
+import { Diagnosis, isSuspicious, UNDELIVERABLE, type Probe } from "./http/diagnosis.js";
 import { rootCause, type Exchange } from "./http/exchange.js";
 import { GrowingTimeout, NodeWatch, PROBE_TIMEOUT_MS, ReadinessProbes } from "./http/failover.js";
 import { fetchExchange } from "./http/fetch.js";
@@ -30,6 +31,8 @@ export interface ApiRequest {
   exchange?: Exchange;
   /** The index of the server to try before the preferred one. */
   firstServer?: number;
+  /** With a probe, a request that fails because of its content ends with the code `undeliverable`. */
+  probe?: Probe;
   /** Called for each attempt that failed or was aborted, with whether it may have been applied. */
   onFailedAttempt?: (isAmbiguous: boolean) => void;
 }
@@ -80,6 +83,7 @@ export class Transport {
     let first = (request.firstServer ?? this.#preferred) % count;
     let ambiguous: Failure | undefined;
     let deadline: number | undefined;
+    let diagnosis: Diagnosis | undefined;
     for (let attempt = 0, moves = 0, pacedUntil = 0; ; attempt++) {
       request.signal?.throwIfAborted();
       const index = (first + attempt) % count;
@@ -109,6 +113,17 @@ export class Transport {
         [first, attempt, moves, pacedUntil] = [replacement, -1, moves + 1, 0];
         continue;
       }
+      const { status, code } = outcome;
+      const suspicious = status === undefined ? outcome.ambiguous && !isTimeout(outcome) : isSuspicious(status, code);
+      if (request.probe && (suspicious || !final)) {
+        diagnosis ??= new Diagnosis(request.probe);
+        const delayMs = await diagnosis.record(index, suspicious, () => this.#passesProbe(request, index));
+        if (diagnosis.isUndeliverable) throw undeliverable(outcome);
+        if (delayMs !== undefined) {
+          await sleep(delayMs, request.signal);
+          continue;
+        }
+      }
       const roundContinues = attempt % count < count - 1;
       const round = attempt < pacedUntil ? 0 : Math.floor(attempt / count);
       let pauseMs = outcome.status === undefined && roundContinues ? 0 : backoffMs(round, 50, 2_000);
@@ -131,6 +146,12 @@ export class Transport {
     const request = { method: "GET", server, path: "healthz/ready", headers: this.#commonHeaders(), body: undefined };
     const result = await this.#exchange({ ...request, isShared: true, timeoutMs: PROBE_TIMEOUT_MS, signal });
     return "error" in result ? 0 : result.status;
+  }
+
+  async #passesProbe({ method, path, probe, signal }: ApiRequest, index: number): Promise<boolean> {
+    const request = { method, path, body: probe?.body, isShared: true, signal };
+    const outcome = await this.#attempt(request, this.#servers[index]!, this.urgentTimeout.initialMs);
+    return "value" in outcome || outcome.code === "invalid_request";
   }
 
   async #attempt(
@@ -188,6 +209,10 @@ function validate({ body = "", idempotencyKey }: ApiRequest): void {
 
 function isTimeout({ cause }: Failure): boolean {
   return (cause as Error | undefined)?.name === "TimeoutError";
+}
+
+function undeliverable({ message, cause }: Failure): RequestError {
+  return new OutcomeUnknownError(`The request keeps failing while others succeed: ${message}`, { code: UNDELIVERABLE, cause });
 }
 
 function toError(last: Failure, ambiguous: Failure | undefined): RequestError {

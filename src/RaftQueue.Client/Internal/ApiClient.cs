@@ -112,6 +112,11 @@ internal sealed partial class ApiClient : IDisposable
             if (response.IsUnknown && !request.IsRead)
                 ambiguous = response;
             error = response.ToException(ambiguous, _servers, request.IsRead);
+            if (
+                watch?.Replacement is null
+                && await DiagnoseAsync(request, response, error, cancellationToken).ConfigureAwait(false)
+            )
+                continue;
             if (response.IsFinal || (ambiguous is null ? request.FailFast : !request.IsRepeatable))
                 throw error;
 
@@ -150,6 +155,30 @@ internal sealed partial class ApiClient : IDisposable
         {
             if (watch?.Replacement is not null)
                 Avoid(server, watch);
+        }
+    }
+
+    /// <summary>Returns whether the request's diagnosis needs another attempt.</summary>
+    private async Task<bool> DiagnoseAsync(
+        ApiRequest request,
+        ApiResponse response,
+        RaftQueueException error,
+        CancellationToken cancellationToken
+    )
+    {
+        if (
+            request.Diagnosis is null
+            || await request.Diagnosis.RecordAsync(response, error, ProbeAsync).ConfigureAwait(false) is not { } pause
+        )
+            return false;
+        await BlockingCalls.DelayAsync(pause, cancellationToken).ConfigureAwait(false);
+        return true;
+
+        Task<ApiResponse> ProbeAsync(RequestBody body)
+        {
+            var probe = new ApiRequest(request.Method, request.Path) { Body = body };
+            int server = Array.IndexOf(_servers, response.Server);
+            return AttemptAsync(probe, server, TimeoutOf(probe, isFirstAttempt: true), watch: null, cancellationToken);
         }
     }
 

@@ -31,6 +31,9 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// </summary>
     public bool FailFast { get; init; }
 
+    /// <summary>If set, a request that fails because of its content ends with the code <c>undeliverable</c>.</summary>
+    public Diagnosis? Diagnosis { get; init; }
+
     /// <summary>Whether the request may be sent again after an attempt that may have taken effect.</summary>
     public bool IsRepeatable { get; init; } = true;
 
@@ -70,6 +73,20 @@ internal sealed record ApiRequest(HttpMethod Method, string Path)
     /// Whether an attempt may be abandoned because its server is not ready. Long work, such as a backup, would start over.
     /// </summary>
     public bool CanMove => IsRepeatable && ProcessingTime == TimeSpan.Zero;
+
+    public static ApiRequest ForLease(LeaseRequest request, string? key) =>
+        new(HttpMethod.Post, "v1/leases")
+        {
+            Body = request.Finish is null
+                ? RequestBody.Serialize(request, ClientJson.Relaxed.LeaseRequest)
+                : RequestBody.SerializeOrReject(request, ClientJson.Relaxed.LeaseRequest),
+            IdempotencyKey = key,
+            Wait = request.Wait,
+            IsWorkerRequest = true,
+
+            // Giving up a request also gives up its key, and with it any jobs that it was granted.
+            Diagnosis = request.Finish is null ? null : new("""{"queues":[]}""", isCostly: true),
+        };
 
     public HttpRequestMessage ToMessage(Uri server)
     {

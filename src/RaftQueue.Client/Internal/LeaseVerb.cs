@@ -17,6 +17,8 @@ internal sealed class LeaseVerb<TItem>(
     private const int MaxItems = 1000;
     private const int MaxBytes = 4 << 20;
 
+    private readonly string _probe = $$"""{"{{name}}s":[{"token":"probe"}]}""";
+
     /// <summary>
     /// Batches the items of concurrent callers. It is created lazily without a lock, because a duplicate batcher from a race is
     /// harmless.
@@ -73,13 +75,18 @@ internal sealed class LeaseVerb<TItem>(
             ApiResponse response;
             try
             {
-                response = await api.SendAsync(RequestOf(sent), cancellationToken).ConfigureAwait(false);
+                response = await api.SendAsync(RequestOf(sent, canBeSplit), cancellationToken).ConfigureAwait(false);
+            }
+            catch (RaftQueueException exception)
+                when (exception.IsUndeliverable && items is [var only] && PlainItems.Reduce(only) is TItem reduced)
+            {
+                return await SendAsync([reduced], canBeSplit, cancellationToken).ConfigureAwait(false);
             }
             catch (RaftQueueException exception)
                 when (exception.Status == 413 && !canBeSplit && sent.WithoutDiagnostics() is { } plain)
             {
                 // Log lines or a reason that make the request too large must not keep a job from finishing.
-                response = await api.SendAsync(RequestOf(plain), cancellationToken).ConfigureAwait(false);
+                response = await api.SendAsync(RequestOf(plain, canBeSplit), cancellationToken).ConfigureAwait(false);
             }
 
             IReadOnlyList<LeaseResult> received = response.Consume(json => ReplyReader.Results(json, sent.Tokens()));
@@ -105,10 +112,11 @@ internal sealed class LeaseVerb<TItem>(
 
     private int SizeOf(TItem item) => 100 + length(item);
 
-    private ApiRequest RequestOf(LeaseItems items) =>
+    private ApiRequest RequestOf(LeaseItems items, bool canBeSplit) =>
         new(HttpMethod.Post, "v1/leases/" + name)
         {
-            Body = RequestBody.Serialize(items, ClientJson.Relaxed.LeaseItems),
+            Body = RequestBody.SerializeOrReject(items, ClientJson.Relaxed.LeaseItems),
             IsWorkerRequest = true,
+            Diagnosis = new(_probe, isCostly: !canBeSplit && items.Extends?.All(extend => extend.ResumeState is null) != true),
         };
 }

@@ -95,6 +95,7 @@ internal sealed class RequestBatcher<TItem, TResult>(
     {
         TimeSpan? elapsed = isSplit ? Stopwatch.GetElapsedTime(startedAt) : null;
         List<Caller>? rejected = null;
+        bool wasDiagnosed = false;
         try
         {
             IReadOnlyList<TResult> results = await send(callers.ConvertAll(caller => caller.Item), elapsed).ConfigureAwait(false);
@@ -108,7 +109,7 @@ internal sealed class RequestBatcher<TItem, TResult>(
         }
         catch (RaftQueueException exception) when (callers.Count > 1 && ShouldSplit(exception))
         {
-            rejected = callers;
+            (rejected, wasDiagnosed) = (callers, exception.Code == Diagnosis.Undeliverable);
         }
         catch (Exception exception)
         {
@@ -118,8 +119,13 @@ internal sealed class RequestBatcher<TItem, TResult>(
 
         if (rejected is null)
             return;
-        foreach (Caller[] half in rejected.Chunk((rejected.Count + 1) / 2))
-            await SendAsync([.. half], startedAt, isSplit: true).ConfigureAwait(false);
+        IEnumerable<Task> halves = rejected
+            .Chunk((rejected.Count + 1) / 2)
+            .Select(half => SendAsync([.. half], startedAt, isSplit: true));
+
+        // A diagnosis takes time, for which the other half must not wait.
+        foreach (Task half in wasDiagnosed ? halves.ToArray() : halves)
+            await half.ConfigureAwait(false);
     }
 
     /// <summary>Dequeues the callers for the next request. An empty result ends the send loop.</summary>

@@ -40,6 +40,23 @@ internal sealed class RequestBody : IBufferWriter<byte>
         return body;
     }
 
+    /// <summary>Serializes a worker's request, and rejects a value that JSON cannot represent as a node would.</summary>
+    public static RequestBody SerializeOrReject<T>(T value, JsonTypeInfo<T> type)
+    {
+        try
+        {
+            return Serialize(value, type);
+        }
+        catch (Exception exception)
+            when (exception is ArgumentException or JsonException or InvalidOperationException or NotSupportedException)
+        {
+            throw new RaftQueueException("invalid_request", $"The request cannot be serialized: {exception.Message}", exception)
+            {
+                Status = 400,
+            };
+        }
+    }
+
     /// <exception cref="ObjectDisposedException">The body has been released.</exception>
     public async Task WriteToAsync(Stream stream, CancellationToken cancellationToken)
     {

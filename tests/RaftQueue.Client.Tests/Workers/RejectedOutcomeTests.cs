@@ -86,6 +86,30 @@ public sealed class RejectedOutcomeTests
         Assert.Equal(Rejected.Text, Assert.Single(_queue.Calls("ack")).GetProperty("result").GetRawText());
     }
 
+    [Fact]
+    public async Task AnOutcomeThatCannotBeSerializedFailsOnlyItsJob()
+    {
+        var queue = new FakeQueue("1", "2", "3", "4");
+        using RaftQueueClient client = queue.Servers.Client();
+        var worker = new Worker(
+            client,
+            new WorkerOptions
+            {
+                Queues = ["q"],
+                MaxJobs = 4,
+                Concurrency = 2,
+            },
+            (job, _) =>
+            {
+                job.Then("parcels", new NewJob { Retry = new RetryOptions { Jitter = job.Token == "t1" ? double.NaN : 0 } });
+                return Task.FromResult(JobOutcome.Done());
+            }
+        );
+        await worker.RunAsync(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.Equal(3, queue.Calls("ack").Count);
+        Assert.Equal("t1", Assert.Single(queue.Calls("nack")).GetProperty("token").GetString());
+    }
+
     private static HttpResponseMessage Invalid(string code, string field) =>
         FakeServers.Json(200, $$"""{"results":[{"token":"t1","status":"invalid","code":"{{code}}","pointer":"{{field}}"}]}""");
 

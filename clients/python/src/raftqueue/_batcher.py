@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
+from ._diagnosis import UNDELIVERABLE, is_undeliverable
 from ._errors import RaftQueueError, RequestFailedError
 from ._models import Json
 
@@ -22,7 +23,7 @@ class Batcher:
     """Sends a call at once if its lane is idle. Otherwise the call joins the next request, so batches grow with the load.
 
     `send` receives the lane, the items, and the seconds since they were first sent. It returns one result per item.
-    Items that are `idempotent` are also sent again in smaller requests after a proxy's 413, whose outcome is unknown.
+    Items that are `idempotent` are also sent again in smaller requests if they are undeliverable, which is an unknown outcome.
     """
 
     def __init__(self, send: Callable[[str, list[bytes], float], Awaitable[list[Json]]], *, idempotent: bool = False) -> None:
@@ -77,13 +78,16 @@ class Batcher:
                     future.set_result(result)
             return
         except Exception as error:
-            is_too_large = self._idempotent and isinstance(error, RaftQueueError) and error.status == 413
-            if len(calls) == 1 or not (is_too_large or _depends_on_content(error)):
+            if len(calls) == 1 or not ((self._idempotent and is_undeliverable(error)) or _depends_on_content(error)):
                 for _, future in calls:
                     if not future.done():
                         future.set_exception(error if len(calls) == 1 else copy.copy(error))
                 return
+            was_diagnosed = isinstance(error, RaftQueueError) and error.code == UNDELIVERABLE
         middle = len(calls) // 2
+        if was_diagnosed:  # A diagnosis takes time, for which the other half must not wait.
+            await asyncio.gather(*(self._deliver(lane, half, started_at) for half in (calls[:middle], calls[middle:])))
+            return
         await self._deliver(lane, calls[:middle], started_at)
         await self._deliver(lane, calls[middle:], started_at)
 

@@ -17,6 +17,7 @@ from urllib.parse import quote, urlsplit
 
 from ._blocking import BlockingConnection, run_blocking
 from ._connections import Connections, NoResponseError, Request, Sender
+from ._diagnosis import UNDELIVERABLE, Diagnosis, is_suspicious
 from ._errors import (
     AccessDeniedError,
     NotFoundError,
@@ -118,6 +119,7 @@ class Transport:
         timeout: GrowingTimeout | None = None,
         trace_parent: str | None = None,
         is_new_poll: bool = False,
+        diagnosis: Diagnosis | None = None,
     ) -> Json:
         """Tries the nodes in turn until one gives a final response, or all were tried and the retry period has elapsed.
 
@@ -135,11 +137,17 @@ class Transport:
         if trace_parent is not None:
             headers["traceparent"] = trace_parent
         return await self._send(
-            Request(method, path, headers, body), cluster.servers, timeout or self._timeout, wait_seconds, is_new_poll
+            Request(method, path, headers, body), cluster.servers, timeout or self._timeout, wait_seconds, is_new_poll, diagnosis
         )
 
     async def _send(
-        self, request: Request, servers: list[str], timeout: GrowingTimeout, wait_seconds: float, is_new_poll: bool
+        self,
+        request: Request,
+        servers: list[str],
+        timeout: GrowingTimeout,
+        wait_seconds: float,
+        is_new_poll: bool,
+        diagnosis: Diagnosis | None,
     ) -> Json:
         first, attempt, moves, paced_until = self._preferred, 0, 0, 0
         deadline: float | None = None
@@ -163,6 +171,10 @@ class Transport:
             is_final = 300 <= reply.error.status < 500 or reply.error.status == 501
             if self._preferred == index and (not is_final or reply.error.code == "invalid_response"):
                 self._preferred = (index + 1) % len(servers)
+            is_moving = watch is not None and watch.replacement is not None
+            if diagnosis and not is_moving and await self._diagnose(diagnosis, request, servers[index], reply, is_final):
+                attempt += 1
+                continue
             if is_final:
                 break
             # The period starts with the first failure, so that a long poll or a frozen node does not use it up.
@@ -186,6 +198,23 @@ class Transport:
                 break
             await self._pause(pause)
         raise reply.error if ambiguous is None else _unknown_outcome(ambiguous, reply.error)
+
+    async def _diagnose(self, diagnosis: Diagnosis, request: Request, server: str, failure: _Failure, is_final: bool) -> bool:
+        """Returns whether the diagnosis needs another attempt, and raises an error if the request is undeliverable."""
+
+        async def probe() -> bool:
+            headers = {name: value for name, value in request.headers.items() if name != "Idempotency-Key"}
+            harmless = Request(request.method, request.path, headers, diagnosis.probe)
+            reply = await self._attempt(harmless, server, self._timeout.initial_seconds, 0, None)
+            return not isinstance(reply, _Failure) or reply.error.code == "invalid_request"
+
+        suspicious = is_suspicious(failure.error, was_sent=failure.ambiguous)
+        if (is_final and not suspicious) or (pause := await diagnosis.record(server, suspicious, probe)) is None:
+            return False
+        if diagnosis.is_undeliverable:
+            raise OutcomeUnknownError(f"The request keeps failing while others succeed: {failure.error}", code=UNDELIVERABLE)
+        await self._pause(pause)
+        return True
 
     def _connect(self, server: str) -> Sender:
         return Connections(server, self._cluster.tls)

@@ -8,7 +8,7 @@ import { ON_ABANDONED, RESTART, type BatchJob } from "./batch.js";
 import type { WorkerContext } from "./context.js";
 import { HandlerCall } from "./handler-call.js";
 import { LeaseKeeper } from "./lease-keeper.js";
-import type { LeasedJob, LeaseResult } from "./leases.js";
+import { encodeItem, type LeasedJob, type LeaseResult } from "./leases.js";
 import { about, describeError } from "./logging.js";
 import {
   BATCH_INTERRUPTED,
@@ -308,7 +308,11 @@ export class JobRun {
       logs: verb === "release" ? undefined : this.#keeper.logs.finalBatch(),
       ...fields,
     };
-    const carried = mayJoinLeaseRequest && verb !== "release" ? await pendingOutcomes.add(verb, JSON.stringify(item)) : undefined;
+    let carried: LeaseResult | undefined;
+    if (mayJoinLeaseRequest && verb !== "release") {
+      const json = encodeItem(item);
+      carried = typeof json === "string" ? await pendingOutcomes.add(verb, json) : json;
+    }
     if (carried && isDefinite(carried)) return carried;
     for (let round = 0; ; round++) {
       const result = await leases.send(verb, item, deadline);

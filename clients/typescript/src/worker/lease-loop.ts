@@ -1,5 +1,6 @@
 import { backoffMs, sleep } from "../async.js";
 import { RequestError } from "../errors.js";
+import { UNDELIVERABLE } from "../http/diagnosis.js";
 import { isRejection, type ApiRequest, type Transport } from "../transport.js";
 import type { WorkerOptions } from "../types/worker-options.js";
 import type { Logger } from "../types/worker.js";
@@ -20,6 +21,9 @@ const PARTIAL_WAIT_MS = 1_000;
 
 /** How long the worker does not prefetch after a request has exceeded a node's `Limits:LeaseJobs`. */
 const PREFETCH_PAUSE_MS = 60_000;
+
+/** Giving up a request also gives up its key, and with it any jobs that it was granted. */
+const PROBE = { body: '{"queues":[]}', isCostly: true };
 
 interface LeaseLoopOptions {
   transport: Transport;
@@ -89,7 +93,7 @@ export class LeaseLoop {
         // One outcome can cause any final response, including a proxy's 413. A 429 must not lose an earlier grant.
         const { status = 0 } = error;
         const isFinal = (status >= 400 && status < 500 && !(status === 429 && mayHaveGrant)) || status === 501;
-        if (isFinal && (demand.finish || demand.prefetch))
+        if (error.code === UNDELIVERABLE || (isFinal && (demand.finish || demand.prefetch)))
           return this.lease({ queues: demand.queues, maxJobs: demand.maxJobs, pullAheadMs: demand.pullAheadMs });
         if (!this.#spansShards && request.queues.length > 1 && rejects("/queues")) {
           // The server rejects an idempotency key if the queues belong to different shards.
@@ -141,6 +145,6 @@ export class LeaseLoop {
     const { waitMs } = options;
     const json = JSON.stringify({ ...request, queues, maxJobs, prefetch: prefetch || undefined, pullAheadMs, waitMs });
     const body = finish ? `${json.slice(0, -1)},"finish":${finish.json}}` : json;
-    return transport.send({ method: "POST", path: "v1/leases", body, ...options });
+    return transport.send({ method: "POST", path: "v1/leases", body, probe: finish && PROBE, ...options });
   }
 }

@@ -1,7 +1,15 @@
 import { Batcher } from "../batcher.js";
 import { RequestError } from "../errors.js";
+import { UNDELIVERABLE } from "../http/diagnosis.js";
 import { isRejection, type Transport } from "../transport.js";
 import type { Job } from "../types/jobs.js";
+
+const OMITTED_ERROR = "The error was omitted, because a request with it could not be delivered.";
+const NOTICE = [
+  { level: "warning", message: "Log lines or progress were omitted, because a request with them could not be delivered." },
+];
+
+type Item = Record<string, unknown>;
 
 export type Verb = "ack" | "nack" | "reschedule" | "release" | "extend";
 
@@ -27,8 +35,29 @@ export function resultOfError(error: unknown): LeaseResult {
   // A proxy's limit on the size of a request is as final as a node's.
   if (error instanceof RequestError && error.status === 413)
     return { status: "invalid", code: "payload_too_large", detail: error.message };
+  if (isUndeliverable(error)) return { status: "invalid", code: UNDELIVERABLE, detail: (error as Error).message };
   if (!isRejection(error)) return { status: "unknown", detail: (error as Error | undefined)?.message };
   return { status: "invalid", code: error.code, detail: error.message, pointer: error.errors[0]?.pointer };
+}
+
+/** Returns an item's JSON text, or the result for an item that has none. */
+export function encodeItem(item: Item): string | LeaseResult {
+  try {
+    return JSON.stringify(item);
+  } catch (error) {
+    return { status: "invalid", code: "invalid_request", detail: String(error) };
+  }
+}
+
+function isUndeliverable(error: unknown): boolean {
+  return error instanceof RequestError && (error.code === UNDELIVERABLE || error.status === 413);
+}
+
+/** Returns the item with less diagnostic text, which must not cost a lease or an outcome, or nothing if it has none. */
+function reduce(item: Item): Item | undefined {
+  if ((item.logs && item.logs !== NOTICE) || item.progress !== undefined) return { ...item, logs: NOTICE, progress: undefined };
+  if (item.reason) return { ...item, reason: undefined };
+  return item.error && item.error !== OMITTED_ERROR ? { ...item, error: OMITTED_ERROR } : undefined;
 }
 
 /** Sends the operations on leases in batches. All of them are idempotent, so they need no idempotency keys. */
@@ -41,11 +70,17 @@ export class LeaseOperations {
   }
 
   /** Never rejects. */
-  async send(verb: Verb, item: Record<string, unknown>, signal: AbortSignal): Promise<LeaseResult> {
+  async send(verb: Verb, item: Item, signal: AbortSignal): Promise<LeaseResult> {
+    const json = encodeItem(item);
+    if (typeof json !== "string") return json;
     try {
-      return await (this.#batchers[verb] ??= this.#createBatcher(verb)).add(JSON.stringify(item), signal);
+      return await (this.#batchers[verb] ??= this.#createBatcher(verb)).add(json, signal);
     } catch (error) {
-      return resultOfError(error);
+      const plain = isUndeliverable(error) && reduce(item);
+      if (plain) return this.send(verb, plain, signal);
+      const result = resultOfError(error);
+      // Nothing can replace a plain extension, so it is repeated.
+      return result.code === UNDELIVERABLE && verb === "extend" && !item.resumeState ? { ...result, status: "unknown" } : result;
     }
   }
 
@@ -54,10 +89,12 @@ export class LeaseOperations {
     return new Batcher({
       send: async (items, signal) => {
         const request = { method: "POST", path: `v1/leases/${verb}`, body: `{"${verb}s":[${items.join(",")}]}` } as const;
-        return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal })).results;
+        const isCostly = items.length === 1 && (verb !== "extend" || items[0]!.includes('"resumeState":'));
+        const probe = { body: `{"${verb}s":[{"token":"probe"}]}`, isCostly };
+        return (await this.#transport.send<{ results: LeaseResult[] }>({ ...request, isUrgent, signal, probe })).results;
       },
       // A proxy's 413 has an unknown outcome, which does not matter for idempotent items.
-      canSplit: (error) => (isRejection(error) && error.status !== 401) || (error as RequestError).status === 413,
+      canSplit: (error) => (isRejection(error) && error.status !== 401) || isUndeliverable(error),
     });
   }
 }

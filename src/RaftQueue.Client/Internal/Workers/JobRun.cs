@@ -170,7 +170,11 @@ internal sealed partial class JobRun : IDisposable
     {
         if (error is not null)
         {
-            RejectStateIfCause(extend, error);
+            // Progress that a node rejects must not cost the lease or the resume state.
+            if (extend.Progress is not null && error is { MayDependOnContent: true, IsAccessDenied: false })
+                RunningJob.Progress = null;
+            else
+                RejectStateIfCause(extend, error);
             _options.OnError?.Invoke(error);
         }
 

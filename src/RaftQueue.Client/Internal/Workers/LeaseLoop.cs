@@ -224,7 +224,7 @@ internal sealed partial class LeaseLoop(
             _prefetchFrom = Environment.TickCount64 + PrefetchPauseMs;
         }
         catch (RaftQueueException exception)
-            when (request.Finish is not null && _unanswered is null && (!exception.IsOutcomeUnknown || exception.Status == 413))
+            when (request.Finish is not null && _unanswered is null && (!exception.IsOutcomeUnknown || exception.IsUndeliverable))
         {
             // The lease request had no effect, so the job outcomes that it carried are sent in separate requests instead. If the
             // error persists, the next lease request reports it.
@@ -260,7 +260,7 @@ internal sealed partial class LeaseLoop(
         }
         catch (RaftQueueException exception) when (key is not null && (isRepeat || exception.IsOutcomeUnknown))
         {
-            if (exception.Status is 0 or 429 or (>= 500 and not 501))
+            if (exception is { IsUndeliverable: false, Status: 0 or 429 or (>= 500 and not 501) })
                 _unanswered = (request with { Wait = TimeSpan.Zero }, key);
             throw;
         }

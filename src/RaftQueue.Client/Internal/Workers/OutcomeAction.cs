@@ -56,8 +56,9 @@ internal static class OutcomeActions
     /// <summary>Converts the error of a whole request to a result. A request with several outcomes is split first.</summary>
     public static LeaseResult ResultOf(string token, RaftQueueException exception)
     {
-        // A proxy's 413 has an unknown outcome, but repeating the request cannot succeed.
-        bool isRejected = exception is { Status: 413 } or { IsOutcomeUnknown: false, Status: >= 400 and < 500 and not 429 };
+        // An undeliverable request has an unknown outcome, but repeating it cannot succeed.
+        bool isRejected =
+            exception is { IsUndeliverable: true } or { IsOutcomeUnknown: false, Status: (>= 400 and < 500 and not 429) or 501 };
         return new LeaseResult
         {
             Token = token,

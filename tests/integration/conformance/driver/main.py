@@ -16,6 +16,7 @@ import producer_scenarios
 import quota_scenarios
 import response_scenarios
 import sick_node_scenarios
+import splitting_scenarios
 import timing_scenarios
 import worker_scenarios
 from cluster import Cluster
@@ -29,6 +30,7 @@ from waiting import Failure
 SUITE = Path(__file__).resolve().parent.parent
 SCENARIOS = [
     *sick_node_scenarios.SCENARIOS,
+    *splitting_scenarios.SCENARIOS,
     *producer_scenarios.SCENARIOS,
     *quota_scenarios.SCENARIOS,
     *worker_scenarios.SCENARIOS,

@@ -4,10 +4,11 @@ import math
 import time
 
 from .._batcher import Batcher
+from .._diagnosis import Diagnosis
 from .._failover import GrowingTimeout
 from .._logs import logger
 from .._models import Json
-from .._options import encode, encode_list
+from .._options import ENCODING_ERRORS, encode, encode_list
 from .._transport import Transport
 from .pending_outcomes import PendingOutcomes
 
@@ -16,6 +17,29 @@ _WARNING_INTERVAL_SECONDS = 30.0
 # Extensions and releases are small and urgent, so they leave a frozen node sooner than other requests. The timeout is still
 # long enough for the response of a node that has no leader, which shows that the node is alive.
 URGENT_TIMEOUT_SECONDS = 5.0
+
+_OMITTED_ERROR = "The error was omitted, because a request with it could not be delivered."
+_NOTICE = [
+    {"level": "warning", "message": "Log lines or progress were omitted, because a request with them could not be delivered."}
+]
+
+
+def reduced(item: Json) -> Json | None:
+    """Returns the item with less diagnostic text, which must not cost a lease or an outcome, or None if it has none."""
+    plain = {name: value for name, value in item.items() if name not in ("progress", "reason")}
+    if "progress" in item or item.get("logs", _NOTICE) is not _NOTICE:
+        return plain | {"logs": _NOTICE}
+    if "reason" in item:
+        return plain
+    return plain | {"error": _OMITTED_ERROR} if item.get("error", _OMITTED_ERROR) != _OMITTED_ERROR else None
+
+
+def encode_item(item: Json) -> bytes | Json:
+    """Returns an item's JSON text, or the result for an item that has none."""
+    try:
+        return encode(item)
+    except ENCODING_ERRORS as error:
+        return {"status": "invalid", "code": "invalid_request", "detail": ascii(str(error))}
 
 
 class LeaseApi:
@@ -34,11 +58,17 @@ class LeaseApi:
 
     async def send(self, verb: str, item: Json) -> Json:
         """Sends an ack, nack, reschedule, release or extend, and returns its result. Repeating any of them is safe."""
-        encoded = encode(item)
+        if not isinstance(encoded := encode_item(item), bytes):
+            return encoded
         result = await self._batcher.submit(verb, encoded)
         if result.get("code") == "forbidden":  # The cause may be another item of the batch.
             [result] = await self._send_batch(verb, [encoded], 0)
         return result
+
+    async def carry(self, verb: str, item: Json) -> Json | None:
+        """Sends an outcome with a lease request. Returns its definite result, or None if it has to be sent separately."""
+        encoded = encode_item(item)
+        return await self.pending_outcomes.carry(verb, item["token"], encoded) if isinstance(encoded, bytes) else encoded
 
     def warn(self, error: Exception) -> None:
         """Logs a failed request, but not for every job and every retry of an outage."""
@@ -48,5 +78,9 @@ class LeaseApi:
 
     async def _send_batch(self, verb: str, items: list[bytes], elapsed_seconds: float) -> list[Json]:
         timeout = self.urgent_timeout if verb in ("extend", "release") else None
-        reply = await self.transport.request("POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout=timeout)
+        is_costly = len(items) == 1 and (verb != "extend" or b'"resumeState":' in items[0])
+        diagnosis = Diagnosis(encode_list(verb + "s", [b'{"token":"probe"}']), is_costly=is_costly)
+        reply = await self.transport.request(
+            "POST", f"/v1/leases/{verb}", encode_list(verb + "s", items), timeout=timeout, diagnosis=diagnosis
+        )
         return list(reply["results"])

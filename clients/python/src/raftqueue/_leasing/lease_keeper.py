@@ -5,13 +5,13 @@ import math
 import time
 from datetime import datetime
 
+from .._diagnosis import is_undeliverable
 from .._errors import OutcomeUnknownError, RaftQueueError, is_rejection
 from .._logs import logger
 from .._models import Json
-from .._options import encode
 from .._running_job import RunningJob
 from .._transport import backoff_seconds, new_key, path_of
-from .lease_api import URGENT_TIMEOUT_SECONDS, LeaseApi
+from .lease_api import URGENT_TIMEOUT_SECONDS, LeaseApi, reduced
 from .outcome_action import OutcomeAction, invalid_result, outcome_action, rejection_error
 
 _PROGRESS_INTERVAL_SECONDS = 1.0
@@ -181,7 +181,7 @@ class LeaseKeeper:
         item: Json = {"token": self._token, **fields}
         if verb != "release" and (logs := self._job._logs.batch(final=True)):
             item["logs"] = logs
-        if with_lease_request and (result := await self._api.pending_outcomes.carry(verb, self._token, encode(item))):
+        if with_lease_request and (result := await self._api.carry(verb, item)):
             return result
         failures = 0
         while True:
@@ -220,13 +220,11 @@ class LeaseKeeper:
         try:
             return await self._api.send(verb, item)
         except RaftQueueError as error:
-            if not is_rejection(error) or error.status not in (400, 413):
+            if is_undeliverable(error):
+                plain = reduced(item)
+                return await self._send(verb, plain) if plain else invalid_result(error)
+            if not (is_rejection(error) or error.status == 501) or error.status in (401, 403):
                 raise
-            if error.status == 413:
-                # These fields must not keep a job from finishing if they are too large.
-                plain = {name: value for name, value in item.items() if name not in ("logs", "reason")}
-                if len(plain) < len(item):
-                    return await self._send(verb, plain)
             if isinstance(error, OutcomeUnknownError):  # The rejected batch was not split, so another item may be the cause.
                 raise
             return invalid_result(error)

@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import dataclass
 
+from .._diagnosis import UNDELIVERABLE, Diagnosis
 from .._dispatcher import Dispatcher
 from .._errors import OutcomeUnknownError, RaftQueueError, is_rejection
 from .._failover import GrowingTimeout
@@ -60,7 +61,8 @@ class LeaseLoop:
             except RaftQueueError as error:
                 self._api.pending_outcomes.close()
                 # A proxy can reject a request for its outcomes, for example for their size, and would reject every repetition.
-                if is_rejection(error) or (request.finish and 400 <= error.status < 500 and error.status != 429):
+                is_final = (400 <= error.status < 500 and error.status != 429) or error.status == 501
+                if is_rejection(error) or error.code == UNDELIVERABLE or (request.finish and is_final):
                     self._adapt_to(request, error)
                     continue
                 self._api.warn(error)
@@ -76,7 +78,11 @@ class LeaseLoop:
             try:
                 self._accept(request, await self._send(request, 0, self._api.urgent_timeout))
             except RaftQueueError as error:
-                if is_rejection(error) or (error.status == 0 and not isinstance(error, OutcomeUnknownError)):
+                if (
+                    is_rejection(error)
+                    or error.code == UNDELIVERABLE
+                    or (error.status == 0 and not isinstance(error, OutcomeUnknownError))
+                ):
                     raise  # Waiting helps during an election, but not if no node is reachable.
                 await asyncio.sleep(backoff_seconds(3))
 
@@ -128,8 +134,18 @@ class LeaseLoop:
 
     async def _send(self, request: _Request, wait_ms: int, timeout: GrowingTimeout | None, *, is_new_poll: bool = False) -> Json:
         body, wait_seconds = request.body(wait_ms), wait_ms / 1000
+        # Giving up a request also gives up its key, and with it any jobs that it was granted. Only a repetition is
+        # diagnosed, so that the outcomes are sent separately first.
+        diagnosis = Diagnosis(b'{"queues":[]}', is_costly=True) if request.finish and request.key and not is_new_poll else None
         return await self._api.transport.request(
-            "POST", "/v1/leases", body, key=request.key, wait_seconds=wait_seconds, timeout=timeout, is_new_poll=is_new_poll
+            "POST",
+            "/v1/leases",
+            body,
+            key=request.key,
+            wait_seconds=wait_seconds,
+            timeout=timeout,
+            is_new_poll=is_new_poll,
+            diagnosis=diagnosis,
         )
 
     def _accept(self, request: _Request, reply: Json, *, is_stale: bool = False) -> None:

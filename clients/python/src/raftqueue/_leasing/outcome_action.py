@@ -39,4 +39,5 @@ def rejection_error(message: str, result: Json) -> Exception:
 
 def invalid_result(error: RaftQueueError) -> Json:
     """Represents the rejection of a whole request as the result of its only item."""
-    return {"status": "invalid", "code": error.code, "pointer": next(iter(error.pointers), ""), "detail": str(error)}
+    code = "payload_too_large" if error.status == 413 else error.code
+    return {"status": "invalid", "code": code, "pointer": next(iter(error.pointers), ""), "detail": str(error)}

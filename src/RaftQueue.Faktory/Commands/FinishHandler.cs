@@ -21,7 +21,7 @@ internal static class FinishHandler
 
     public static async Task<ReadOnlyMemory<byte>> FailAsync(CommandContext context)
     {
-        using JsonDocument json = JsonText.ParseObject(context.Arguments);
+        using JsonDocument json = JsonText.ParseObject(TextRules.RepairJson(context.Arguments.Span));
         await FinishAsync(context, LeaseVerb.Nack, JidOf(json), ErrorOf(json.RootElement));
         return Reply.Ok;
     }

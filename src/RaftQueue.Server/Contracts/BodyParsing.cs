@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Contracts;
 
@@ -16,7 +17,8 @@ public static class BodyParsing
         ReadOnlySpan<byte> body = scratch.Body.WrittenSpan;
         try
         {
-            if (format == BodyFormat.Json && CheckText(body, request.LogsDepth, out int at) is { } error)
+            scratch.HasInvalidText = format == BodyFormat.Json && TextRules.Check(body, out _) is not null;
+            if (scratch.HasInvalidText && request.TextExemptions.Check(body, out int at) is { } error)
                 return Problem.Invalid(PointerAt(body, at), $"The text at byte {Text(at)} of the body {error}.");
             var reader = new ValueReader(body, format);
             request.Read(ref reader);
@@ -69,27 +71,6 @@ public static class BodyParsing
         }
 
         return Join(path);
-    }
-
-    /// <summary>Applies <see cref="TextRules.Check"/> to a body, except for the values of its <c>logs</c> members.</summary>
-    private static string? CheckText(ReadOnlySpan<byte> body, int? logsDepth, out int at)
-    {
-        string? error = TextRules.Check(body, out at);
-        if (error is null || logsDepth is null)
-            return error;
-        byte[] withoutLogs = body.ToArray();
-        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = RequestLimits.MaxBodyDepth });
-        while (reader.Read())
-        {
-            bool isLogs = reader.TokenType == JsonTokenType.PropertyName && reader.ValueSpan.SequenceEqual("logs"u8);
-            if (!isLogs || reader.CurrentDepth != logsDepth)
-                continue;
-            int start = (int)reader.BytesConsumed;
-            reader.Skip();
-            withoutLogs.AsSpan(start..(int)reader.BytesConsumed).Clear();
-        }
-
-        return TextRules.Check(withoutLogs, out at);
     }
 
     private static void Follow(ref Utf8JsonReader reader, List<(string? Name, int Index, bool IsArray)> path)

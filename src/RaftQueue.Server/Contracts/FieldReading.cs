@@ -1,3 +1,6 @@
+using RaftQueue.JobService;
+using RaftQueue.MessagePack;
+
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
@@ -75,6 +78,26 @@ public static class FieldReading
             return true;
         Refuse(ref reader, errors, name, reader.Kind == ValueKind.String ? "Must be valid UTF-8." : "Must be a string.");
         return false;
+    }
+
+    /// <summary>Like <see cref="TryTakeText"/>, but repairs invalid text, because only people read an error.</summary>
+    public static bool TryTakeDiagnostic(
+        scoped ref ValueReader reader,
+        RequestErrors errors,
+        string name,
+        out ReadOnlySpan<byte> text
+    )
+    {
+        if (reader.Kind != ValueKind.String)
+            return TryTakeText(ref reader, errors, name, out text);
+        ReadOnlySpan<byte> value = reader.Peek();
+        if (reader.Format == BodyFormat.Json && TextRules.Check(value, out _) is not null)
+            return new ValueReader(TextRules.RepairJson(value), BodyFormat.Json).TryTakeString(out text);
+        if (reader.TryTakeString(out text))
+            return true;
+        reader.Skip();
+        text = new MessagePackReader(value).TryReadString(out ReadOnlySpan<byte> invalid) ? TextRules.Repair(invalid) : [];
+        return true;
     }
 
     /// <summary>Reads an RFC 3339 time with any offset and returns it in Unix milliseconds.</summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftQueue.JobService;
 
 namespace RaftQueue.Server.Contracts;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Unicode;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;

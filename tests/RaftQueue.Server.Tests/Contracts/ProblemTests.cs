@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using RaftQueue.JobService;
 using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Tests.Contracts;

@@ -14,11 +14,8 @@ public abstract class BodyRequest
     /// <summary>Removes from a valid body what the audit log must not include although it includes the rest.</summary>
     public virtual void RedactForAudit(JsonNode body) { }
 
-    /// <summary>
-    /// The nesting depth of the <c>logs</c> members in this kind of body, or null if it has none. Their text may be invalid,
-    /// because <see cref="LogParser"/> repairs it.
-    /// </summary>
-    public virtual int? LogsDepth => null;
+    /// <summary>The values in which invalid text does not reject the whole request.</summary>
+    public virtual TextExemptions TextExemptions => TextExemptions.None;
 
     /// <summary>
     /// Reads the reader's current value and records errors in <see cref="RequestScratch.Errors"/>. Called once, by

@@ -16,6 +16,8 @@ public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch
     /// <summary>The parsed event, or null if the body is invalid.</summary>
     public JobCompletion? Completion { get; private set; }
 
+    public override TextExemptions TextExemptions => new("/error");
+
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, _errors, null, out ObjectMembers members))
@@ -26,7 +28,7 @@ public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch
         {
             if (name == "result")
                 result = ReadResult(ref reader, name);
-            else if (FieldReading.TryTakeText(ref reader, _errors, name, out error) && error.IsEmpty)
+            else if (FieldReading.TryTakeDiagnostic(ref reader, _errors, name, out error) && error.IsEmpty)
                 _errors.Add(name, "Must not be empty.");
         }
 

@@ -1,5 +1,6 @@
 using System.Text;
 using RaftQueue.Jobs;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;

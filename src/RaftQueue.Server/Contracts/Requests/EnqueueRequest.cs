@@ -33,6 +33,8 @@ public sealed class EnqueueRequest(
     public NewJobs? Jobs { get; private set; }
 
     /// <summary>Parses the request and writes the command body to <see cref="RequestScratch.Command"/>.</summary>
+    public override TextExemptions TextExemptions => new("/error", "/jobs/*/error");
+
     public override void Read(scoped ref ValueReader reader)
     {
         scratch.Command.Clear();

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
 using RaftQueue.Jobs;
+using RaftQueue.JobService;
 using RaftQueue.MessagePack;
 
 namespace RaftQueue.Server.Contracts;
@@ -160,7 +161,7 @@ public sealed class JobParser(
                 job.IsDead = FieldReading.Choice(ref reader, _errors, name, NewStates) is not null;
                 break;
             case "error":
-                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
+                if (FieldReading.TryTakeDiagnostic(ref reader, _errors, name, out ReadOnlySpan<byte> error))
                     job.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
             case "parentRevision":

@@ -33,6 +33,9 @@ public sealed class RequestScratch : IResettable, IDisposable
 
     public RequestErrors Errors { get; } = new();
 
+    /// <summary>Whether the JSON body has invalid text, which can only be in its <see cref="TextExemptions"/>.</summary>
+    public bool HasInvalidText { get; set; }
+
     public bool TryReset()
     {
         Body.Clear(KeptBytes);

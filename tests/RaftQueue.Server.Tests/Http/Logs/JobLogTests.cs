@@ -129,7 +129,7 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
     public void InvalidTextOutsideTheLinesIsRejected(string fields)
     {
         byte[] body = Encoding.UTF8.GetBytes($$"""{"acks":[{"token":"t",{{fields}} }]}""");
-        Assert.Contains("surrogate", Parsing.Tokens(body, BodyFormat.Json, LeaseVerb.Ack)!.Detail, StringComparison.Ordinal);
+        Assert.Contains("surrogate", Parsing.ItemRefusal(body, LeaseVerb.Ack)!.Detail, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -100,17 +100,19 @@ internal sealed class FollowUpParser : IDisposable
         if (!Names.TryOpen(ref reader, Errors, null, out ObjectMembers members))
             return;
         ReadOnlySpan<byte> queue = default;
+        bool hasQueue = false;
         var job = new JobSpec();
         _jobs.Begin();
         while (members.Next(ref reader, out string name))
         {
+            hasQueue |= name == "queue" && reader.Kind != ValueKind.Null;
             if (name != "queue")
                 _jobs.ReadField(ref reader, ref job, name);
             else if (FieldReading.TryTakeText(ref reader, Errors, name, out queue) && !QueueName.IsValid(queue))
                 Errors.Add(name, LeaseRequest.NameRule);
         }
 
-        if (!members.Has("queue"u8))
+        if (!hasQueue)
             Errors.Add("queue", "This field is required.");
         _jobs.Finish(ref job);
         if (Errors.Any)

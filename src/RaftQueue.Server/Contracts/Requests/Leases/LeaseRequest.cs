@@ -42,7 +42,7 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
     /// </summary>
     public IReadOnlyList<LeaseVerbRequest>? Finish { get; private set; }
 
-    public override int? LogsDepth => 4;
+    public override TextExemptions TextExemptions => new("/finish/*/*");
 
     public override void Read(scoped ref ValueReader reader)
     {

@@ -13,6 +13,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
     private const long MaxResumeSequence = (1L << 53) - 1; // The largest integer that every JSON library represents exactly.
 
+    private static readonly TextExemptions Diagnostics = new("/logs", "/error", "/reason", "/then/*/error");
+
     private static readonly Dictionary<LeaseVerb, Fields> Names = new()
     {
         [LeaseVerb.Ack] = new("token", "result", "then", "logs"),
@@ -72,6 +74,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     {
         public ReadOnlySpan<byte> Token;
 
+        public bool HasToken;
+
         public LeaseUpdate Update;
 
         /// <summary>
@@ -81,8 +85,22 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         public Problem? Refusal;
     }
 
-    /// <summary>Reads one item. If it is malformed, records the errors and returns false.</summary>
+    /// <summary>Reads one item. Returns false if the entire request is invalid.</summary>
     public bool Read(scoped ref ValueReader reader, ref Draft draft)
+    {
+        if (!scratch.HasInvalidText || Diagnostics.Check(reader.Peek(), out int at) is not { } error)
+            return ReadMembers(ref reader, ref draft);
+
+        // The repaired copy is parsed only to find the token.
+        ReadOnlySpan<byte> item = reader.Peek();
+        reader.Skip();
+        var repaired = new ValueReader(TextRules.RepairJson(item), BodyFormat.Json);
+        bool isRead = ReadMembers(ref repaired, ref draft);
+        draft.Refusal = Intern(Problem.At(ProblemCode.InvalidRequest, BodyParsing.PointerAt(item, at), $"The text {error}."));
+        return isRead;
+    }
+
+    private bool ReadMembers(scoped ref ValueReader reader, ref Draft draft)
     {
         int before = _errors.Count;
         if (!Names[verb].TryOpen(ref reader, _errors, null, out ObjectMembers members))
@@ -101,6 +119,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         ValidateItem(ref draft);
         if (_values.Any && draft.Refusal is null)
             draft.Refusal = Problem.Invalid(_values);
+        if (before == 0 && _errors.Any && draft.HasToken)
+            draft.Refusal = _errors.TakeRelative();
         if (draft.Refusal is { } refusal)
             draft.Refusal = Intern(refusal);
         return _errors.Count == before;
@@ -142,6 +162,8 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                     _errors.Add(name, "Must be a string.");
                 else if (draft.Token.Length > MaxTokenBytes)
                     _errors.Add(name, $"Must be at most {MaxTokenBytes} bytes.");
+                else
+                    draft.HasToken = true;
                 break;
             case "result":
                 draft.Update.Json = ReadJson(ref reader, ref draft.Refusal, name, limits.ResultBytes);
@@ -156,7 +178,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                 draft.Update.Resume.Sequence = FieldReading.Integer(ref reader, _values, name, 0, MaxResumeSequence);
                 break;
             case "error" or "reason":
-                if (FieldReading.TryTakeText(ref reader, _errors, name, out ReadOnlySpan<byte> error))
+                if (FieldReading.TryTakeDiagnostic(ref reader, _errors, name, out ReadOnlySpan<byte> error))
                     draft.Update.Error = TextRules.Truncate(error, limits.ErrorBytes);
                 break;
             case "dead" or "started" or "progressed" or "thenOnlyIfDead":
@@ -240,7 +262,6 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
     private void ReadPayload(scoped ref ValueReader reader, ref Draft draft, string name)
     {
-        int before = _errors.Count;
         if (draft.Update.HasPayload && name != "contentType")
         {
             FieldReading.Refuse(ref reader, _errors, name, "A job's payload is either JSON or bytes, not both.");
@@ -249,12 +270,6 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
         draft.Update.HasPayload |= name != "contentType";
         _jobs.ReadField(ref reader, ref draft.Update.Job, name);
-        if (_errors.Count == before + 1 && _errors.Code == ProblemCode.PayloadTooLarge)
-        {
-            // An oversized payload invalidates only this token. The request itself is well formed.
-            draft.Refusal = Problem.At(ProblemCode.PayloadTooLarge, $"/{name}", _errors.Items[^1].Detail);
-            _errors.RemoveLast();
-        }
     }
 
     private void ValidateItem(ref Draft draft)

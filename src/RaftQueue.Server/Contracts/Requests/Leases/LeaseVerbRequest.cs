@@ -4,8 +4,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// The body of an ack, nack, extend, release or reschedule request. A malformed item (a wrong type or an unknown field) rejects
-/// the entire request. An out-of-range value rejects only its own token, so that the other jobs can still finish.
+/// The body of an ack, nack, extend, release or reschedule request. An invalid item rejects only its own token, so that the
+/// other jobs can still finish. An item without a token rejects the entire request, because its result could not name it.
 /// </summary>
 /// <param name="verb">The operation on the leases.</param>
 /// <param name="shards">The number of shards in the cluster.</param>
@@ -41,7 +41,7 @@ public sealed class LeaseVerbRequest(
     /// <summary>The tokens to submit to their shards, in the order of <see cref="Items"/>.</summary>
     public LeaseVerbBatch Batch { get; } = new(verb, shards, key, scratch.Body.Length);
 
-    public override int? LogsDepth => 3;
+    public override TextExemptions TextExemptions => new("/*/*");
 
     public override void Read(scoped ref ValueReader reader)
     {

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
 
-namespace RaftQueue.Server.Contracts;
+namespace RaftQueue.JobService;
 
 /// <summary>The rules for all text in a request: it must be valid UTF-8 and, in JSON, contain no lone surrogates.</summary>
 public static class TextRules

@@ -35,6 +35,12 @@ public interface IFaktoryConnection
     bool MayBeginWork();
 
     /// <summary>
+    /// Counts an unsent response against the server's memory until <see cref="End"/>, and returns how long the client may take to
+    /// accept each part of it. The time is zero if the response does not fit.
+    /// </summary>
+    TimeSpan HoldResponse(int bytes);
+
+    /// <summary>
     /// Reserves buffer capacity for a long line, or returns null if none is available. Dispose the reservation after responding.
     /// </summary>
     /// <param name="bytes">The maximum length of the line.</param>

@@ -50,6 +50,12 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The results of the commands that were submitted on this node, in command order.</summary>
     public List<CommandResult> Results { get; } = [];
 
+    /// <summary>
+    /// Returns true for a large lease result that must be left out of <see cref="Results"/>. It is called while the entry is
+    /// applied, because one entry can grant more jobs than fit in memory.
+    /// </summary>
+    public Func<CommandResult, bool>? TryDiscardGrant { get; init; }
+
     /// <summary>The result code of every command, regardless of which node submitted it, in command order.</summary>
     public List<ResultCode> Codes { get; } = [];
 
@@ -167,6 +173,14 @@ public sealed class ApplyOutput : IDisposable
         Buffer.Truncate(offset);
         _largeResultBytes += encoded.Length;
         return encoded;
+    }
+
+    internal void AddResult(in CommandResult result)
+    {
+        if (result is { Type: CommandType.Lease, OwnArray: not null } && TryDiscardGrant?.Invoke(result) == true)
+            _largeResultBytes -= result.Length;
+        else
+            Results.Add(result);
     }
 
     public void Clear()

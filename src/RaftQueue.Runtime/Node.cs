@@ -370,7 +370,7 @@ public sealed class Node : IAsyncDisposable
             bool isGrant = next is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
             if (isGrant || next.Kind >= outcome.Kind)
                 outcome = next;
-            if (isGrant)
+            if (isGrant || (next.Kind == OutcomeKind.Unknown && ResponseAccount.Current is { HasDiscarded: true }))
                 break;
         }
 

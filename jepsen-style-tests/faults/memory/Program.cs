@@ -1,9 +1,10 @@
 using System.Globalization;
+using System.Net.Sockets;
 using RaftQueue.Client;
 using RaftQueue.Harness;
 using RaftQueue.Memory;
 
-// Usage: RaftQueue.Memory RAFTQUEUE DIRECTORY [--port N] [--seconds N] [--budget N]
+// Usage: RaftQueue.Memory RAFTQUEUE DIRECTORY [--port N] [--seconds N] [--budget N] [--only-unread]
 const int OverheadMiB = 512; // the overhead that docs/operations/configuration.md allows a node in addition to its budget
 string program = Path.GetFullPath(args[0]);
 string directory = Path.GetFullPath(args[1]);
@@ -12,6 +13,25 @@ int budgetMiB = Option("--budget", 64);
 TimeSpan duration = TimeSpan.FromSeconds(Option("--seconds", 10));
 var verdict = new Verdict();
 try
+{
+    if (!args.Contains("--only-unread", StringComparer.Ordinal))
+    {
+        await WorkHeavilyAsync();
+        using Cluster attacked = Start("hostile", shards: 1);
+        await SurviveAsync(attacked);
+    }
+
+    await SurviveUnreadResponsesAsync();
+}
+catch (Exception exception) when (exception is IOException or SocketException or RaftQueueException)
+{
+    verdict.Check(exception.Message, false);
+}
+
+Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
+return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
+
+async Task WorkHeavilyAsync()
 {
     foreach (int shards in (int[])[1, 16])
     {
@@ -29,17 +49,31 @@ try
 
         cluster.KillAll();
     }
-
-    using Cluster attacked = Start("hostile", shards: 1);
-    await SurviveAsync(attacked);
 }
-catch (Exception exception) when (exception is IOException or RaftQueueException)
+
+// The Helm chart's limit is the default budget plus the overhead, so the node must stay within the overhead here too.
+async Task SurviveUnreadResponsesAsync()
 {
-    verdict.Check(exception.Message, false);
-}
+    const long ChartLimitBytes = 1536L << 20;
 
-Console.WriteLine($"{verdict.Passed} passed, {verdict.Failed} failed");
-return verdict.Failed == 0 && verdict.Passed > 0 ? 0 : 1;
+    // In a container, the runtime limits its heap to 75% of the memory.
+    Environment.SetEnvironmentVariable("DOTNET_GCHeapHardLimit", $"{ChartLimitBytes / 4 * 3:X}");
+    using var cluster = new Cluster(
+        program,
+        Path.Combine(directory, "unread"),
+        [new NodeEndpoints("127.0.0.1", port, port + 1)],
+        $"\"MemoryBudgetMiB\": {budgetMiB}, \"AdminToken\": \"{UnreadResponses.AdminToken}\","
+    );
+    cluster.Start();
+    Console.WriteLine("connections that do not read");
+    using var clients = new UnreadResponses(cluster.All[0], verdict);
+    await clients.RunAsync(duration);
+    long peak = PeakMiB(cluster.All[0]);
+    verdict.Check(
+        $"the node uses at most {budgetMiB + OverheadMiB} MiB (peak {peak}, and {clients.PeakSocketMiB} in sockets)",
+        peak + clients.PeakSocketMiB <= budgetMiB + OverheadMiB
+    );
+}
 
 // Runs hostile clients against the cluster. All nodes must survive, serve well-behaved clients, shut down gracefully and keep
 // every job. Memory use is reported but not checked, because an operator limits the container.

@@ -193,6 +193,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
     /// </summary>
     private async ValueTask SendAsync(ReadOnlyMemory<byte> response)
     {
+        int bytes = response.Length;
         while (!response.IsEmpty)
         {
             int length = Math.Min(response.Length, LineReader.ProgressBytes);
@@ -201,7 +202,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
             if (sent.IsCompletedSuccessfully)
                 sent.GetAwaiter().GetResult();
             else
-                await sent.AsTask().WaitAsync(LineTimeout);
+                await sent.AsTask().WaitAsync(client.HoldResponse(bytes));
         }
     }
 }

@@ -23,6 +23,7 @@ public sealed class LeaseService(Node node)
         if (request.Finish.Count == 0)
         {
             CommandOutcome only = await node.LeaseAsync(segments, WaitMsOf(caller, request), aborted).ConfigureAwait(false);
+            only = await RepeatIfDiscardedAsync(only, segments, aborted).ConfigureAwait(false);
             return new LeaseOutcome(caller.ThrowIfDenied(only), []) { HasKey = request.Key is not null };
         }
 
@@ -47,6 +48,7 @@ public sealed class LeaseService(Node node)
             leased = await node.LeaseAsync(segments, waitMs, aborted).ConfigureAwait(false);
         }
 
+        leased = await RepeatIfDiscardedAsync(leased, segments, aborted).ConfigureAwait(false);
         var outcome = new LeaseOutcome(leased, finished) { HasKey = request.Key is not null };
         RevokeIfAbandoned(caller, outcome, aborted);
         return outcome;
@@ -123,6 +125,25 @@ public sealed class LeaseService(Node node)
         ReadOutcome read = await node.ReadJobAsync(id, withPayload: false, waitMs: 0, ReadConsistency.Linearizable, aborted)
             .ConfigureAwait(false);
         return !read.Found || caller.MayUse(JobAccess.ViewOf(read).Queue) ? read : throw caller.Outside("The job");
+    }
+
+    /// <summary>Repeats a lease request whose grant did not fit into the response memory, once it does.</summary>
+    private async ValueTask<CommandOutcome> RepeatIfDiscardedAsync(
+        CommandOutcome first,
+        List<LeaseSegment> segments,
+        CancellationToken aborted
+    )
+    {
+        if (
+            first.Kind != OutcomeKind.Unknown
+            || ResponseAccount.Current is not { HasDiscarded: true } account
+            || !await account.TryWaitAsync(aborted).ConfigureAwait(false)
+        )
+            return first;
+        CommandOutcome second = await node.LeaseAsync(segments, waitMs: 0, aborted).ConfigureAwait(false);
+
+        // The first grant was committed, so a failure of the repetition must not be reported as definite.
+        return second is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.Empty } ? second : first;
     }
 
     /// <summary>Ends the wait when the caller's token expires, because the state machine checks only for revocations.</summary>

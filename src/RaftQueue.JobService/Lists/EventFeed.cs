@@ -8,7 +8,8 @@ namespace RaftQueue.JobService;
 /// <summary>A feed of job events, in the order in which this node applies them. Each reader has its own instance.</summary>
 public sealed class EventFeed
 {
-    private const int EventsPerRead = 1_000;
+    // Every stream retains buffers for this many events, and there can be thousands of streams.
+    private const int EventsPerRead = 200;
 
     private readonly Node _node;
     private readonly Caller _caller;

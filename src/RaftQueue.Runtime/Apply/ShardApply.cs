@@ -55,6 +55,7 @@ internal sealed class ShardApply
         _output = new ApplyOutput
         {
             Local = node.Incarnation,
+            TryDiscardGrant = grant => Replica!.Router.TryDiscardGrant(grant),
             IsAwaited = job => Watches!.Has(job),
             Statistics = loop.Statistics,
         };

@@ -36,6 +36,7 @@ internal abstract class PendingUserRead(ShardId shard, long arrivedMicroseconds,
     // Cleared on completion. Reads stay in a loop's lists until the end of its iteration and would otherwise keep thousands of
     // results alive.
     private TaskCompletionSource<ReadOutcome>? _completion = completion;
+    private readonly ResponseAccount? _account = ResponseAccount.Current;
 
     public bool IsCompleted => Volatile.Read(ref _completion) is null;
 
@@ -53,10 +54,13 @@ internal abstract class PendingUserRead(ShardId shard, long arrivedMicroseconds,
         Interlocked.Exchange(ref _completion, null)?.TrySetResult(outcome);
     }
 
-    /// <summary>Completes the read with the contents of the read buffer. Runs on the apply loop.</summary>
+    /// <summary>Completes the read with the contents of the read buffer, if they fit. Runs on the apply loop.</summary>
     protected void CompleteFromBuffer(ShardApply apply, bool found)
     {
-        Complete(new ReadOutcome(true, found, Shard, apply.Store.AppliedIndex, apply.ReadBuffer.WrittenSpan.ToArray()));
+        if (!IsCompleted && _account is { LimitsReads: true } && !_account.TryAdd(apply.ReadBuffer.Length))
+            Undecided();
+        else
+            Complete(new ReadOutcome(true, found, Shard, apply.Store.AppliedIndex, apply.ReadBuffer.WrittenSpan.ToArray()));
         apply.TrimBuffers();
     }
 }

@@ -43,6 +43,9 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// <summary>The <see cref="AccessToken.ShareName"/> of the caller, or null if it is exempt from shares.</summary>
     public string? ShareName { get; init; }
 
+    /// <summary>For lease requests, the account that is charged for the granted jobs.</summary>
+    public ResponseAccount? Account { get; init; }
+
     /// <summary>The admission control that counts this request until it completes, or null if it is exempt.</summary>
     public DelayAdmission? Admission { get; set; }
 

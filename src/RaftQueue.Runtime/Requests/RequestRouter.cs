@@ -44,6 +44,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             Type = type,
             Body = body,
             ShareName = node.AccessTokens.ShareNameOf(body.Span),
+            Account = type == CommandType.Lease ? ResponseAccount.Current : null,
             ArrivedMicroseconds = now,
             WaitUntilMicroseconds = waitUntilMicroseconds,
         };
@@ -103,6 +104,34 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         // The outcome of the revoke command does not matter, because the leases expire anyway if it is rejected or lost.
         if (RevokeBody.FromLeaseResult(leaseResult) is { } body)
             _ = Submit(CommandType.Revoke, body, out _);
+    }
+
+    /// <summary>
+    /// Discards a grant that does not fit into the <see cref="ResponseMemory"/>, and returns whether it did. The outcome
+    /// is then unknown. A repetition receives the same jobs if it has an idempotency key, and otherwise finds them revoked.
+    /// Called on the apply loop.
+    /// </summary>
+    public bool TryDiscardGrant(CommandResult result)
+    {
+        if (
+            !node.Replies.TryGet(replica.Shard, result.RequestNumber, out PendingRequest? request)
+            || request.Account?.TryAdd(result.Length) != false
+            || !node.Replies.TryTake(request)
+        )
+            return false;
+        if (request.Copies > 1)
+            replica.Loop.Post(_ => CancelAtLeader(request));
+        if (!result.Keyed && RevokeBody.FromLeaseResult(result.OwnArray) is { } body)
+            _ = CompleteAfterAsync(Submit(CommandType.Revoke, body, out _), request);
+        else
+            request.Complete(CommandOutcome.Unknown(replica.Shard));
+        return true;
+
+        static async Task CompleteAfterAsync(Task revocation, PendingRequest request)
+        {
+            await revocation.ConfigureAwait(false);
+            request.Complete(CommandOutcome.Unknown(request.Shard));
+        }
     }
 
     /// <summary>Sends a request to the leader, or holds it until that is possible.</summary>

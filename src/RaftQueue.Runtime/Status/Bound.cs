@@ -80,4 +80,9 @@ public sealed record Bound(string Name, string Advice)
         "request_body_bytes",
         "At the limit, large requests wait and are then rejected. Send fewer at a time, or raise HttpLimits:MaxBodiesMiB."
     );
+    public static readonly Bound ResponseBytes = new(
+        "response_bytes",
+        "At the limit, large reads and leases wait and are then rejected. "
+            + "Find the clients that read slowly, or raise HttpLimits:MaxResponsesMiB."
+    );
 }

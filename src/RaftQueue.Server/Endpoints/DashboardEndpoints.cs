@@ -47,7 +47,8 @@ internal static class DashboardEndpoints
         http.Response.Headers.ContentSecurityPolicy = Policy;
         http.Response.Headers.XContentTypeOptions = "nosniff";
         http.Response.Headers["Referrer-Policy"] = "no-referrer";
-        await TypedResults.Bytes(content.Bytes, type, entityTag: content.Tag).ExecuteAsync(http);
+        Task write = TypedResults.Bytes(content.Bytes, type, entityTag: content.Tag).ExecuteAsync(http);
+        await ReplySender.TryAwaitClientAsync(http, write, heldBytes: 0);
         return null;
     }
 

@@ -5,6 +5,7 @@ using RaftQueue.Jobs;
 using RaftQueue.Jobs.Views;
 using RaftQueue.JobService;
 using RaftQueue.MessagePack;
+using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Http;
@@ -76,8 +77,17 @@ internal static class EventEndpoint
                 text.Write(Encoding.ASCII.GetBytes($":\n{PositionMarker(feed)}"));
             if (text.Length > 0)
             {
-                await context.Http.Response.BodyWriter.WriteAsync(text.WrittenMemory, cancellation.Token);
-                text.Clear();
+                if (
+                    !await ReplySender.TryWriteAsync(
+                        context.Http.Response,
+                        text.WrittenMemory,
+                        isStatic: false,
+                        cancellation.Token
+                    )
+                )
+                    return;
+                text.Clear(ResponseAccount.UnlimitedBytes);
+                context.Account.Release();
                 sentAt = now;
             }
 

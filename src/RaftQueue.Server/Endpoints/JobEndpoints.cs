@@ -64,7 +64,7 @@ internal static class JobEndpoints
         ReadOutcome read = await context.Services.Jobs.GetAsync(
             context.Caller,
             id,
-            waitMs,
+            context.Account.HasWaited ? 0 : waitMs,
             consistency,
             waitMs > 0 ? cancellation.Token : default
         );

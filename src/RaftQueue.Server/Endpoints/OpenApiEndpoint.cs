@@ -15,7 +15,13 @@ internal static class OpenApiEndpoint
     public static void Map(IEndpointRouteBuilder routes, ServerContext server) =>
         routes.MapGetAndHead("/openapi/v1.json", server.Handle(AccessPolicy.Public, WorkLane.Status, static async context =>
             {
-                await ReplySender.SendAsync(context.Http.Response, StatusCodes.Status200OK, MediaTypes.Json, Document.Value);
+                await ReplySender.SendAsync(
+                    context.Http.Response,
+                    StatusCodes.Status200OK,
+                    MediaTypes.Json,
+                    Document.Value,
+                    isStatic: true
+                );
                 return null;
             }));
 }

@@ -44,6 +44,8 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public RequestLimiter Limiter { get; } =
         new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes, refusals: node.Refusals);
 
+    public ResponseMemory Responses { get; } = new((long)options.HttpLimits.MaxResponsesMiB << 20, node.Refusals);
+
     public ObjectPool<RequestScratch> Scratch { get; } = ObjectPool.Create<RequestScratch>();
 
     public ObjectPool<ReplyWriter> Replies { get; } = ObjectPool.Create<ReplyWriter>();
@@ -103,7 +105,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     /// <summary>Returns the usage of every bound at which this node refuses work.</summary>
     public IReadOnlyList<BoundUsage> Capacity()
     {
-        List<BoundUsage> own = [connections.Usage, Limiter.Usage];
+        List<BoundUsage> own = [connections.Usage, Limiter.Usage, Responses.Usage];
         // A node inside an application's tests has no data directory.
         if (Directory.Exists(options.DataDirectory))
         {

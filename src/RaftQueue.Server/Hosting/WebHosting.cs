@@ -1,14 +1,17 @@
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.HttpOverrides;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftQueue.Runtime;
 using RaftQueue.Server.Administration;
 using RaftQueue.Server.Endpoints;
 using RaftQueue.Server.Http;
@@ -22,6 +25,7 @@ internal static class WebHosting
     private const int MaxRequestLineBytes = 8 * 1024;
     private const int MaxHeaderBytes = 8 * 1024;
     private const int MaxUnreadBytes = 64 * 1024;
+    private const int MaxUnsentBytes = 32 * 1024;
 
     private const int MaxHeaders = 100;
 
@@ -53,6 +57,9 @@ internal static class WebHosting
             sockets.WaitForDataBeforeAllocatingBuffer = false;
             // The default lets any client park 1 MiB of input in this process behind a response that it does not read.
             sockets.MaxReadBufferSize = MaxUnreadBytes;
+            // What these two buffers hold no longer counts against the response memory.
+            sockets.MaxWriteBufferSize = ResponseAccount.UnlimitedBytes;
+            sockets.CreateBoundListenSocket = CreateListenSocket;
         });
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
@@ -99,6 +106,27 @@ internal static class WebHosting
         OpenApiEndpoint.Map(app, server);
         SessionEndpoints.Map(app, server);
         DashboardEndpoints.Map(app, server);
+    }
+
+    /// <summary>
+    /// Linux would queue megabytes for each client that does not read, and charge them to the container. Unlike a small send
+    /// buffer, TCP_NOTSENT_LOWAT does not limit the data in flight. Accepted sockets inherit it.
+    /// </summary>
+    private static Socket CreateListenSocket(EndPoint endpoint)
+    {
+        const int TcpNotSentLowWater = 25;
+        Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+        try
+        {
+            if (OperatingSystem.IsLinux())
+                socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpNotSentLowWater, BitConverter.GetBytes(MaxUnsentBytes));
+        }
+        catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ProtocolOption)
+        {
+            // An emulated kernel may lack the option, and then applies its own limit.
+        }
+
+        return socket;
     }
 
     private static ForwardedHeadersOptions ForwardedBy(IReadOnlyList<System.Net.IPNetwork> proxies)

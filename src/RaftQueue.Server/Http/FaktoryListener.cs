@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using RaftQueue.Faktory;
 using RaftQueue.JobService;
+using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 using RaftQueue.Server.Hosting;
 using RaftQueue.Server.Observability;
@@ -52,6 +53,7 @@ internal sealed class FaktoryListener : IDisposable
     {
         private readonly OpenConnection? _tracked = connection.Features.Get<OpenConnection>();
         private Caller _caller = Caller.Anonymous;
+        private ResponseAccount? _account;
         private bool _usesPreviousToken;
 
         public System.IO.Pipelines.IDuplexPipe Transport => connection.Transport;
@@ -79,6 +81,8 @@ internal sealed class FaktoryListener : IDisposable
                 ReportPreviousPassword();
             server.Enter();
             _caller = caller;
+            _account = ResponseAccount.Open(server.Responses);
+            _account.ShareName = caller.ShareName ?? "";
             if (_tracked is null)
                 return;
             server.Connections.Assign(_tracked, caller);
@@ -87,9 +91,13 @@ internal sealed class FaktoryListener : IDisposable
 
         public void End()
         {
+            _account?.Dispose();
             _tracked?.End(server.Clock.MonotonicMicroseconds);
             server.Leave();
         }
+
+        public TimeSpan HoldResponse(int bytes) =>
+            TimeSpan.FromMilliseconds(_account?.TryHold(bytes) == false ? 0 : server.Options.HttpLimits.SendTimeoutMs);
 
         public bool MayBeginWork() => _tracked is null || server.MayBeginWork(_tracked);
 

@@ -1,5 +1,8 @@
 using System.Globalization;
+using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 
 namespace RaftQueue.Server.Http;
@@ -12,7 +15,13 @@ internal static class ReplySender
     public static Task SendAsync(HttpResponse response, int status, ReplyWriter reply) =>
         SendAsync(response, status, reply.Format == BodyFormat.Json ? MediaTypes.Json : MediaTypes.MessagePack, reply.Written);
 
-    public static async Task SendAsync(HttpResponse response, int status, string contentType, ReadOnlyMemory<byte> body)
+    public static Task SendAsync(
+        HttpResponse response,
+        int status,
+        string contentType,
+        ReadOnlyMemory<byte> body,
+        bool isStatic = false
+    )
     {
         response.StatusCode = status;
         response.ContentType = contentType;
@@ -20,10 +29,52 @@ internal static class ReplySender
         // Prevent intermediate caches from storing the response and serving outdated state.
         if (HttpMethods.IsGet(response.HttpContext.Request.Method) || HttpMethods.IsHead(response.HttpContext.Request.Method))
             response.Headers.CacheControl = "no-store";
-        // Write in slices to bound memory use, because Kestrel copies each write into its own buffers in full.
-        for (; body.Length > SliceBytes; body = body[SliceBytes..])
-            await response.BodyWriter.WriteAsync(body[..SliceBytes]);
-        await response.BodyWriter.WriteAsync(body);
+        return TryWriteAsync(response, body, isStatic);
+    }
+
+    /// <summary>
+    /// Writes to the body. Returns false if the client did not read it in time and was disconnected. A response that does not fit
+    /// into the response memory gets no time at all. It is never replaced with an error, because its request may have committed.
+    /// </summary>
+    /// <param name="isStatic">Whether all requests share the bytes, which then need no response memory.</param>
+    public static async Task<bool> TryWriteAsync(
+        HttpResponse response,
+        ReadOnlyMemory<byte> bytes,
+        bool isStatic = false,
+        CancellationToken cancellationToken = default
+    )
+    {
+        int heldBytes = isStatic ? 0 : bytes.Length;
+        do
+        {
+            // Write in slices to bound memory use, because Kestrel copies each write into its own buffers in full.
+            int length = Math.Min(bytes.Length, isStatic ? ResponseAccount.UnlimitedBytes : SliceBytes);
+            ValueTask<FlushResult> write = response.BodyWriter.WriteAsync(bytes[..length], cancellationToken);
+            if (write.IsCompleted)
+                await write;
+            else if (!await TryAwaitClientAsync(response.HttpContext, write.AsTask(), heldBytes))
+                return false;
+            bytes = bytes[length..];
+        } while (!bytes.IsEmpty);
+        return true;
+    }
+
+    /// <summary>Waits for a write that holds this much memory, or disconnects the client and returns false.</summary>
+    public static async Task<bool> TryAwaitClientAsync(HttpContext http, Task write, int heldBytes)
+    {
+        RequestContext context = http.Features.GetRequiredFeature<RequestContext>();
+        int timeoutMs = context.Account.TryHold(heldBytes) ? context.Server.Options.HttpLimits.SendTimeoutMs : 0;
+        try
+        {
+            await write.WaitAsync(TimeSpan.FromMilliseconds(timeoutMs));
+            return true;
+        }
+        catch (TimeoutException)
+        {
+            http.Abort();
+            await write.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return false;
+        }
     }
 
     public static Task SendProblemAsync(HttpResponse response, Problem problem)

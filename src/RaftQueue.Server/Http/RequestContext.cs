@@ -27,6 +27,9 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
 
     public ServerContext Server => server;
 
+    /// <summary>Gets the response's memory. It is the current account of the method that created this object.</summary>
+    public ResponseAccount Account { get; } = ResponseAccount.Open(server.Responses);
+
     public NodeServices Services => server.Services;
 
     /// <summary>Gets or sets the request's client. It is anonymous only if the route or node needs no token.</summary>
@@ -250,6 +253,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     {
         ReleaseScratch();
         _retainedBody?.Dispose();
+        Account.Dispose();
     }
 
     private string DescribeBody(BodyRequest request)

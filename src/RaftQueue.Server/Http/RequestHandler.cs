@@ -27,6 +27,11 @@ internal static class RequestHandler
         "This node has reached its memory limit for request bodies, or this token its share of that memory. Retry later."
     );
 
+    private static readonly Problem ResponseLimitReached = new(
+        ProblemCode.Overloaded,
+        "This node has reached its memory limit for unsent responses, or this token its share of that memory. Retry later."
+    );
+
     private static readonly Problem ConnectionShareUsed = new(
         ProblemCode.Overloaded,
         "This token has used its share of the node's connections. Retry later or use another node. "
@@ -64,6 +69,7 @@ internal static class RequestHandler
         async http =>
         {
             using var context = new RequestContext(http, server);
+            http.Features.Set(context);
             OpenConnection? connection = null;
             // A load balancer that forwards TCP can move a client to another node only when the client reconnects.
             if (server.IsAboutToStop)
@@ -72,6 +78,7 @@ internal static class RequestHandler
             try
             {
                 Problem? problem = await RefuseAsync(context, protocol, policy);
+                context.Account.ShareName = context.Caller.ShareName ?? "";
                 if (problem is null)
                 {
                     // When connections run short, the server closes idle ones. Only authenticated requests mark a connection as
@@ -184,7 +191,19 @@ internal static class RequestHandler
         }
 
         using IDisposable? permit = await server.Limiter.AcquireAsync(context.Caller, context.Http, lane);
-        return permit is null ? BodyLimitReached : await handler(context);
+        if (permit is null)
+            return BodyLimitReached;
+        (ResponseAccount account, string method) = (context.Account, context.Http.Request.Method);
+        account.LimitsReads = lane == WorkLane.NewWork && (HttpMethods.IsGet(method) || HttpMethods.IsHead(method));
+        Problem? problem = await handler(context);
+        while (problem is not null && account is { LimitsReads: true, HasDiscarded: true })
+        {
+            if (account.HasWaited || !await account.TryWaitAsync(context.Http.RequestAborted))
+                return ResponseLimitReached;
+            problem = await handler(context);
+        }
+
+        return problem;
     }
 
     /// <summary>Returns whether the request comes from a web page that a different host served.</summary>

@@ -15,6 +15,14 @@ public sealed record HttpLimits
     [Range(1, 65_536)]
     public int MaxBodiesMiB { get; init; } = 32;
 
+    /// <summary>The maximum total size of the unsent responses that are larger than 16 KiB, in MiB.</summary>
+    [Range(1, 65_536)]
+    public int MaxResponsesMiB { get; init; } = 128;
+
+    /// <summary>How long a client may take to accept the next 64 KiB of a response before it is disconnected.</summary>
+    [Range(1000, 600_000)]
+    public int SendTimeoutMs { get; init; } = 30_000;
+
     /// <summary>
     /// The minimum rate at which a body must arrive after <see cref="BodyGraceMs"/>. A slower request is aborted.
     /// </summary>

@@ -51,10 +51,10 @@ public sealed class ApplyOutput : IDisposable
     public List<CommandResult> Results { get; } = [];
 
     /// <summary>
-    /// Returns true for a large lease result that must be left out of <see cref="Results"/>. It is called while the entry is
-    /// applied, because one entry can grant more jobs than fit in memory.
+    /// Reserves memory for a large lease result, given its request number and total size. If it returns false, the result only
+    /// identifies the leases, and must not be sent to the client.
     /// </summary>
-    public Func<CommandResult, bool>? TryDiscardGrant { get; init; }
+    public Func<ulong, int, bool> TryReserveGrant { get; init; } = static (_, _) => true;
 
     /// <summary>The result code of every command, regardless of which node submitted it, in command order.</summary>
     public List<ResultCode> Codes { get; } = [];
@@ -173,14 +173,6 @@ public sealed class ApplyOutput : IDisposable
         Buffer.Truncate(offset);
         _largeResultBytes += encoded.Length;
         return encoded;
-    }
-
-    internal void AddResult(in CommandResult result)
-    {
-        if (result is { Type: CommandType.Lease, OwnArray: not null } && TryDiscardGrant?.Invoke(result) == true)
-            _largeResultBytes -= result.Length;
-        else
-            Results.Add(result);
     }
 
     public void Clear()

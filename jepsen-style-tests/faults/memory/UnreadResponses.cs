@@ -37,8 +37,8 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
         await hostile.EnqueueAsync("a-running", new NewJob());
         Job running = (await hostile.LeaseAsync(new LeaseRequest(["a-running"]) { Lease = TimeSpan.FromHours(1) }))[0];
         await hostile.PauseAsync("a-leased");
-        for (int i = 0; i < JobsToLease; i++)
-            await hostile.EnqueueAsync("a-leased", LargeJob);
+        for (int i = 0; i < JobsToLease; i += 6)
+            await hostile.EnqueueBatchAsync("a-leased", [.. Enumerable.Repeat(LargeJob, 6)]);
 
         await OpenAsync([
             Request("GET", $"/v1/jobs/{awaited}?waitMs=60000"),

@@ -422,7 +422,7 @@ public sealed partial class JobStore
     private void Render(CommandType type, ulong requestNumber, ResultCode code)
     {
         if (type == CommandType.Lease && code == ResultCode.Ok)
-            _leases.WriteGrants();
+            _leases.WriteGrants(requestNumber);
         int offset = _entry.Output.Buffer.Length;
         byte[]? ownArray = null;
         var writer = new MessagePackWriter(_entry.Output.Buffer);
@@ -435,7 +435,7 @@ public sealed partial class JobStore
         else
             writer.WriteRawOrNil(_entry.Reply.WrittenSpan);
         int length = ownArray?.Length ?? _entry.Output.Buffer.Length - offset;
-        _entry.Output.AddResult(new CommandResult(type, requestNumber, code, _entry.Index, offset, length, _keyed, ownArray));
+        _entry.Output.Results.Add(new CommandResult(type, requestNumber, code, _entry.Index, offset, length, _keyed, ownArray));
     }
 
     private void OnJobEnded(QueueState queue, long slot, ref JobRecord job)

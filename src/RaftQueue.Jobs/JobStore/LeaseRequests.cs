@@ -227,27 +227,48 @@ internal sealed class LeaseRequests(
         return true;
     }
 
-    public void WriteGrants()
+    public void WriteGrants(ulong requestNumber)
+    {
+        int start = _entry.Reply.Length;
+        if (
+            TryWriteGrants(requestNumber, JobParts.All)
+            && (
+                _entry.Reply.Length < ApplyOutput.OwnArrayBytes
+                || _entry.Output.TryReserveGrant(requestNumber, _entry.Reply.Length)
+            )
+        )
+            return;
+        _entry.Reply.Truncate(start);
+        TryWriteGrants(requestNumber, JobParts.None);
+    }
+
+    /// <summary>Returns false before it reads large payloads for which the request has no memory.</summary>
+    private bool TryWriteGrants(ulong requestNumber, JobParts parts)
     {
         var writer = new MessagePackWriter(_entry.Reply);
         writer.WriteRowsStart(Granted.Count);
-        bool isReserved = false;
+        bool isReserved = parts == JobParts.None;
         for (int i = 0; i < Granted.Count; i++)
         {
             LeaseReference grant = Granted[i];
             JobRecord job = _jobs.Load(grant.Slot);
             if (!isReserved && _entry.Reply.Length + job.Payload.Length > ReserveThresholdBytes)
             {
-                _entry.Reply.Reserve(MaxRenderedBytesFrom(i));
+                int bytes = MaxRenderedBytesFrom(i);
+                if (!_entry.Output.TryReserveGrant(requestNumber, _entry.Reply.Length + bytes))
+                    return false;
+                _entry.Reply.Reserve(bytes);
                 isReserved = true;
             }
 
             writer.WriteRecordHeader(GrantView.RequiredFields);
-            views.WriteJob(writer, grant.Slot, job, JobParts.All);
+            views.WriteJob(writer, grant.Slot, job, parts);
             writer.WriteUInt64(job.Fence);
             writer.WriteInt64(job.Time);
             writer.WriteInt64(job.Time - _entry.Now);
         }
+
+        return true;
     }
 
     /// <summary>

@@ -55,7 +55,7 @@ internal sealed class ShardApply
         _output = new ApplyOutput
         {
             Local = node.Incarnation,
-            TryDiscardGrant = grant => Replica!.Router.TryDiscardGrant(grant),
+            TryReserveGrant = TryReserveGrant,
             IsAwaited = job => Watches!.Has(job),
             Statistics = loop.Statistics,
         };
@@ -359,6 +359,14 @@ internal sealed class ShardApply
         Store.TrimBuffers();
     }
 
+    private bool TryReserveGrant(ulong requestNumber, int bytes)
+    {
+        if (!_node.Replies.TryGet(Shard, requestNumber, out PendingRequest? request))
+            return true;
+        request.IsGrantDiscarded |= request.Account?.TryReserve(bytes) == false;
+        return !request.IsGrantDiscarded;
+    }
+
     private void CompleteRequest(in CommandResult result)
     {
         // A lease request that found nothing keeps waiting. The leader responds when its wait expires.
@@ -367,11 +375,14 @@ internal sealed class ShardApply
         if (_node.Replies.TryTake(Shard, result.RequestNumber, out PendingRequest? request))
         {
             request.Admission?.RecordDelay((_node.Clock.MonotonicMicroseconds - request.ArrivedMicroseconds) / 1000);
-            request.Complete(
-                result.Code == ResultCode.DuplicateRequest
-                    ? CommandOutcome.Unknown(Shard)
-                    : CommandOutcome.Applied(Shard, result.Index, result.Code, _output.Take(result))
-            );
+            if (request.IsGrantDiscarded && result.Code == ResultCode.Ok)
+                _ = Replica.Router.CompleteDiscardedAsync(request, _output.Take(result));
+            else
+                request.Complete(
+                    result.Code == ResultCode.DuplicateRequest
+                        ? CommandOutcome.Unknown(Shard)
+                        : CommandOutcome.Applied(Shard, result.Index, result.Code, _output.Take(result))
+                );
             // If the lease request was sent more than once, cancel the duplicate that may still wait at the leader. The replica
             // loop writes the send count, `Copies`, but reading a stale value here only delays this cleanup.
             if (request.IsLease && request.Copies > 1)

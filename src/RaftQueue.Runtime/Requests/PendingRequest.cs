@@ -46,6 +46,9 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// <summary>For lease requests, the account that is charged for the granted jobs.</summary>
     public ResponseAccount? Account { get; init; }
 
+    /// <summary>Whether the granted jobs did not fit into the <see cref="Account"/>. Used on the apply loop.</summary>
+    public bool IsGrantDiscarded { get; set; }
+
     /// <summary>The admission control that counts this request until it completes, or null if it is exempt.</summary>
     public DelayAdmission? Admission { get; set; }
 

@@ -107,31 +107,14 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Discards a grant that does not fit into the <see cref="ResponseMemory"/>, and returns whether it did. The outcome
-    /// is then unknown. A repetition receives the same jobs if it has an idempotency key, and otherwise finds them revoked.
-    /// Called on the apply loop.
+    /// Completes a request whose grant did not fit into the <see cref="ResponseMemory"/> with an unknown outcome. A repetition
+    /// receives the same jobs if it has an idempotency key, and otherwise finds them revoked. Thread-safe.
     /// </summary>
-    public bool TryDiscardGrant(CommandResult result)
+    public async Task CompleteDiscardedAsync(PendingRequest request, byte[] leaseResult)
     {
-        if (
-            !node.Replies.TryGet(replica.Shard, result.RequestNumber, out PendingRequest? request)
-            || request.Account?.TryAdd(result.Length) != false
-            || !node.Replies.TryTake(request)
-        )
-            return false;
-        if (request.Copies > 1)
-            replica.Loop.Post(_ => CancelAtLeader(request));
-        if (!result.Keyed && RevokeBody.FromLeaseResult(result.OwnArray) is { } body)
-            _ = CompleteAfterAsync(Submit(CommandType.Revoke, body, out _), request);
-        else
-            request.Complete(CommandOutcome.Unknown(replica.Shard));
-        return true;
-
-        static async Task CompleteAfterAsync(Task revocation, PendingRequest request)
-        {
-            await revocation.ConfigureAwait(false);
-            request.Complete(CommandOutcome.Unknown(request.Shard));
-        }
+        if (!request.IsKeyedLease && RevokeBody.FromLeaseResult(leaseResult) is { } body)
+            await Submit(CommandType.Revoke, body, out _).ConfigureAwait(false);
+        request.Complete(CommandOutcome.Unknown(replica.Shard));
     }
 
     /// <summary>Sends a request to the leader, or holds it until that is possible.</summary>

@@ -77,13 +77,19 @@ public sealed class ResponseAccount : IDisposable
         Release();
     }
 
-    /// <summary>Charges a result, or returns false if it must be discarded. Called on the apply loop.</summary>
+    /// <summary>Like <see cref="TryReserve"/>, but adds a result to those that the request has read before.</summary>
     internal bool TryAdd(int resultBytes)
     {
         _resultBytes = Math.Max(resultBytes, Math.Min(_resultBytes + resultBytes, MaxAccumulatedBytes));
-        if (resultBytes == 0 || TryRaise(_resultBytes, mayUseReserve: HasWaited))
+        return resultBytes == 0 || TryReserve(_resultBytes);
+    }
+
+    /// <summary>Charges a result, or returns false if it must be discarded. Called on the apply loop.</summary>
+    internal bool TryReserve(long totalBytes)
+    {
+        if (TryRaise(totalBytes, mayUseReserve: HasWaited))
             return true;
-        _missingBytes = _resultBytes;
+        _missingBytes = totalBytes;
         return false;
     }
 

@@ -84,7 +84,7 @@ internal sealed class UnreadResponses(ClusterNode node, Verdict verdict) : IDisp
             _sockets.Add(new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 });
             await _sockets[i].ConnectAsync(IPAddress.Loopback, node.Address.Port);
 
-            // The requests are pipelined, so that a rejection is followed by another attempt.
+            // The requests are pipelined, so that even large socket buffers cannot hold all responses.
             await _sockets[i]
                 .SendAsync(Enumerable.Repeat(requests[i % requests.Length], 20).SelectMany(bytes => bytes).ToArray());
         }

@@ -34,7 +34,7 @@ public sealed class ResponseAccount : IDisposable
     /// <summary>Whether the results of reads are charged. This is only safe if the whole request can be repeated.</summary>
     public bool LimitsReads { get; set; }
 
-    /// <summary>Whether a result was discarded since the last <see cref="TryWaitAsync"/>.</summary>
+    /// <summary>Whether a result was discarded, and the request has not received the memory for it since.</summary>
     public bool HasDiscarded => _missingBytes > 0;
 
     /// <summary>Whether the request has waited for memory. It must then not long-poll, because it holds that memory.</summary>
@@ -59,7 +59,9 @@ public sealed class ResponseAccount : IDisposable
         Release(); // Requests that held memory while they waited could block each other.
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         timeout.CancelAfter(MaxWaitMs);
-        return HasWaited = await _memory.WaitAsync(this, bytes, timeout.Token).ConfigureAwait(false);
+        HasWaited = await _memory.WaitAsync(this, bytes, timeout.Token).ConfigureAwait(false);
+        _missingBytes = HasWaited ? 0 : bytes;
+        return HasWaited;
     }
 
     /// <summary>Returns the memory. The account can be charged again.</summary>

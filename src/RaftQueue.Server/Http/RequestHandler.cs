@@ -163,6 +163,9 @@ internal static class RequestHandler
         if (problem.Code == ProblemCode.Unauthorized || problem.Code == ProblemCode.Forbidden)
             RequestAudit.NoteDenial(context, policy, protocol, problem);
         context.Audit?.ErrorCode = problem.Code.Text;
+        // A client that does not read could otherwise make the node produce and discard results for its pipelined requests.
+        if (context.Account.HasDiscarded)
+            context.Http.Response.Headers.Connection = "close";
         return protocol.RefuseAsync(context.Http, problem);
     }
 

@@ -13,8 +13,6 @@ public sealed class ResponseAccount : IDisposable
     /// <summary>A request that reads more than this in several steps is a scan, which does not keep what it has read.</summary>
     private const long MaxAccumulatedBytes = 16 << 20;
 
-    private const int MaxWaitMs = 5_000;
-
     private static readonly AsyncLocal<ResponseAccount?> Ambient = new();
 
     private readonly ResponseMemory _memory;
@@ -52,14 +50,12 @@ public sealed class ResponseAccount : IDisposable
     /// </summary>
     public bool TryHold(int responseBytes) => TryRaise(responseBytes, mayUseReserve: true);
 
-    /// <summary>Waits for the memory that the discarded result needs. Returns false on timeout.</summary>
-    public async Task<bool> TryWaitAsync(CancellationToken aborted)
+    /// <summary>Waits for the memory that the discarded result needs. Returns false if the wait is canceled first.</summary>
+    public async Task<bool> WaitAsync(CancellationToken cancellationToken)
     {
         long bytes = _missingBytes;
         Release(); // Requests that held memory while they waited could block each other.
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        timeout.CancelAfter(MaxWaitMs);
-        HasWaited = await _memory.WaitAsync(this, bytes, timeout.Token).ConfigureAwait(false);
+        HasWaited = await _memory.WaitAsync(this, bytes, cancellationToken).ConfigureAwait(false);
         _missingBytes = HasWaited ? 0 : bytes;
         return HasWaited;
     }

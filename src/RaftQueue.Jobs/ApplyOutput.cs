@@ -50,6 +50,12 @@ public sealed class ApplyOutput : IDisposable
     /// <summary>The results of the commands that were submitted on this node, in command order.</summary>
     public List<CommandResult> Results { get; } = [];
 
+    /// <summary>
+    /// Reserves memory for a large lease result, given its request number and total size. If it returns false, the result only
+    /// identifies the leases, and must not be sent to the client.
+    /// </summary>
+    public Func<ulong, int, bool> TryReserveGrant { get; init; } = static (_, _) => true;
+
     /// <summary>The result code of every command, regardless of which node submitted it, in command order.</summary>
     public List<ResultCode> Codes { get; } = [];
 

@@ -424,7 +424,7 @@ public sealed partial class JobStore
     private void Render(CommandType type, ulong requestNumber, ResultCode code)
     {
         if (type == CommandType.Lease && code == ResultCode.Ok)
-            _leases.WriteGrants();
+            _leases.WriteGrants(requestNumber);
         int offset = _entry.Output.Buffer.Length;
         byte[]? ownArray = null;
         var writer = new MessagePackWriter(_entry.Output.Buffer);

@@ -44,6 +44,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             Type = type,
             Body = body,
             ShareName = node.AccessTokens.ShareNameOf(body.Span),
+            Account = type == CommandType.Lease ? ResponseAccount.Current : null,
             ArrivedMicroseconds = now,
             WaitUntilMicroseconds = waitUntilMicroseconds,
         };
@@ -103,6 +104,17 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         // The outcome of the revoke command does not matter, because the leases expire anyway if it is rejected or lost.
         if (RevokeBody.FromLeaseResult(leaseResult) is { } body)
             _ = Submit(CommandType.Revoke, body, out _);
+    }
+
+    /// <summary>
+    /// Completes a request whose grant did not fit into the <see cref="ResponseMemory"/> with an unknown outcome. A repetition
+    /// receives the same jobs if it has an idempotency key, and otherwise finds them revoked. Thread-safe.
+    /// </summary>
+    public async Task CompleteDiscardedAsync(PendingRequest request, byte[] leaseResult)
+    {
+        if (!request.IsKeyedLease && RevokeBody.FromLeaseResult(leaseResult) is { } body)
+            await Submit(CommandType.Revoke, body, out _).ConfigureAwait(false);
+        request.Complete(CommandOutcome.Unknown(replica.Shard));
     }
 
     /// <summary>Sends a request to the leader, or holds it until that is possible.</summary>

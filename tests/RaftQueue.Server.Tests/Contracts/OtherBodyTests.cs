@@ -42,7 +42,10 @@ public sealed class OtherBodyTests
     [InlineData("""{"queues":["a"],"wait":1}""", "/wait")]
     [InlineData("""{"queues":["a"],"finish":[]}""", "/finish")]
     [InlineData("""{"queues":["a"],"finish":{"releases":[]}}""", "/finish/releases")]
-    [InlineData("""{"queues":["a"],"finish":{"acks":[{"token":"t"}],"nacks":[{"token":"t"},{}]}}""", "/finish/nacks/1/token")]
+    [InlineData(
+        """{"queues":["a"],"finish":{"acks":[{"token":"t"}],"nacks":[{"token":"t"},{"tokens":"t","token":"t"}]}}""",
+        "/finish/nacks/1/tokens"
+    )]
     [InlineData("""{"queues":["a"],"waitMs":1,"waitMs":1}""", "/waitMs")]
     public void ALeaseRequestErrorPointsToTheInvalidField(string json, string pointer)
     {
@@ -59,30 +62,26 @@ public sealed class OtherBodyTests
     [InlineData(LeaseVerb.Ack, """{"acks":[{"token":1}]}""", "/acks/0/token")]
     [InlineData(LeaseVerb.Ack, """{"acks":[{"token":null}]}""", "/acks/0/token")]
     [InlineData(LeaseVerb.Ack, $$"""{"acks":[{"token":"{{LongToken}}"}]}""", "/acks/0/token")]
+    [InlineData(LeaseVerb.Ack, """{"acks":[{"token":"t","error":"e"}]}""", "/acks/0/error")]
+    [InlineData(LeaseVerb.Ack, """{"acks":[{"token":"t","token":"t"}]}""", "/acks/0/token")]
     [InlineData(LeaseVerb.Ack, """{"nacks":[{"token":"t"}]}""", "/nacks")]
-    public void AMalformedListOrTokenRejectsTheWholeRequest(LeaseVerb verb, string json, string pointer)
+    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","delayMs":"1"}]}""", "/nacks/0/delayMs")]
+    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","dead":1}]}""", "/nacks/0/dead")]
+    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","error":{}}]}""", "/nacks/0/error")]
+    [InlineData(LeaseVerb.Extend, """{"extends":[{"token":"t"}]}""", "/extends/0/leaseMs")]
+    [InlineData(LeaseVerb.Extend, """{"extends":[{"token":"t","leaseMs":"1"}]}""", "/extends/0/leaseMs")]
+    [InlineData(LeaseVerb.Release, """{"releases":[{"token":"t","delayMs":true}]}""", "/releases/0/delayMs")]
+    [InlineData(LeaseVerb.Reschedule, """{"reschedules":[{"token":"t"}]}""", "/reschedules/0/delayMs")]
+    [InlineData(
+        LeaseVerb.Reschedule,
+        """{"reschedules":[{"token":"t","delayMs":1,"payload":1,"payloadBase64":"YQ=="}]}""",
+        "/reschedules/0/payloadBase64"
+    )]
+    public void AMalformedItemRejectsTheWholeRequest(LeaseVerb verb, string json, string pointer)
     {
         Problem? problem = Parsing.Tokens(Encoding.UTF8.GetBytes(json), BodyFormat.Json, verb);
         Assert.Contains(pointer, problem!.Errors.Select(error => error.Pointer));
     }
-
-    [Theory]
-    [InlineData(LeaseVerb.Ack, """{"acks":[{"token":"t","error":"e"}]}""", "/error")]
-    [InlineData(LeaseVerb.Ack, """{"acks":[{"token":"t","token":"t"}]}""", "/token")]
-    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","delayMs":"1"}]}""", "/delayMs")]
-    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","dead":1}]}""", "/dead")]
-    [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","error":{}}]}""", "/error")]
-    [InlineData(LeaseVerb.Extend, """{"extends":[{"token":"t"}]}""", "/leaseMs")]
-    [InlineData(LeaseVerb.Extend, """{"extends":[{"token":"t","leaseMs":"1"}]}""", "/leaseMs")]
-    [InlineData(LeaseVerb.Release, """{"releases":[{"token":"t","delayMs":true}]}""", "/delayMs")]
-    [InlineData(LeaseVerb.Reschedule, """{"reschedules":[{"token":"t"}]}""", "/delayMs")]
-    [InlineData(
-        LeaseVerb.Reschedule,
-        """{"reschedules":[{"token":"t","delayMs":1,"payload":1,"payloadBase64":"YQ=="}]}""",
-        "/payloadBase64"
-    )]
-    public void AMalformedItemRejectsOnlyItsOwnToken(LeaseVerb verb, string json, string pointer) =>
-        Assert.Equal(pointer, Assert.Single(Parsing.ItemRefusal(Encoding.UTF8.GetBytes(json), verb)!.Errors).Pointer);
 
     [Theory]
     [InlineData(LeaseVerb.Nack, """{"nacks":[{"token":"t","delayMs":-1},{"token":"u"}]}""")]

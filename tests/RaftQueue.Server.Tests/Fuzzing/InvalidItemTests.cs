@@ -11,7 +11,6 @@ public sealed class InvalidItemTests(FaktoryNode node) : IClassFixture<FaktoryNo
     [InlineData(""" "then":[{"queue":null}] """, "/then/0/queue")]
     [InlineData(""" "then":[{"queue":"q","payload":{"error":"\ud800"}}] """, "/then/0/payload/error")]
     [InlineData(""" "result":"\ud800" """, "/result")]
-    [InlineData(""" "unknown":1 """, "/unknown")]
     public async Task TheOtherItemsTakeEffect(string fault, string pointer)
     {
         foreach (bool isCarried in (bool[])[false, true])

@@ -58,15 +58,15 @@ public sealed class RequestErrors
     }
 
     /// <summary>
-    /// Removes all errors, which must be within the value at the current path. Returns the first, with a pointer that is relative
-    /// to that value.
+    /// Removes the most recent error. Valid only while there are fewer than <see cref="RequestLimits.MaxErrors"/> errors.
     /// </summary>
-    public Problem TakeRelative()
+    public void RemoveLast()
     {
-        Problem problem = Problem.At(Code, _errors[0].Pointer[Pointer(null).Length..], _errors[0].Detail);
-        _errors.Clear();
-        (Count, Code) = (0, ProblemCode.InvalidRequest);
-        return problem;
+        if (Count == _errors.Count)
+            _errors.RemoveAt(Count - 1);
+        Count--;
+        if (Count == 0)
+            Code = ProblemCode.InvalidRequest;
     }
 
     public void Clear()

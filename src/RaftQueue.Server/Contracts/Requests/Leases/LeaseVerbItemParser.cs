@@ -74,8 +74,6 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     {
         public ReadOnlySpan<byte> Token;
 
-        public bool HasToken;
-
         public LeaseUpdate Update;
 
         /// <summary>
@@ -119,8 +117,6 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         ValidateItem(ref draft);
         if (_values.Any && draft.Refusal is null)
             draft.Refusal = Problem.Invalid(_values);
-        if (before == 0 && _errors.Any && draft.HasToken)
-            draft.Refusal = _errors.TakeRelative();
         if (draft.Refusal is { } refusal)
             draft.Refusal = Intern(refusal);
         return _errors.Count == before;
@@ -162,8 +158,6 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                     _errors.Add(name, "Must be a string.");
                 else if (draft.Token.Length > MaxTokenBytes)
                     _errors.Add(name, $"Must be at most {MaxTokenBytes} bytes.");
-                else
-                    draft.HasToken = true;
                 break;
             case "result":
                 draft.Update.Json = ReadJson(ref reader, ref draft.Refusal, name, limits.ResultBytes);
@@ -262,6 +256,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
     private void ReadPayload(scoped ref ValueReader reader, ref Draft draft, string name)
     {
+        int before = _errors.Count;
         if (draft.Update.HasPayload && name != "contentType")
         {
             FieldReading.Refuse(ref reader, _errors, name, "A job's payload is either JSON or bytes, not both.");
@@ -270,6 +265,12 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
 
         draft.Update.HasPayload |= name != "contentType";
         _jobs.ReadField(ref reader, ref draft.Update.Job, name);
+        if (_errors.Count == before + 1 && _errors.Code == ProblemCode.PayloadTooLarge)
+        {
+            // An oversized payload invalidates only this token. The request itself is well formed.
+            draft.Refusal = Problem.At(ProblemCode.PayloadTooLarge, $"/{name}", _errors.Items[^1].Detail);
+            _errors.RemoveLast();
+        }
     }
 
     private void ValidateItem(ref Draft draft)

@@ -4,8 +4,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>
-/// The body of an ack, nack, extend, release or reschedule request. An invalid item rejects only its own token, so that the
-/// other jobs can still finish. An item without a token rejects the entire request, because its result could not name it.
+/// The body of an ack, nack, extend, release or reschedule request. A malformed item (a wrong type or an unknown field) rejects
+/// the entire request. An invalid value rejects only its own token, so that the other jobs can still finish.
 /// </summary>
 /// <param name="verb">The operation on the leases.</param>
 /// <param name="shards">The number of shards in the cluster.</param>

@@ -97,7 +97,7 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
         return common;
     }
 
-    private Task<CommandOutcome> EnqueueAsync(int kind, IEnumerable<int> limits)
+    private async Task<CommandOutcome> EnqueueAsync(int kind, IEnumerable<int> limits)
     {
         byte[] queue = QueueOf(waiting.Kinds[kind].Queue);
         using var body = new PooledBuffer();
@@ -110,7 +110,7 @@ internal sealed class WaitingRun(WaitingCase waiting) : IDisposable
             Group = waiting.HasGroups ? $"{kind}" : null,
             Limits = NamesOf(limits),
         }.Write(writer);
-        return _cluster[1].Node!.SubmitAsync(ShardOf(queue), CommandType.Enqueue, body.WrittenSpan).AsTask();
+        return await _cluster[1].Node!.SubmitAsync(ShardOf(queue), CommandType.Enqueue, body.WrittenSpan).ConfigureAwait(false);
     }
 
     private void Submit(ShardId shard, CommandType type, Action<PooledBuffer> write)

@@ -450,10 +450,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         }
     }
 
-    /// <summary>
-    /// After a lease request has been granted, proposes the waiting retries of that request, so that they receive the same
-    /// result.
-    /// </summary>
+    /// <summary>Proposes the waiting retries of a granted request, so that they receive the same result.</summary>
     private void WakeRetries(LinkedList<LeaseWaiter> retries)
     {
         foreach (LeaseWaiter waiter in retries)
@@ -535,10 +532,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         return apply.Store.CanLease(queue.Name, waiter.PullAheadMs + sinceLastEntry, taken);
     }
 
-    /// <summary>
-    /// Records that the waiter's proposed lease command is no longer pending. Any jobs that the command was expected to take but
-    /// did not lease become available to other waiting requests.
-    /// </summary>
+    /// <summary>Ends a proposal. The jobs that its command did not lease become available to other requests.</summary>
     private void ClearInFlight(LeaseWaiter waiter)
     {
         if (!waiter.InFlight)

@@ -46,7 +46,9 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
             Sweep(nowMs);
     }
 
-    /// <summary>Orders the requests for a free permit. A request competes for the first of its queues that got an offer.</summary>
+    /// <summary>
+    /// Orders the requests for a free permit. A request competes for the first of its queues that got an offer.
+    /// </summary>
     public long RankOf(LeaseWaiter waiter)
     {
         for (int i = 0; _byQueue.Count > 0 && i < waiter.QueueNodes.Length; i++)
@@ -74,7 +76,9 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         }
     }
 
-    /// <summary>Counts the open requests as polls. Returns the ms until the next call is due, or null if none is needed.</summary>
+    /// <summary>
+    /// Counts the open requests as polls. Returns the ms until the next call is due, or null if none is needed.
+    /// </summary>
     public long? Renew(long nowMs)
     {
         if (_byQueue.Count == 0)

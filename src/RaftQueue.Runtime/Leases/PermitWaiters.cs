@@ -32,7 +32,9 @@ internal sealed class PermitWaiters(ShardApply apply)
         return true;
     }
 
-    /// <summary>Extends an expired wait, once, if permits that another request or a finished job asked for are on their way.</summary>
+    /// <summary>
+    /// Extends an expired wait, once, if permits that another request or a finished job asked for are on their way.
+    /// </summary>
     public bool TryAddExpired(LeaseWaiter waiter, long nowMs, long nowMicroseconds)
     {
         for (int i = 0; waiter.PermitDeadlineMicroseconds is null && i < waiter.QueueNodes.Length; i++)

@@ -62,7 +62,9 @@ internal sealed class PermitFetches(ShardState state, LimitedJobs limited) : Job
         return _state.NumberOf(awaited);
     }
 
-    /// <summary>Requests permits for the following wait lists, so that a batch takes one round trip and not one per job.</summary>
+    /// <summary>
+    /// Requests permits for the following wait lists, so that a batch takes one round trip and not one per job.
+    /// </summary>
     private void FetchAhead(QueueState queue, int wantedJobs)
     {
         foreach (TreeEntry head in queue.Limited.OpenHeads().Take(wantedJobs))

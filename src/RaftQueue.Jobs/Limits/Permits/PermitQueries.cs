@@ -67,7 +67,9 @@ public sealed class PermitQueries
             && LacksOnly(queue, held.Value, limit);
     }
 
-    /// <summary>Creates the command that reserves a permit of a limit that is in use. It lasts longer if commits are slow.</summary>
+    /// <summary>
+    /// Creates the command that reserves a permit of a limit that is in use. It lasts longer if commits are slow.
+    /// </summary>
     public ReserveTurnCommand TurnFor(byte[] queueName, long limit, long durationMs) =>
         new(_state.LimitUses.NameOf(limit)!, queueName, durationMs + _state.LeaseDelayMs);
 

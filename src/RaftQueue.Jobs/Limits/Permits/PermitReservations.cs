@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 /// <remarks>
 /// A lease request picks the first such job of its queue, called the nominee, and registers it as waiting at each of its limits.
 /// This registration is called a claim. The nominee claims all of its limits or none, so the claims of one shard cannot deadlock
-/// (for several shards, see <see cref="BorrowedClaims"/>). A claim has no effect until a later job that needs fewer permits takes the
+/// (across shards, see <see cref="BorrowedClaims"/>). A claim has no effect until a later job that needs fewer permits takes the
 /// last permit of one of these limits. Each limit then reserves a permit for the nominee, which is leased as soon as it has them
 /// all. Claims expire unless lease requests renew them.
 /// </remarks>

@@ -30,7 +30,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     private readonly Deadlines<LeaseWaiter> _byDeadline = new(static waiter => waiter.IsCompleted);
     private readonly PullAheadWaiters _pullingAhead = new();
     private readonly ReservingQueues _reserving = new(apply);
-    private readonly PermitWaiters _fetching = new(apply);
+    private readonly PermitWaiters _permits = new(apply);
     private readonly Dictionary<UInt128, LinkedList<LeaseWaiter>> _byKey = [];
     private readonly HashSet<WaitingQueue> _woken = [];
     private readonly HashSet<LinkedList<LeaseWaiter>> _wokenRetries = [];
@@ -72,7 +72,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         _woken.Clear();
         _wokenRetries.Clear();
         _reserving.Clear();
-        _fetching.Clear();
+        _permits.Clear();
         Turns.Clear();
         _yielding.Clear();
         Array.Clear(_queuesByHash);
@@ -123,6 +123,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             IsImmediate = waitUntilMicroseconds <= node.Clock.MonotonicMicroseconds,
         };
         Register(waiter, command.Queues);
+        Turns.Arrived(waiter, NowMs);
         if (outcomes is null)
             BeginWait(waiter);
         else
@@ -133,7 +134,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     {
         waiter.IsYielding = false;
         _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
-        if (waiter.InFlight || TryPropose(waiter))
+        if (waiter.InFlight || _permits.TryAwaitTurn(waiter, Turns, NowMs) || TryPropose(waiter))
             return;
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
             _reserving.Renew(this, QueueOf(listNode));
@@ -185,7 +186,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     {
         if (_term != Term.Zero && output.Permits.Count > 0)
             Turns.Applied(output.Permits, NowMs);
-        _fetching.Applied(output);
+        _permits.Applied(output);
         if (_byRequest.Count == 0)
             return;
         foreach (GrantOutcome grant in output.Grants)
@@ -231,9 +232,9 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// </summary>
     public long Serve(long nowMicroseconds)
     {
-        if (_byRequest.Count == 0)
+        if (_byRequest.Count == 0 && !Turns.HasLongTurns)
             return long.MaxValue;
-        _fetching.Resume(this, nowMicroseconds);
+        _permits.Resume(this, nowMicroseconds);
         WakeQueues();
         foreach (LinkedList<LeaseWaiter> retries in _wokenRetries)
             WakeRetries(retries);
@@ -253,7 +254,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         }
 
         next = Math.Min(next, nowMicroseconds + (Turns.Renew(NowMs) * 1000) ?? long.MaxValue);
-        return Math.Min(next, Math.Min(_byDeadline.Next, _fetching.NextCheckMicroseconds));
+        return Math.Min(next, Math.Min(_byDeadline.Next, _permits.NextCheckMicroseconds));
     }
 
     /// <summary>
@@ -380,14 +381,14 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             _wokenRetries.Add(listNode.List!);
         if (code != ResultCode.Empty || waiter.IsCancelled)
             Remove(waiter);
-        else if (!_fetching.TryAdd(waiter, awaitedLimit, NowMs, node.Clock.MonotonicMicroseconds))
+        else if (!_permits.TryAdd(waiter, awaitedLimit, NowMs, node.Clock.MonotonicMicroseconds))
             Continue(waiter);
     }
 
     /// <summary>Proposes a request again if it can get a job, and otherwise ends it if its wait has expired.</summary>
     public void Continue(LeaseWaiter waiter)
     {
-        if (TryPropose(waiter) || !waiter.IsDue)
+        if (_permits.TryAwaitTurn(waiter, Turns, NowMs) || TryPropose(waiter) || !waiter.IsDue)
             return;
         waiter.IsDue = false;
         _byDeadline.Add(waiter, 0);
@@ -520,10 +521,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
 
     private long Available(WaitingQueue queue) => apply.Store.LeasableCount(queue.Name) - queue.InFlightJobs;
 
-    /// <summary>
-    /// Returns whether the queue would still have a job for this waiting lease request after other requests have taken
-    /// <paramref name="taken"/> jobs.
-    /// </summary>
+    /// <summary>Returns whether the queue would still have a job for the request after others have taken theirs.</summary>
     private bool CanLease(LeaseWaiter waiter, WaitingQueue queue, long taken)
     {
         // The job store's time advances only when an entry is applied. Add the time since the last entry to `PullAheadMs`, which
@@ -549,7 +547,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             return;
         // The lease request's wait has ended. If a lease command was already proposed for the request, let that command's result
         // complete it, even if the result has no jobs.
-        waiter.IsDue = waiter.InFlight || waiter.AwaitsPermits || _fetching.TryAddExpired(waiter, NowMs, nowMicroseconds);
+        waiter.IsDue = waiter.InFlight || waiter.AwaitsPermits || _permits.TryAddExpired(waiter, NowMs, nowMicroseconds);
         if (waiter.IsDue)
             return;
         waiter.Confirming = true;

@@ -3,8 +3,8 @@ using RaftQueue.Jobs;
 namespace RaftQueue.Runtime;
 
 /// <summary>
-/// The lease requests that wait for another shard to respond to a request for permits. Such a request is neither proposed nor
-/// completed until the response arrives or is overdue.
+/// The lease requests that wait briefly for the permit of their next job: for another shard's response, or for their queue's
+/// turn. Such a request is neither proposed nor completed in the meantime.
 /// </summary>
 internal sealed class PermitWaiters(ShardApply apply)
 {
@@ -12,6 +12,7 @@ internal sealed class PermitWaiters(ShardApply apply)
 
     private readonly Dictionary<long, List<LeaseWaiter>> _byLimit = [];
     private readonly List<LeaseWaiter> _resuming = [];
+    private readonly List<(LeaseWaiter Waiter, byte[] Queue, long Limit, long UntilMs)> _turns = [];
     private long _checkedAt;
 
     /// <summary>Makes a request wait, unless no response is expected or the request has exceeded its wait by too much.</summary>
@@ -46,6 +47,16 @@ internal sealed class PermitWaiters(ShardApply apply)
         return false;
     }
 
+    /// <summary>Makes a request wait if one of its queues is about to get a turn.</summary>
+    public bool TryAwaitTurn(LeaseWaiter waiter, LimitTurns turns, long nowMs)
+    {
+        if (waiter.AwaitsPermits || turns.ReserveImminent(waiter, nowMs) is not { } turn)
+            return false;
+        waiter.AwaitsPermits = true;
+        _turns.Add((waiter, turn.Queue, turn.Limit, nowMs + LimitTurns.MaxWaitMs));
+        return true;
+    }
+
     public void Applied(ApplyOutput output)
     {
         foreach (PermitEvent change in output.Permits)
@@ -56,9 +67,10 @@ internal sealed class PermitWaiters(ShardApply apply)
     }
 
     /// <summary>The monotonic time at which to look for overdue responses.</summary>
-    public long NextCheckMicroseconds => _byLimit.Count == 0 ? long.MaxValue : _checkedAt + CheckIntervalMicroseconds;
+    public long NextCheckMicroseconds =>
+        _byLimit.Count + _turns.Count == 0 ? long.MaxValue : _checkedAt + CheckIntervalMicroseconds;
 
-    /// <summary>Resumes the requests whose responses have arrived or are overdue.</summary>
+    /// <summary>Resumes the requests whose responses or permits have arrived or are overdue.</summary>
     public void Resume(LeaseWaiters leases, long nowMicroseconds)
     {
         if (nowMicroseconds >= NextCheckMicroseconds)
@@ -69,6 +81,14 @@ internal sealed class PermitWaiters(ShardApply apply)
                 if (!apply.Store.Permits.AwaitsResponse(limit, leases.NowMs))
                     End(limit);
             }
+        }
+
+        for (int i = _turns.Count - 1; i >= 0; i--)
+        {
+            if (leases.NowMs < _turns[i].UntilMs && apply.Store.Permits.WaitsOnlyFor(_turns[i].Queue, _turns[i].Limit))
+                continue;
+            _resuming.Add(_turns[i].Waiter);
+            _turns.RemoveAt(i);
         }
 
         foreach (LeaseWaiter waiter in _resuming)
@@ -84,6 +104,7 @@ internal sealed class PermitWaiters(ShardApply apply)
     public void Clear()
     {
         _byLimit.Clear();
+        _turns.Clear();
         _resuming.Clear();
     }
 

@@ -9,6 +9,7 @@ public sealed class DeliveryOrderTests
     private static readonly NamedLimit[] Customers = [.. Enumerable.Repeat(new NamedLimit(5, null), 8)];
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData(1, false)]
     [InlineData(5, true)]
     public void CustomersAreServedInTurn(int slots, bool hasGroups)

@@ -33,9 +33,56 @@ public sealed partial class NamedLimitClusterTests
         AddWorkers(Fill(shard: 0, 100, [Api]), workers: 2, maxJobs: 1, waitMs: 20_000, runMs: 450);
         Work(100);
         Fill(shard: 1, 1, [Api]);
-        AddWorkers(Fill(shard: 1, 10, []), workers: 1, maxJobs: 1, waitMs: 20_000, runMs: 6_000);
-        Work(18_000);
-        Assert.InRange(_workers[0].Started + _workers[1].Started, 30, 41);
+        AddWorkers(Fill(shard: 1, 10, []), workers: 1, maxJobs: 1, waitMs: 20_000, runMs: 20_000);
+        Work(9_000);
+        Assert.InRange(_workers[0].Started + _workers[1].Started, 17, 21);
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(0, 450, 6_000)]
+    [InlineData(1, 450, 6_000)]
+    [InlineData(0, 7_300, 20_000)]
+    [InlineData(1, 7_300, 20_000)]
+    public void AQueueWhoseWorkerRunsLongJobsGetsTurnsAtAnExhaustedLimit(int shard, int rivalMs, int runMs)
+    {
+        SetLimit(Api, new Limit(1, null, IsClusterWide: true));
+        AddWorkers(Fill(shard: 0, 500, [Api], "bulk"), workers: 2, maxJobs: 1, waitMs: 20_000, rivalMs);
+        Work(100);
+        Fill(shard, 1, [Api]);
+        AddWorkers(Fill(shard, 10, []), workers: 1, maxJobs: 1, waitMs: 20_000, runMs);
+        ulong? firstSequence = null;
+        bool hasStarted = false;
+        for (int round = 0; round < 6 && !hasStarted; round++)
+        {
+            Work(runMs);
+            ulong sequence = Assert.Single(_workers[2].Jobs).Job.Sequence;
+            hasStarted = sequence < (firstSequence ??= sequence);
+        }
+
+        Assert.True(hasStarted);
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void AnOccasionalWorkerGetsTurnsWithoutLoweringARate(int shard)
+    {
+        SetLimit(Api, new Limit(null, new RateLimit(10, 1_000, 1), IsClusterWide: true));
+        AddWorkers(Fill(shard: 0, 400, [Api], "bulk"), workers: 2, maxJobs: 1, waitMs: 20_000, runMs: 0);
+        string queue = Fill(shard, 20, [Api]);
+        (long beginMs, int polled) = (NowMs, 0);
+        Work(3_000);
+        for (int poll = 0; poll < 10; poll++)
+        {
+            Task<CommandOutcome> call = Lease(queue, maxJobs: 1, waitMs: 0);
+            Work(3_010);
+            polled += TestCommands.Grants(Await(call)).Count;
+        }
+
+        Assert.InRange(polled, 4, 10);
+        Assert.InRange(1_000.0 * (_startsMs.Count + polled) / (NowMs - beginMs), 9, 10.1);
     }
 
     [Fact]

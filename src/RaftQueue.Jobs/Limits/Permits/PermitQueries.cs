@@ -52,19 +52,26 @@ public sealed class PermitQueries
         _state.Queues.Find(queueName) is { } queue
         && (queue.Limited.QueueHeldBy == limit || queue.Limited.TryFirstHeld(limit, out _));
 
-    /// <summary>Returns whether the queue's next lease would use a permit of a limit that is holding its jobs back.</summary>
-    public bool WouldUse(ReadOnlySpan<byte> queueName, long limit)
+    /// <summary>Returns whether the queue may start jobs, and has ready ones that need a limit that is in use.</summary>
+    public bool Needs(ReadOnlySpan<byte> queueName, long limit) =>
+        _state.Queues.Find(queueName) is { } queue
+        && _limits.LeasesLeft(queue) > 0
+        && IsInUse(limit)
+        && (IsQueueWide(queue, limit) ? queue.Count(JobState.Ready) : queue.Limited.Counts.Ready(limit)) > 0;
+
+    /// <summary>Returns whether the limit is exhausted, and the queue's next lease would use a permit if it had one.</summary>
+    public bool WaitsOnlyFor(ReadOnlySpan<byte> queueName, long limit)
     {
-        if (_state.Queues.Find(queueName) is not { } queue || _limits.LeasesLeft(queue) <= 0 || !IsInUse(limit))
+        if (!Needs(queueName, limit))
             return false;
-        long plain = queue.NextReady();
-        bool hasOpen = queue.Limited.TryFirstOpen(out TreeEntry open);
-        if (queue.Limited.QueueHeldBy == limit)
-            return (plain != 0 || hasOpen) && LacksOnly(queue, plain != 0 ? plain : open.Value, limit);
-        return queue.Limited.TryFirstHeld(limit, out TreeEntry held)
-            && (!hasOpen || held.Minor < open.Minor)
-            && (plain == 0 || _states.Turns.FirstOf(queue, held.Value, plain) == held.Value)
-            && LacksOnly(queue, held.Value, limit);
+        QueueState queue = _state.Queues.Find(queueName)!;
+        bool hasFirst = queue.Limited.TryFirstOpen(out TreeEntry first);
+        if (queue.Limited.TryFirstHeld(limit, out TreeEntry held) && (!hasFirst || held.Minor < first.Minor))
+            (hasFirst, first) = (true, held);
+        long next = queue.NextReady();
+        if (hasFirst)
+            next = next == 0 ? first.Value : _states.Turns.FirstOf(queue, first.Value, next);
+        return next != 0 && LacksOnly(queue, _state.Jobs.Load(next), limit);
     }
 
     /// <summary>
@@ -73,20 +80,22 @@ public sealed class PermitQueries
     public ReserveTurnCommand TurnFor(byte[] queueName, long limit, long durationMs) =>
         new(_state.LimitUses.NameOf(limit)!, queueName, durationMs + _state.LeaseDelayMs);
 
-    private bool LacksOnly(QueueState queue, long slot, long limit)
+    private bool IsQueueWide(QueueState queue, long limit) =>
+        queue.HasLimits && LimitNames.Contains(queue.Settings.Defaults.Limits, _state.LimitUses.NameOf(limit));
+
+    private bool LacksOnly(QueueState queue, in JobRecord job, long limit)
     {
-        JobRecord job = _state.Jobs.Load(slot);
+        bool lacks = false;
         for (var names = new LimitNames(_state.AllLimitsOf(job)); names.MoveNext(); )
         {
-            bool isBlocked =
-                _state.NumberOf(names.Current) == limit
-                    ? _state.Limits.For(names.Current)?.Concurrency == 0
-                    : _states.Limited.Fetches.IsExhausted(queue, names.Current, job.Sequence);
-            if (isBlocked)
+            if (!_states.Limited.Fetches.IsExhausted(queue, names.Current, job.Sequence))
+                continue;
+            if (_state.NumberOf(names.Current) != limit || _state.Limits.For(names.Current)!.Concurrency == 0)
                 return false;
+            lacks = true;
         }
 
-        return true;
+        return lacks;
     }
 
     /// <summary>Returns whether a command of outcomes names a job that holds a permit for which other jobs compete.</summary>

@@ -5,30 +5,31 @@ namespace RaftQueue.Runtime;
 /// <summary>
 /// Makes the queues that wait for one named limit take turns, starting with the least recently served. Usually it is enough to
 /// propose their waiting requests in that order. A queue can still be passed over, because its worker is between two polls or
-/// another request is already in flight. The next permit is then reserved for that queue while its workers keep asking.
+/// another request is already in flight. The next permit is then reserved for that queue.
 /// </summary>
 /// <remarks>Only the leader knows the order. See docs/decisions/0041-order-does-not-depend-on-timing.md.</remarks>
 internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQueue> waiting)
 {
-    /// <summary>The longest pause between the requests of a queue that is being polled, and thus the length of a turn.</summary>
-    private const long MaxPauseMs = 5_000;
+    /// <summary>The longest time for which a request waits for its queue's turn, even beyond its own wait.</summary>
+    public const long MaxWaitMs = 1_000;
 
-    /// <summary>A queue must have been polled for this long, so that a single request never leaves a permit idle.</summary>
-    private const long MinPollingMs = 1_000;
-
-    private const long RenewAfterMs = 500;
+    private const long RenewAfterMs = ReservedTurns.RenewAfterMs;
     private const long SweepIntervalMs = 60_000;
 
-    private readonly Dictionary<long, Rotation> _byLimit = [];
+    private readonly Dictionary<long, LimitRotation> _byLimit = [];
     private readonly Dictionary<byte[], Contender> _byQueue = new(QueueNameComparer.Instance);
+    private readonly ReservedTurns _reserved = new(apply);
     private long _services;
     private long _sweptAtMs;
     private long _renewedAtMs;
+
+    public bool HasLongTurns => _reserved.HasLongTurns;
 
     public void Clear()
     {
         _byLimit.Clear();
         _byQueue.Clear();
+        _reserved.Clear();
     }
 
     public void Applied(List<PermitEvent> changes, long nowMs)
@@ -60,13 +61,49 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         return 0;
     }
 
+    public void Arrived(LeaseWaiter waiter, long nowMs)
+    {
+        for (int i = 0; _byQueue.Count > 0 && i < waiter.QueueNodes.Length; i++)
+        {
+            if (_byQueue.TryGetValue(waiter.QueueAt(i).Name, out Contender? contender))
+                contender.LastPauseMs = waiter.QueueAt(i).Count > 1 ? 0 : nowMs - contender.PolledAtMs;
+        }
+    }
+
+    /// <summary>
+    /// Reserves and returns a turn for which the request should wait. If a permit will probably be free sooner than the worker
+    /// would return, that costs less than keeping the permit for its next request.
+    /// </summary>
+    public (byte[] Queue, long Limit)? ReserveImminent(LeaseWaiter waiter, long nowMs)
+    {
+        for (int i = 0; _byQueue.Count > 0 && i < waiter.QueueNodes.Length; i++)
+        {
+            WaitingQueue queue = waiter.QueueAt(i);
+            if (_byQueue.TryGetValue(queue.Name, out Contender? contender) && ShouldWait(contender))
+            {
+                foreach (LimitRotation rotation in contender.Offers.Select(limit => _byLimit[limit]))
+                {
+                    if (!DeservesTurn(waiter, queue, contender, rotation) || !_reserved.TryReserve(rotation, contender, nowMs))
+                        continue;
+                    contender.LastPauseMs = 0;
+                    return (queue.Name, rotation.Limit);
+                }
+            }
+
+            if (apply.Store.LeasableCount(queue.Name) > 0)
+                break;
+        }
+
+        return null;
+    }
+
     /// <summary>Records that a request has asked for jobs, and reserves turns for its queues if they were passed over.</summary>
     /// <param name="served">The queue from which the request got jobs, if any. It did not ask the queues after that one.</param>
     public void Polled(LeaseWaiter waiter, WaitingQueue? served, long nowMs)
     {
         // A home shard has had no permit for this request, so an offer will follow.
         if (served is null && waiter is { PermitDeadlineMicroseconds: not null, InFlightQueue: { } denied })
-            _byQueue.TryAdd(denied.Name, new Contender { OfferedAtMs = nowMs });
+            _byQueue.TryAdd(denied.Name, new Contender(denied.Name, nowMs));
         for (int i = 0; _byQueue.Count > 0 && i < waiter.QueueNodes.Length; i++)
         {
             if (_byQueue.TryGetValue(waiter.QueueAt(i).Name, out Contender? contender))
@@ -86,6 +123,7 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         if (nowMs - _renewedAtMs < RenewAfterMs)
             return _renewedAtMs + RenewAfterMs - nowMs;
         _renewedAtMs = nowMs;
+        _reserved.RenewLongTurns(nowMs);
         foreach ((byte[] name, Contender contender) in _byQueue)
         {
             if (waiting.TryGetValue(name, out WaitingQueue? queue))
@@ -103,11 +141,11 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
 
     private void Apply(PermitEvent change, long nowMs)
     {
-        if (!_byLimit.TryGetValue(change.Limit, out Rotation? rotation))
+        if (!_byLimit.TryGetValue(change.Limit, out LimitRotation? rotation))
         {
             if (change.Kind is not (PermitEventKind.Offered or PermitEventKind.Released))
                 return;
-            _byLimit.Add(change.Limit, rotation = new Rotation());
+            _byLimit.Add(change.Limit, rotation = new LimitRotation(change.Limit));
         }
 
         rotation.ChangedAtMs = nowMs;
@@ -119,8 +157,10 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
             case PermitEventKind.Taken:
                 rotation.PassedBelow = Math.Max(rotation.PassedBelow, rotation.RankOf(change.Party));
                 rotation.LastServed[change.Party] = ++_services;
-                if (rotation.Holder == change.Party)
-                    rotation.ReservedAtMs = 0;
+                if (rotation.Holder?.Party != change.Party)
+                    break;
+                _reserved.EndLongTurn(rotation, rotation.Holder);
+                rotation.Holder = null;
                 break;
             case PermitEventKind.Released:
                 // The job may have started before any queue was waiting, or under another leader.
@@ -132,43 +172,53 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         }
     }
 
-    private void Offered(Rotation rotation, PermitEvent offer, long nowMs)
+    private void Offered(LimitRotation rotation, PermitEvent offer, long nowMs)
     {
         byte[] queue = offer.Queue!;
         if (!_byQueue.TryGetValue(queue, out Contender? contender))
-            _byQueue.Add(queue, contender = new Contender());
+            _byQueue.Add(queue, contender = new Contender(queue, nowMs));
         (contender.Party, contender.Rank, contender.OfferedAtMs) = (offer.Party, rotation.RankOf(offer.Party), nowMs);
         contender.Offers.Add(offer.Limit);
+        if (waiting.ContainsKey(queue))
+            return;
+        contender.MissedByMs = nowMs - contender.PolledAtMs;
         // A borrowed permit that arrives between two polls would be returned before the next one.
-        bool isBetweenPolls = contender.IsIdle && contender.IsPolled(nowMs) && !waiting.ContainsKey(queue);
+        bool isBetweenPolls = contender.IsIdle && contender.IsPolled(nowMs) && contender.MissedByMs >= MaxWaitMs;
         if (isBetweenPolls && apply.Store.Permits.IsBorrowed(offer.Limit))
-            Reserve(rotation, offer.Limit, queue, contender, nowMs);
+            _reserved.TryReserve(rotation, contender, nowMs);
     }
 
     private void Polled(LeaseWaiter waiter, WaitingQueue queue, Contender contender, bool isIdle, long nowMs)
     {
-        if (nowMs - contender.PolledAtMs > MaxPauseMs)
-            contender.PollingSinceMs = nowMs;
-        (contender.PolledAtMs, contender.IsIdle) = (nowMs, isIdle);
+        contender.NotePoll(isIdle, nowMs);
         // A turn that followed a successful lease command in the log would not be used.
-        if (queue.InFlightJobs > 0)
+        if (queue.InFlightJobs > 0 || waiter.AwaitsPermits)
             return;
-        PermitQueries permits = apply.Store.Permits;
         foreach (long limit in contender.Offers)
         {
-            if (permits.AwaitsResponse(limit, nowMs))
+            LimitRotation rotation = _byLimit[limit];
+            if (apply.Store.Permits.AwaitsResponse(limit, nowMs))
                 continue;
-            if (!_byLimit.TryGetValue(limit, out Rotation? rotation) || !permits.IsHeld(queue.Name, limit))
+            if (DeservesTurn(waiter, queue, contender, rotation))
+            {
+                _reserved.ReserveLongTurn(rotation, contender, nowMs);
+                if (contender.IsPolled(nowMs))
+                    _reserved.TryReserve(rotation, contender, nowMs);
+                continue;
+            }
+
+            _reserved.EndLongTurn(rotation, contender);
+            if (!apply.Store.Permits.IsHeld(queue.Name, limit))
                 contender.Offers.Remove(limit);
-            else if (
-                rotation.RankOf(contender.Party) < rotation.PassedBelow
-                && contender.IsPolled(nowMs)
-                && !PrefersOtherQueue(waiter, queue, limit)
-                && permits.WouldUse(queue.Name, limit)
-            )
-                Reserve(rotation, limit, queue.Name, contender, nowMs);
         }
     }
+
+    private static bool ShouldWait(Contender contender) => contender.MissedByMs < Math.Min(MaxWaitMs, contender.LastPauseMs);
+
+    private bool DeservesTurn(LeaseWaiter waiter, WaitingQueue queue, Contender contender, LimitRotation rotation) =>
+        rotation.HasPassedOver(contender)
+        && !PrefersOtherQueue(waiter, queue, rotation.Limit)
+        && apply.Store.Permits.WaitsOnlyFor(queue.Name, rotation.Limit);
 
     /// <summary>The order of a request's own queues takes precedence over turns.</summary>
     private bool PrefersOtherQueue(LeaseWaiter waiter, WaitingQueue queue, long limit)
@@ -182,25 +232,12 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         return false;
     }
 
-    private void Reserve(Rotation rotation, long limit, byte[] queue, Contender contender, long nowMs)
-    {
-        long ageMs = nowMs - rotation.ReservedAtMs;
-        bool isDue =
-            rotation.Holder == contender.Party
-                ? ageMs >= RenewAfterMs
-                : ageMs >= MaxPauseMs || rotation.RankOf(contender.Party) < rotation.RankOf(rotation.Holder);
-        if (!isDue)
-            return;
-        (rotation.Holder, rotation.ReservedAtMs) = (contender.Party, nowMs);
-        byte[] body = apply.Store.Permits.TurnFor(queue, limit, MaxPauseMs + RenewAfterMs).Encode();
-        apply.Leases.PostToLeader(body, static (proposals, command) => proposals.AddOwn(CommandType.ReserveTurn, command));
-    }
-
     private void Sweep(long nowMs)
     {
-        foreach ((long limit, Rotation rotation) in _byLimit)
+        foreach ((long limit, LimitRotation rotation) in _byLimit)
         {
-            if (rotation.ChangedAtMs < _sweptAtMs && !apply.Store.Permits.IsInUse(limit))
+            long keepMs = rotation.PassedBelow > 0 ? ReservedTurns.MaxLongPauseMs : SweepIntervalMs;
+            if (nowMs - rotation.ChangedAtMs > keepMs && !apply.Store.Permits.IsInUse(limit))
                 _byLimit.Remove(limit);
         }
 
@@ -212,46 +249,5 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         }
 
         _sweptAtMs = nowMs;
-    }
-
-    /// <summary>The order in which one limit has served its parties, which are queues and borrowing shards.</summary>
-    private sealed class Rotation
-    {
-        public Dictionary<long, long> LastServed { get; } = [];
-
-        /// <summary>A party with a lower rank has been passed over by one that was served more recently.</summary>
-        public long PassedBelow { get; set; }
-
-        /// <summary>The party for which a turn was last reserved.</summary>
-        public long Holder { get; set; }
-
-        public long ReservedAtMs { get; set; }
-
-        public long ChangedAtMs { get; set; }
-
-        public long RankOf(long party) => LastServed.GetValueOrDefault(party);
-    }
-
-    /// <summary>A queue that has waited for a limit.</summary>
-    private sealed class Contender
-    {
-        /// <summary>The limits that have offered a permit to the queue, and may still be holding its jobs back.</summary>
-        public HashSet<long> Offers { get; } = [];
-
-        public long Party { get; set; }
-
-        /// <summary>The queue's rank at the limit that made the latest offer.</summary>
-        public long Rank { get; set; }
-
-        public long OfferedAtMs { get; set; }
-
-        public long PollingSinceMs { get; set; }
-
-        public long PolledAtMs { get; set; }
-
-        /// <summary>Whether the latest request got no job.</summary>
-        public bool IsIdle { get; set; }
-
-        public bool IsPolled(long nowMs) => nowMs - PolledAtMs <= MaxPauseMs && PolledAtMs - PollingSinceMs >= MinPollingMs;
     }
 }

@@ -35,10 +35,10 @@ public interface IFaktoryConnection
     bool MayBeginWork();
 
     /// <summary>
-    /// Counts an unsent response against the server's memory until <see cref="End"/>, and returns how long the client may take to
-    /// accept each part of it. The time is zero if the response does not fit.
+    /// Waits until the client accepts a part of a response, which counts against the server's memory until <see cref="End"/>.
     /// </summary>
-    TimeSpan HoldResponse(int bytes);
+    /// <exception cref="TimeoutException">The client must be disconnected.</exception>
+    Task AwaitWriteAsync(Task write, int responseBytes);
 
     /// <summary>
     /// Reserves buffer capacity for a long line, or returns null if none is available. Dispose the reservation after responding.

@@ -370,6 +370,9 @@ public sealed class Node : IAsyncDisposable
             Task<CommandOutcome> first = await Task.WhenAny(waiting).ConfigureAwait(false);
             waiting.Remove(first);
             CommandOutcome next = await first.ConfigureAwait(false);
+            // The requests to the other shards are canceled without waiting for their outcomes.
+            if (next.Reason == NotAppliedReason.ResponseMemoryFull)
+                next = CommandOutcome.Unknown(next.Shard);
             bool isGrant = next is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok };
             if (isGrant || next.Kind >= outcome.Kind)
                 outcome = next;

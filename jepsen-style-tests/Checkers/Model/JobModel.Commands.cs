@@ -88,6 +88,7 @@ public sealed partial class JobModel
         if (key is { } replay && FindKey(replay.Key) is { Leases: not null } first && first.Body == replay.Body)
         {
             Last.Replayed = true;
+            ActiveLeases(first).ForEach(job => job.ReplayedFence = job.Fence);
             return ResultText.Head(ResultCode.Ok, true, first.Index) + Rows([.. ActiveLeases(first).Select(GrantText)]);
         }
 

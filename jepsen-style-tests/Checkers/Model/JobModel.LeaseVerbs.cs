@@ -36,10 +36,7 @@ public sealed partial class JobModel
     public string Release(IReadOnlyList<ModelItem> items, (Int128 Key, Int128 Body)? key = null) =>
         EndLeases(items, key, "release", (job, item) => ReturnToQueue(job, "release", item));
 
-    /// <summary>
-    /// Returns jobs to their queues because the node that requested the leases could not deliver them to its client. Clients
-    /// cannot send this command.
-    /// </summary>
+    /// <summary>Returns jobs that a node could not deliver to its client. Clients cannot send this command.</summary>
     public string Revoke(IReadOnlyList<ModelItem> items) =>
         EndLeases(items, null, "revoke", (job, item) => ReturnToQueue(job, "revoke", item));
 
@@ -267,7 +264,7 @@ public sealed partial class JobModel
     {
         isLate = false;
         job = Touch(token.Job.Sequence);
-        if (job is null || job.Fence != token.Fence)
+        if (job is null || !job.AcceptsFence(token.Fence, verb))
             return false;
         if (job.State == JobState.Leased)
             return true;

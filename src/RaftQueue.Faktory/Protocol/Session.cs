@@ -202,7 +202,7 @@ internal sealed class Session(FaktoryFrontEnd frontEnd, IFaktoryConnection clien
             if (sent.IsCompletedSuccessfully)
                 sent.GetAwaiter().GetResult();
             else
-                await sent.AsTask().WaitAsync(client.HoldResponse(bytes));
+                await client.AwaitWriteAsync(sent.AsTask(), bytes);
         }
     }
 }

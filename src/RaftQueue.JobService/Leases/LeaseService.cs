@@ -144,15 +144,16 @@ public sealed class LeaseService(Node node)
     )
     {
         if (
-            first.Kind != OutcomeKind.Unknown
+            first is not ({ Kind: OutcomeKind.Unknown } or { Reason: NotAppliedReason.ResponseMemoryFull })
             || ResponseAccount.Current is not { HasDiscarded: true } account
             || !await account.TryWaitAsync(aborted).ConfigureAwait(false)
         )
             return first;
         CommandOutcome second = await node.LeaseAsync(segments, waitMs: 0, aborted).ConfigureAwait(false);
 
-        // The first grant was committed, so a failure of the repetition must not be reported as definite.
-        return second is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.Empty } ? second : first;
+        // If the first grant may still be leased, a failure of the repetition must not be reported as definite.
+        bool hasSucceeded = second is { Kind: OutcomeKind.Applied, Code: ResultCode.Ok or ResultCode.Empty };
+        return hasSucceeded || first.Kind == OutcomeKind.NotApplied ? second : first;
     }
 
     /// <summary>Ends the wait when the caller's token expires, because the state machine checks only for revocations.</summary>

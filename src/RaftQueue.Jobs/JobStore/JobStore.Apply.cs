@@ -383,7 +383,9 @@ public sealed partial class JobStore
         // An entry can contain any number of requests that repeat an idempotency key, so the total size of their results is
         // capped. This affects only this node's responses, not the replicated state.
         _isWithheld = !_isLocal || _entry.Output.RenderedBytes > ApplyOutput.MaxReplayedBytes;
-        if (!_isWithheld && record.Type != CommandType.Lease)
+        if (record.Type == CommandType.Lease)
+            _leases.MarkReplayed();
+        else if (!_isWithheld)
             _entry.Reply.Write(_idempotency.ReadResult(record));
     }
 

@@ -319,6 +319,13 @@ internal sealed class LeaseRequests(
         return Granted.Count > 0;
     }
 
+    /// <summary>Records that a retried request receives the leases in <c>Granted</c>.</summary>
+    public void MarkReplayed()
+    {
+        foreach (LeaseReference grant in Granted)
+            _jobs.Save(grant.Slot, _jobs.Load(grant.Slot) with { WasLeaseReplayed = true });
+    }
+
     private struct LeaseBudget
     {
         public int Jobs; // Includes the jobs to prefetch.

@@ -422,7 +422,10 @@ internal sealed class LeaseVerbs(
     private bool IsValidCall(LeaseReference lease, LeaseEnd end, out JobRecord job, out QueueState queue, out bool isLate)
     {
         isLate = false;
-        if (TryLoadActive(lease, out job, out queue))
+        bool isActive = TryLoadActive(lease, out job, out queue);
+        if (end == LeaseEnd.Revoke && job.WasLeaseReplayed)
+            return false;
+        if (isActive)
             return true;
         bool acceptsLateCall = job.LastEnd == LeaseEnd.Expiry || (job.LastEnd == LeaseEnd.NackAllowingAck && end == LeaseEnd.Ack);
         bool expired = lease.Fence != 0 && job.Fence == lease.Fence && acceptsLateCall;

@@ -43,6 +43,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         job.Version++;
         job.Fence = ++_state.Root.LastFence;
         job.LastEnd = LeaseEnd.None;
+        job.WasLeaseReplayed = false;
         RareFields rare = _jobs.Rare(job);
         _entry.StatisticsFor(queue)?.QueueOf(queue.Name).Leased(worker, _entry.Now);
         TallyOf(queue, rare)?.AddWait(_entry.Now - job.RunAt);

@@ -1,3 +1,4 @@
+using RaftQueue.Jobs;
 using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
@@ -26,5 +27,20 @@ internal static class RevokeBody
         }
 
         return buffer.WrittenSpan.ToArray();
+    }
+
+    /// <summary>Returns whether the command with this outcome has revoked all of its leases.</summary>
+    public static bool HasRevokedAll(in CommandOutcome outcome)
+    {
+        if (
+            outcome is not { Kind: OutcomeKind.Applied, Code: ResultCode.Ok }
+            || !CommandResultReader.TryRead(outcome.Result.Span, out CommandResultReader reader)
+        )
+            return false;
+        MessagePackReader rows = reader.Body;
+        bool areRevoked = rows.TryOpenRows(out int count);
+        for (int i = 0; areRevoked && i < count; i++)
+            areRevoked = LeaseVerbRow.TryRead(ref rows, out LeaseVerbRow row) && row.Status == LeaseVerbStatus.Ok;
+        return areRevoked;
     }
 }

@@ -39,4 +39,7 @@ public enum NotAppliedReason
     /// This node's log disk or apply loop is stalled, so it cannot follow its leader. Never sent to another node.
     /// </summary>
     Stalled,
+
+    /// <summary>The granted jobs did not fit into the response memory and were revoked. Never sent to another node.</summary>
+    ResponseMemoryFull,
 }

@@ -107,14 +107,20 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Completes a request whose grant did not fit into the <see cref="ResponseMemory"/> with an unknown outcome. A repetition
-    /// receives the same jobs if it has an idempotency key, and otherwise finds them revoked. Thread-safe.
+    /// Revokes a grant that did not fit into the <see cref="ResponseMemory"/>, and completes its request. The state machine keeps
+    /// leases that another request with the same idempotency key has received, and the outcome is then unknown. Thread-safe.
     /// </summary>
     public async Task CompleteDiscardedAsync(PendingRequest request, byte[] leaseResult)
     {
-        if (!request.IsKeyedLease && RevokeBody.FromLeaseResult(leaseResult) is { } body)
-            await Submit(CommandType.Revoke, body, out _).ConfigureAwait(false);
-        request.Complete(CommandOutcome.Unknown(replica.Shard));
+        bool isRevoked =
+            RevokeBody.FromLeaseResult(leaseResult) is { } body
+            && RevokeBody.HasRevokedAll(await Submit(CommandType.Revoke, body, out _).ConfigureAwait(false));
+        // Another copy of a resent request may still be granted jobs.
+        request.Complete(
+            isRevoked && request.Copies == 1
+                ? CommandOutcome.NotApplied(replica.Shard, NotAppliedReason.ResponseMemoryFull)
+                : CommandOutcome.Unknown(replica.Shard)
+        );
     }
 
     /// <summary>Sends a request to the leader, or holds it until that is possible.</summary>

@@ -38,6 +38,9 @@ public sealed class ResponseAccount : IDisposable
     /// <summary>Whether the request has waited for memory. It must then not long-poll, because it holds that memory.</summary>
     public bool HasWaited { get; private set; }
 
+    /// <summary>Whether the account holds memory while its share is exceeded or has requests that wait for memory.</summary>
+    public bool IsContended => _memory.IsContended(this);
+
     internal long HeldBytes { get; set; }
 
     internal bool IsClosed => Volatile.Read(ref _isClosed) != 0;

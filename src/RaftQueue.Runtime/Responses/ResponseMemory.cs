@@ -37,6 +37,18 @@ public sealed class ResponseMemory(long capacityBytes, RecentRefusals? refusals 
             return await waiter.Value.Result.Task.ConfigureAwait(false);
     }
 
+    internal bool IsContended(ResponseAccount account)
+    {
+        lock (_gate)
+        {
+            return account.HeldBytes > 0
+                && (
+                    _waiters.ContainsKey(account.ShareName)
+                    || !_shares.Allows(account.ShareName, amount: 0, (capacityBytes / 2) - _usedBytes)
+                );
+        }
+    }
+
     internal void Return(ResponseAccount account)
     {
         lock (_gate)

@@ -96,8 +96,11 @@ internal sealed class FaktoryListener : IDisposable
             server.Leave();
         }
 
-        public TimeSpan HoldResponse(int bytes) =>
-            TimeSpan.FromMilliseconds(_account?.TryHold(bytes) == false ? 0 : server.Options.HttpLimits.SendTimeoutMs);
+        public Task AwaitWriteAsync(Task write, int responseBytes)
+        {
+            TimeSpan timeout = TimeSpan.FromMilliseconds(server.Options.HttpLimits.SendTimeoutMs);
+            return _account?.AwaitClientAsync(write, responseBytes, timeout) ?? write.WaitAsync(timeout);
+        }
 
         public bool MayBeginWork() => _tracked is null || server.MayBeginWork(_tracked);
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using RaftQueue.JobService;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Contracts;
 
@@ -63,10 +64,10 @@ internal static class ReplySender
     public static async Task<bool> TryAwaitClientAsync(HttpContext http, Task write, int heldBytes)
     {
         RequestContext context = http.Features.GetRequiredFeature<RequestContext>();
-        int timeoutMs = context.Account.TryHold(heldBytes) ? context.Server.Options.HttpLimits.SendTimeoutMs : 0;
+        TimeSpan timeout = TimeSpan.FromMilliseconds(context.Server.Options.HttpLimits.SendTimeoutMs);
         try
         {
-            await write.WaitAsync(TimeSpan.FromMilliseconds(timeoutMs));
+            await context.Account.AwaitClientAsync(write, heldBytes, timeout);
             return true;
         }
         catch (TimeoutException)

@@ -27,11 +27,6 @@ internal static class RequestHandler
         "This node has reached its memory limit for request bodies, or this token its share of that memory. Retry later."
     );
 
-    private static readonly Problem ResponseLimitReached = new(
-        ProblemCode.Overloaded,
-        "This node has reached its memory limit for unsent responses, or this token its share of that memory. Retry later."
-    );
-
     private static readonly Problem ConnectionShareUsed = new(
         ProblemCode.Overloaded,
         "This token has used its share of the node's connections. Retry later or use another node. "
@@ -202,7 +197,7 @@ internal static class RequestHandler
         while (problem is not null && account is { LimitsReads: true, HasDiscarded: true })
         {
             if (account.HasWaited || !await account.TryWaitAsync(context.Http.RequestAborted))
-                return ResponseLimitReached;
+                return Outcomes.NotApplied(NotAppliedReason.ResponseMemoryFull);
             problem = await handler(context);
         }
 

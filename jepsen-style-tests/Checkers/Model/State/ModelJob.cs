@@ -370,6 +370,11 @@ public sealed class ModelJob
 
     public ulong Fence { get; set; }
 
+    /// <summary>The fence of the last lease that a repeated request received.</summary>
+    public ulong? ReplayedFence { get; set; }
+
+    public bool AcceptsFence(ulong fence, string verb) => fence == Fence && !(verb == "revoke" && fence == ReplayedFence);
+
     public string? EndedBy { get; set; }
 
     public string? Worker { get; set; }

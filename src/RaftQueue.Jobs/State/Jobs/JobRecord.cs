@@ -20,6 +20,7 @@ internal struct JobRecord
     private const byte BorrowsGroupSlotBit = 0x40;
     private const byte PriorityMask = 0x0f;
     private const byte HighSettingsMask = 0x30;
+    private const byte ReplayedBit = 0x10;
     private const int ReasonBits = 3;
     private const int ReasonMask = (1 << ReasonBits) - 1;
 
@@ -65,7 +66,7 @@ internal struct JobRecord
     /// the wait list of a group, it holds the time at which the job joined that list.
     /// </summary>
     public UInt48 Next;
-    public LeaseEnd LastEnd;
+    private byte _lastLease;
     private byte _reasonAndSettings;
     public BlobRef Payload;
     private ulong _rareOrOwner;
@@ -124,6 +125,22 @@ internal struct JobRecord
 
     /// <summary>Whether a cancel applies to the job: it is unfinished, or was cancelled only because of a dependency.</summary>
     public readonly bool IsCancellable => !State.IsFinished() || (State == JobState.Cancelled && EndedByDependency);
+
+    public LeaseEnd LastEnd
+    {
+        readonly get => (LeaseEnd)(_lastLease & ~ReplayedBit);
+        set => _lastLease = (byte)((_lastLease & ReplayedBit) | (int)value);
+    }
+
+    /// <summary>
+    /// Whether a repetition of its request has received the last lease too. The lease can then not be revoked, because no node
+    /// knows that none of the responses was delivered.
+    /// </summary>
+    public bool WasLeaseReplayed
+    {
+        readonly get => (_lastLease & ReplayedBit) != 0;
+        set => _lastLease = (byte)(value ? _lastLease | ReplayedBit : _lastLease & ~ReplayedBit);
+    }
 
     public JobReason Reason
     {

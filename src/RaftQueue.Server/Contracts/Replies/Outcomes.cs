@@ -60,6 +60,10 @@ internal static class Outcomes
                 "This token has used its share of the shard's idempotency keys; nothing was applied. "
                     + "Enqueue in batches, which share a key."
             ),
+            NotAppliedReason.ResponseMemoryFull => Busy(
+                "This node has reached its memory limit for unsent responses, or this token its share of that memory. "
+                    + "Retry later."
+            ),
             NotAppliedReason.Stopping => Busy("This node is stopping. Try another node."),
             NotAppliedReason.Removed => new Problem(
                 ProblemCode.Removed,

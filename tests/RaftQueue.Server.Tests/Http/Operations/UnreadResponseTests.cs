@@ -110,6 +110,65 @@ public sealed class UnreadResponseTests : IAsyncLifetime
         await AwaitNoResponseBytesAsync();
     }
 
+    [Theory]
+    [InlineData("Idempotency-Key")]
+    [InlineData("X-Ignored")]
+    public async Task ALeaseWithoutMemoryIsRejectedAndUsesNoAttempt(string header)
+    {
+        string id = await StartAsync(sendTimeoutMs: 600_000);
+        await Http.PostAsync("/v1/queues/b/jobs", LargeJob);
+        await FillShareAsync(() => RequestAsync($"GET /v1/jobs/{id}"));
+
+        Reply rejected = await LeaseAsync();
+        Assert.Equal(1, (int)(await Http.GetReplyAsync("/v1/queues/b")).Json["counts"]!["ready"]!);
+        Assert.Equal("overloaded", $"{rejected.Json["code"]}");
+
+        _sockets.ForEach(socket => socket.Dispose());
+        Assert.Equal(1, (int)(await LeaseAsync()).Json["jobs"]![0]!["attempt"]!);
+
+        Task<Reply> LeaseAsync() => Http.PostAsync("/v1/leases", """{"queues":["b"],"leaseMs":600000}""", (header, "k"));
+    }
+
+    [Fact]
+    public async Task ARetryWithoutMemoryKeepsTheLeasesThatWereDelivered()
+    {
+        string id = await StartAsync(sendTimeoutMs: 600_000);
+        Reply delivered = await LeaseAsync();
+        await FillShareAsync(() => RequestAsync($"GET /v1/jobs/{id}"));
+
+        Assert.Equal("outcome_unknown", $"{(await LeaseAsync()).Json["code"]}");
+
+        _sockets.ForEach(socket => socket.Dispose());
+        Assert.Equal(TokenOf(delivered), TokenOf(await LeaseAsync()));
+
+        static string TokenOf(Reply reply) => $"{reply.Json["jobs"]![0]!["lease"]!["token"]}";
+        Task<Reply> LeaseAsync() =>
+            Http.PostAsync("/v1/leases", """{"queues":["a"],"leaseMs":600000}""", ("Idempotency-Key", "k"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ClientsThatDoNotReadGiveWayToOthersOfTheirShare(bool usesFaktory)
+    {
+        string id = await StartAsync(sendTimeoutMs: 30_000);
+        await FillShareAsync(() =>
+            usesFaktory
+                ? ConnectAsync(new Uri($"tcp://{_node.Address}"), "HELLO {\"v\":2}\r\nFETCH a\r\n")
+                : RequestAsync($"GET /v1/jobs/{id}")
+        );
+
+        Reply leased = await Http.PostAsync("/v1/leases", """{"queues":["a"]}""", ("Idempotency-Key", "k"));
+        Assert.Equal(1, (int?)leased.Json["jobs"]?[0]?["attempt"]);
+    }
+
+    private async Task FillShareAsync(Func<Task<Socket>> request)
+    {
+        for (int i = 0; i < ResponsesInShare; i++)
+            await request();
+        await Eventually.TrueAsync(() => _sockets.TrueForAll(socket => socket.Available > 1000));
+    }
+
     private Task AwaitNoResponseBytesAsync() =>
         Eventually.TrueAsync(async () =>
             (await Http.GetReplyAsync("/v1/cluster")).Json["capacity"]!

@@ -27,7 +27,7 @@ public ref struct JobSpec
     public long UniqueWindowMs;
     public ConflictChoice OnConflict;
 
-    /// <summary>With <c>replace</c>, how long after its creation or latest reschedule the holder is due at the latest.</summary>
+    /// <summary>With <c>replace</c>, how long after its creation or latest run the holder is due at the latest.</summary>
     public long? UniqueMaxDelayMs;
     public int? MaxAttempts;
     public RetryPolicy? Retry;

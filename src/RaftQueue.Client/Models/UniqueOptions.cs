@@ -17,8 +17,8 @@ public sealed record UniqueOptions(string Key)
     public UniqueConflict? OnConflict { get; init; }
 
     /// <summary>
-    /// Bounds a debounce: the job is due no later than this long after its creation or latest reschedule, however often it is
-    /// replaced. Requires <see cref="UniqueConflict.Replace"/>.
+    /// Bounds a debounce: the job is due no later than this long after its creation or the end of its latest run, however often
+    /// it is replaced. Requires <see cref="UniqueConflict.Replace"/>.
     /// </summary>
     [JsonPropertyName("maxDelayMs")]
     public TimeSpan? MaxDelay { get; init; }

@@ -82,12 +82,12 @@ internal sealed class Replacements(ShardState state, StateChanges states, JobLif
         long runAt = _entry.DueTime(spec.DelayMs, spec.RunAtMs);
         if (spec.UniqueMaxDelayMs is not { } maxDelayMs)
             return runAt;
-        // If many failures have displaced the reschedule from the history, the creation gives a stricter bound.
+        // Each run begins a new debounce. A release does not, because its job may never have reached a handler.
         long since = holder.CreatedAt;
         _jobs.Run.Load(holder.Run);
         for (int i = 0; i < _jobs.Run.AttemptCount; i++)
         {
-            if (_jobs.Run.Attempt(i).Outcome == AttemptOutcome.Rescheduled)
+            if (_jobs.Run.Attempt(i).Outcome != AttemptOutcome.Released)
                 since = _jobs.Run.Attempt(i).EndedAt;
         }
 

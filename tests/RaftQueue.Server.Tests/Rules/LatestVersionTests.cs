@@ -120,6 +120,49 @@ public sealed class LatestVersionTests
             }
         });
 
+    [Theory]
+    [InlineData("nack", "scheduled scheduled ready")]
+    [InlineData("expiry", "scheduled scheduled ready")]
+    [InlineData("retry", "scheduled scheduled ready")]
+    [InlineData("release", "ready ready ready")]
+    public Task MaxDelayRestartsAfterEachRun(string end, string states) => LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a", Debounce);
+            node.Advance(9_000);
+            for (int run = 0; run < 3; run++)
+            {
+                JsonNode job = node.Lease("$a")!;
+                if (end == "expiry")
+                    node.Advance((long)job["lease"]!["remainingMs"]! + 100);
+                else
+                    node.Accepted(end == "retry" ? "ack" : end, job);
+                if (end == "retry")
+                    node.Ok($"POST /v1/jobs/{id}/retry");
+                foreach (string state in states.Split(' '))
+                {
+                    node.Advance(3_000);
+                    Assert.Equal(id, node.Enqueue("$a", Debounce));
+                    Assert.Equal(state, node.State(id));
+                }
+            }
+        });
+
+    /// <summary>A schedule's job cannot be dead or have dependencies, so only an external one can conflict.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task AScheduleThatCannotReplaceStoresADeadJob(bool isManual) => LongJobNode.RunAsync(1, node =>
+        {
+            string holder = node.Enqueue("$a", $"'payload':1,{Key}");
+            node.Ok("PUT /v1/schedules/s", $"{{'everyMs':60000,'queue':'$a','job':{{'payload':2,'external':true,{Key}}}}}");
+            if (isManual)
+                node.Ok("POST /v1/schedules/s/run");
+            else
+                node.Advance(60_000);
+            Assert.Equal(2, (int)node.Job(TheDeadJob(node))["payload"]!);
+            Assert.Equal(("ready", 1), (node.State(holder), (int)node.Job(holder)["payload"]!));
+        });
+
     [Fact]
     public Task MaxDelayNeedsReplaceAndAlsoBoundsTheFirstJob() => LongJobNode.RunAsync(1, node =>
         {

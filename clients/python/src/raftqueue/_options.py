@@ -25,7 +25,7 @@ class Unique:
     Attributes:
         until: How long the job holds the key. The default is `window` if `window` is set, and otherwise `finished`.
         on_conflict: What happens if another job holds the key. The default, `return`, returns that job as a duplicate.
-        max_delay: With `replace`, the job is due no later than this long after its creation or latest reschedule.
+        max_delay: With `replace`, the job is due no later than this long after its creation or the end of its latest run.
     """
 
     key: str

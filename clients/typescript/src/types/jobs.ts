@@ -23,7 +23,7 @@ export interface JobOptions {
     windowMs?: number;
     /** What happens if another job holds the key. Default: `return`, which returns that job with `duplicate` set. */
     onConflict?: "return" | "reject" | "replace";
-    /** With `replace`, the job is due no later than this long after its creation or latest reschedule. */
+    /** With `replace`, the job is due no later than this long after its creation or the end of its latest run. */
     maxDelayMs?: number;
   };
   /** Jobs in the same group run one at a time, in the order in which they became due. */

@@ -500,10 +500,10 @@ public sealed class ModelJob
             ResumeState = ResumeState,
         };
 
-    /// <summary>Limits a due time to <c>unique.maxDelayMs</c> after the job's creation or latest known reschedule.</summary>
+    /// <summary>Limits a due time to <c>unique.maxDelayMs</c> after the job's creation or the end of its latest run.</summary>
     internal long Debounce(long runAt, long? maxDelayMs, long now)
     {
-        long since = Attempts.FindLast(attempt => attempt.Outcome == AttemptOutcome.Rescheduled)?.EndedAt ?? CreatedAt;
+        long since = Attempts.FindLast(attempt => attempt.Outcome != AttemptOutcome.Released)?.EndedAt ?? CreatedAt;
         return maxDelayMs is { } max ? Math.Clamp(since + max, now, runAt) : runAt;
     }
 

@@ -77,6 +77,7 @@ internal sealed class StateChanges : JobStorePart
         }
 
         queue.Count(job.State)--;
+        _state.Root.CountJobs(job.State, -1);
         _previousState = job.State;
         _queues.MarkDirty(queue);
     }
@@ -85,6 +86,7 @@ internal sealed class StateChanges : JobStorePart
     public void Enter(QueueState queue, long slot, in JobRecord job)
     {
         queue.Count(job.State)++;
+        _state.Root.CountJobs(job.State, 1);
         _operations.CountArrival(job.Queue);
         PublishTransition(queue, slot, job, job.State);
     }

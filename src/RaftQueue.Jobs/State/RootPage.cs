@@ -95,6 +95,12 @@ internal struct RootPage
     /// <summary>The sum of <see cref="QueueRecord.JobBytes"/> over all queues.</summary>
     public long JobBytes;
 
+    /// <summary>The number of dead jobs in all queues.</summary>
+    public long DeadJobs;
+
+    /// <summary>The number of cancelled jobs in all queues.</summary>
+    public long CancelledJobs;
+
     public static RootPage Create(PageStore pages, ShardId shard)
     {
         Invariant.That(Marshal.SizeOf<RootPage>() <= SettingsField, "the root fields do not overlap the settings");
@@ -123,6 +129,14 @@ internal struct RootPage
             && root.Shard == shard.Value
             && root.AppliedIndex == index.Value
             && root.StateHash == stateHash;
+    }
+
+    public void CountJobs(JobState state, int change)
+    {
+        if (state == JobState.Dead)
+            DeadJobs += change;
+        else if (state == JobState.Cancelled)
+            CancelledJobs += change;
     }
 
     public readonly void Save(PageStore pages)

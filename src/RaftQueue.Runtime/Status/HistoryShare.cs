@@ -3,7 +3,7 @@ using RaftQueue.Jobs;
 
 namespace RaftQueue.Runtime;
 
-/// <summary>Explains how much of a full state or quota is history, which a user who sees empty queues would not expect.</summary>
+/// <summary>Describes the finished jobs in a full state or quota, which a user who sees empty queues would not expect.</summary>
 public static class HistoryShare
 {
     /// <summary>Returns the text to add to an error, or null unless the work was rejected for lack of bytes.</summary>
@@ -15,7 +15,16 @@ public static class HistoryShare
             _ => null,
         };
 
-    private static string OfState(JobStore store) => Text(store.HistoryBytes, store.Size.UsedBytes, "the shard's state");
+    private static string OfState(JobStore store)
+    {
+        string history = Text(store.HistoryBytes, store.Size.UsedBytes, "the shard's state");
+        (long dead, long cancelled) = store.UnsuccessfulJobs;
+        if (dead + cancelled == 0)
+            return history;
+        string counts = string.Create(CultureInfo.InvariantCulture, $"{dead:N0} dead and {cancelled:N0} cancelled jobs");
+        return $"{history} The shard also stores {counts}, which are not removed early. "
+            + "Delete them with 'raftqueue jobs delete QUEUE --state dead --state cancelled'.";
+    }
 
     private static string? OfFullestQuota(Node node, QuotaRow[] rows)
     {

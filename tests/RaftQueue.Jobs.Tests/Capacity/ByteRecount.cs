@@ -39,12 +39,19 @@ internal static class ByteRecount
     private static void CheckHistory(ShardState state, JobStore store)
     {
         List<(byte[] Queue, long Bytes)> jobs = [];
+        List<JobState> states = [];
         for (long slot = 0; (slot = state.Jobs.Next(slot, state.Jobs.HighWater)) != 0; )
         {
-            if (state.Jobs.Load(slot) is { State: JobState.Succeeded } job && !job.Has(JobFlags.Ghost))
+            JobRecord job = state.Jobs.Load(slot);
+            if (job.Has(JobFlags.Ghost))
+                continue;
+            states.Add(job.State);
+            if (job.State == JobState.Succeeded)
                 jobs.Add((state.Queues.At(job.Queue).Name, state.Bytes.Of(job)));
         }
 
+        Assert.Equal(states.Count(one => one == JobState.Dead), store.UnsuccessfulJobs.Dead);
+        Assert.Equal(states.Count(one => one == JobState.Cancelled), store.UnsuccessfulJobs.Cancelled);
         Assert.Equal(jobs.Sum(job => job.Bytes), store.HistoryBytes);
         jobs.RemoveAll(job => job.Queue.Length == 0);
         foreach (QuotaRow row in store.Quotas.Rows)

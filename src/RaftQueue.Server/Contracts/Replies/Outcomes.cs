@@ -139,7 +139,9 @@ internal static class Outcomes
             ResultCode.IdempotencyFull => Busy(
                 "The maximum number of stored idempotency keys has been reached; nothing was applied."
             ),
-            ResultCode.StateFull => Busy("The cluster has reached its capacity. New work is rejected until jobs are finished."),
+            ResultCode.StateFull => Busy(
+                "The cluster has reached its capacity. New work is rejected until jobs are finished or deleted."
+            ),
             ResultCode.SchedulesFull => new Problem(
                 ProblemCode.TooManySchedules,
                 $"The limit of {JobLimits.MaxSchedules:N0} schedules per shard, or this token's share of it, has been reached."

@@ -51,6 +51,64 @@ public sealed class StateBoundTests
         Assert.Equal("ok", node.Ack(jobs[^3], child, child));
     }
 
+    /// <summary>Cancelled follow-up jobs take space too, so the lease must be able to end without them.</summary>
+    [Theory]
+    [InlineData(1, "nack")]
+    [InlineData(4, "nack")]
+    [InlineData(1, "expiry")]
+    public void ACancelledJobEndsAlthoughItsFollowUpsDoNotFit(int shards, string end)
+    {
+        using var node = new SmallNode(shards, maxStateMiB: 1);
+        (string first, string next) = (node.Queue("first"), node.Queue("next", 1));
+        node.Enqueue(first, new { }, 2);
+        JsonNode[] jobs = node.Lease(first);
+        object[] children = [.. Enumerable.Repeat(new { queue = next, payload = Text(15_000) }, 100)];
+        Assert.Equal("ok", node.Ack(jobs[0], children));
+        node.Ok("POST /v1/jobs/bulk", new { action = "cancel", filter = new { queue = first } });
+        Assert.Equal(Deferred, node.Ack(jobs[1], children));
+
+        string token = TokenOf(jobs[1]);
+        JsonNode extended = node.Ok("POST /v1/leases/extend", new { extends = new[] { new { token, leaseMs = 5_000 } } });
+        Assert.True((bool)extended["results"]![0]!["cancelRequested"]!);
+        if (end == "nack")
+            node.Ok("POST /v1/leases/nack", new { nacks = new[] { new { token } } });
+        else
+            node.Pass(6_000);
+        Assert.Equal((0, 1, 0), (node.Count(first, "leased"), node.Count(first, "cancelled"), node.Count(next, "cancelled")));
+    }
+
+    [Fact]
+    public void AFullStateNamesItsDeadAndCancelledJobs()
+    {
+        using var node = new SmallNode(shards: 1, maxStateMiB: 1);
+        node.Enqueue("failed", new { state = "dead" }, 3);
+        node.Enqueue("q", new { });
+        JsonNode job = node.Lease("q")[0];
+        node.Ok("POST /v1/jobs/bulk", new { action = "cancel", filter = new { queue = "q" } });
+        Assert.Equal("ok", node.Ack(job, [.. Enumerable.Repeat(new { queue = "q", payload = Text(15_000) }, 100)]));
+        AssertRejected("3 dead and 100 cancelled jobs");
+        AssertRejected("raftqueue jobs delete QUEUE --state dead --state cancelled");
+
+        node.Node.Restart();
+        Delete("failed");
+        AssertRejected("0 dead and 100 cancelled jobs");
+        Delete("q");
+        node.Enqueue("other", new { payload = Text(15_000) }, 100);
+        AssertRejected("history");
+        Assert.DoesNotContain("cancelled", Detail(), StringComparison.Ordinal);
+
+        string Detail() => $"{node.TryEnqueue("other", new { }).Json["detail"]}";
+
+        void AssertRejected(string text) => Assert.Contains(text, Detail(), StringComparison.Ordinal);
+
+        void Delete(string queue)
+        {
+            string[] state = ["dead", "cancelled"];
+            node.Ok("POST /v1/jobs/bulk", new { action = "delete", filter = new { queue, state } });
+            node.Pass(0);
+        }
+    }
+
     [Fact]
     [Trait("Category", "Long")]
     public void AFewSurvivorsInEveryPageHoldNothingBack()

@@ -21,10 +21,10 @@ public static class NodeIdentityFile
     /// The directory format. Change it whenever a new version can no longer read some file of a directory created by an earlier
     /// version.
     /// </summary>
-    private const string Format = "raftqueue-directory-11";
+    private const string Format = "raftqueue-directory-12";
 
-    /// <summary>The logs of this format would be replayed by other rules than those that first applied them.</summary>
-    private const string PrereleaseFormat = "raftqueue-directory-10";
+    /// <summary>The logs of these formats would be replayed by other rules than those that first applied them.</summary>
+    private static readonly string[] PrereleaseFormats = ["raftqueue-directory-10", "raftqueue-directory-11"];
 
     public static bool Exists(IDisk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, Name)) || disk.FileExists(Path.Combine(directory, CopyName));
@@ -196,7 +196,7 @@ public static class NodeIdentityFile
                 values[line[..equals]] = line[(equals + 1)..];
         }
 
-        if (values.TryGetValue("format", out string? format) && format == PrereleaseFormat)
+        if (values.TryGetValue("format", out string? format) && PrereleaseFormats.Contains(format))
             throw new UnsupportedFormatException("the data", isPrerelease: true);
         if (format is not null and not Format)
         {

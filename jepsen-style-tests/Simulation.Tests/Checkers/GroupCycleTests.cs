@@ -51,6 +51,8 @@ public sealed class GroupCycleTests
             FollowUps = [new(childQueue, new PlainJob { Group = "g", DelayMs = delayMs })],
             DependsOn = [new Dependency { EarlierJob = 0 }],
         };
+        using var verdicts = new ApplyOutput { OverfullVerdicts = { false } };
+        _model.Space.Add(verdicts);
         _model.Release([item]);
     }
 }

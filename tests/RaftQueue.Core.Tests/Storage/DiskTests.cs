@@ -155,10 +155,8 @@ public abstract class DiskTests(IDisk disk) : IDisposable
         DiskException sync = Assert.Throws<DiskException>(pipe.DataSync);
         Assert.Equal((true, InvalidArgument), (sync.IsSync, sync.Errno));
 
-        // Syncing a descriptor that was closed without the file object's knowledge returns EBADF.
-        int descriptor = Open("/dev/null", 2);
-        using IDiskFile gone = Wrap(new SafeFileHandle(descriptor, ownsHandle: false));
-        Assert.Equal(0, Close(descriptor));
+        // Syncing a descriptor that is not open returns EBADF. Another test could reuse the number of a closed one.
+        using IDiskFile gone = Wrap(new SafeFileHandle(int.MaxValue, ownsHandle: false));
         Assert.Equal(BadDescriptor, Assert.Throws<DiskException>(gone.DataSync).Errno);
 
         // Writing to a read-only descriptor or reading from a write-only one returns EBADF.
@@ -222,7 +220,4 @@ public abstract class DiskTests(IDisk disk) : IDisposable
 
     [DllImport("libc", EntryPoint = "open", CharSet = CharSet.Ansi)]
     private static extern int Open(string path, int flags);
-
-    [DllImport("libc", EntryPoint = "close")]
-    private static extern int Close(int descriptor);
 }

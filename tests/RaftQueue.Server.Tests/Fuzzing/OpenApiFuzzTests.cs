@@ -102,10 +102,7 @@ public sealed partial class OpenApiFuzzTests(ITestOutputHelper output) : IAsyncL
             string failure = $"{operation.Id} {string.Join(' ', call.Parameters)} {call.Body}: {response}";
             if (response.Status is >= 500 and not 501)
                 _failures.Insert(0, failure);
-            else if (
-                response.Status != 200
-                && ItemField().Match(call.Pointer) is { Success: true, Groups: [_, { Value: not "token" }] }
-            )
+            else if (response.Status != 200 && HandlerValue().IsMatch(call.Pointer))
                 _failures.Add($"One item failed the whole request: {failure}");
         }
 
@@ -183,8 +180,9 @@ public sealed partial class OpenApiFuzzTests(ITestOutputHelper output) : IAsyncL
     [GeneratedRegex("\"status\":\"(?:invalid|lease_lost)\"", RegexOptions.NonBacktracking)]
     private static partial Regex RejectedItem();
 
-    [GeneratedRegex(@"/(?:acks|nacks|extends|releases|reschedules)/0/(?<field>\w+)", RegexOptions.NonBacktracking)]
-    private static partial Regex ItemField();
+    /// <summary>Matches the parts of an item that a handler supplies, and whose type a client library cannot ensure.</summary>
+    [GeneratedRegex(@"/(?:acks|nacks|extends|releases|reschedules)/0/(?:result|then/0/)", RegexOptions.NonBacktracking)]
+    private static partial Regex HandlerValue();
 
     private sealed record Call(Operation Operation, Dictionary<string, string> Parameters, string? Body, string Pointer = "")
     {

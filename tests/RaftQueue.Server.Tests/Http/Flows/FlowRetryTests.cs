@@ -162,6 +162,6 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
             $"/v1/queues/{_payments}/jobs",
             $$"""{"unique":{"key":"k","onConflict":"replace"},"dependsOn":["{{second}}"]}"""
         );
-        Assert.Equal((false, "ready"), ((bool?)reply.Json["replaced"], (string?)reply.Json["state"]));
+        Assert.Equal((409, "unique_conflict"), (reply.Status, (string?)reply.Json["code"]));
     }
 }

@@ -8,5 +8,6 @@ public sealed class BoundedWaitingTests
     [InlineData(9)] // A borrowed permit that was returned before the worker's next request.
     [InlineData(12)] // A job whose two limits other shards keep exhausted.
     [InlineData(21)] // Two queues that share a limit in a cluster of four shards.
+    [InlineData(346)] // A job that needs a slow rate and a concurrency limit.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
 }

@@ -9,7 +9,7 @@ namespace RaftQueue.Checkers.Model;
 /// </summary>
 public sealed partial class JobModel
 {
-    private const long ClaimMs = 3_000;
+    private const long ClaimMs = 6_000;
 
     private int _commitMs; // as reported by the last tick
     private const long MaxRateWaitMs = 5_000;
@@ -70,7 +70,7 @@ public sealed partial class JobModel
     /// <summary>
     /// Registers the job with each of its limits until the given time, so that permits can be reserved for it and younger jobs
     /// cannot starve it. Permits are reserved in order: a rate limit's permit is reserved only once the job could get permits
-    /// from all its concurrency limits and from all its rate limits with a longer period.
+    /// from all its rate limits with a longer period and, unless the rate is slow, from all its concurrency limits.
     /// </summary>
     private void Claim(ModelJob job, long untilMs)
     {
@@ -78,9 +78,11 @@ public sealed partial class JobModel
         bool reserves = job.Queue.IsNomineeOvertaken && !needed.Any(name => Limits.IsRateExhaustedFor(name, MaxRateWaitMs));
         foreach (string name in needed)
         {
+            bool isSlow = job.Queue.IsNomineeOvertaken && SpanMsOf(name) > Limits.For(name)!.Rate?.Permits * MaxRateWaitMs;
             bool reservesStart =
-                reserves && needed.All(other => Limits.HasPermit(other, job, starts: SpanMsOf(other) > SpanMsOf(name)));
-            Limits.Claims[name] = new ModelClaim(job, untilMs, reserves, reservesStart);
+                (isSlow || (reserves && needed.All(other => Limits.HasPermit(other, job, starts: false))))
+                && needed.All(other => SpanMsOf(other) <= SpanMsOf(name) || Limits.HasPermit(other, job));
+            Limits.Claims[name] = new ModelClaim(job, untilMs, reserves || reservesStart, reservesStart);
         }
     }
 

@@ -23,7 +23,6 @@ internal sealed class WaitingChecker(WaitingCase waiting)
     private readonly Dictionary<(int Kind, int Rival), (int Count, long AtMs)> _inOrder = [];
     private readonly Dictionary<(int Queue, int Limit, int Rival), (int Count, long AtMs)> _inTurns = [];
     private readonly Dictionary<(int Kind, int Limit), (int Count, long AtMs)> _byFewerLimits = [];
-    private readonly Dictionary<(int Queue, int Limit), long> _servedAtMs = [];
     private long _lastTurn = waiting.Kinds.Length;
 
     /// <summary>Records that a worker has received a job.</summary>
@@ -40,7 +39,7 @@ internal sealed class WaitingChecker(WaitingCase waiting)
             CheckSeveralLimits(other, kind, nowMs);
         }
 
-        Reset(_inOrder, key => key.Kind == kind);
+        Reset(_inOrder, key => key.Kind == kind || UsedTurnBefore(started, waiting.Kinds[key.Kind]));
         Reset(_inTurns, key => key.Queue == started.Queue && started.Limits.Contains(key.Limit));
         Reset(_byFewerLimits, _ => started.Limits.Length > 1);
         _sequences[kind] += waiting.Kinds.Length;
@@ -48,7 +47,6 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         foreach (int limit in started.Limits)
         {
             Require.That(!(++_running[limit] > waiting.Limits[limit].Concurrency), $"limit {limit} was exceeded");
-            _servedAtMs[(started.Queue, limit)] = nowMs;
             // A rate is promised to reach 90%.
             _hasRoomFromMs[limit] = nowMs + (waiting.Limits[limit].IntervalMs * 10L / 9 ?? 0);
         }
@@ -65,8 +63,6 @@ internal sealed class WaitingChecker(WaitingCase waiting)
             (Array.IndexOf(worker.Queues, waiting.Kinds[each].Queue), -waiting.Kinds[each].Priority, _positions[each]);
         bool HasRoom(int limit) => !(_running[limit] >= waiting.Limits[limit].Concurrency) && nowMs >= _hasRoomFromMs[limit];
         if (RankOf(kind).Queue < 0 || RankOf(kind).CompareTo(RankOf(rival)) >= 0 || !job.Limits.All(HasRoom))
-            return;
-        if (job.Limits.Any(limit => HasEarlierTurn(waiting.Kinds[rival], job.Queue, limit)))
             return;
         // While a permit is being fetched, the other workers can fill their slots.
         int maxPasses = MaxPasses + (waiting.Workers.Length > 1 ? waiting.Workers.Sum(each => each.Slots) : 0);
@@ -96,11 +92,16 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         Require.That(passes <= MaxPasses, $"P7: {job} waited while younger jobs used each of their limits {passes} times");
     }
 
-    /// <summary>Of the queues that wait for one limit, the least recently served goes first, so that is not a pass.</summary>
-    private bool HasEarlierTurn(WaitingCase.JobKind rival, int queue, int limit) =>
-        IsContended(limit)
-        && rival.Limits.Contains(limit)
-        && _servedAtMs.GetValueOrDefault((rival.Queue, limit)) < _servedAtMs.GetValueOrDefault((queue, limit));
+    /// <summary>
+    /// Returns whether a job has used its queue's turn at a limit that the waiting job needs, and was rightly ahead of that job.
+    /// Between the queue's turns, the permit belongs to other queues.
+    /// </summary>
+    private bool UsedTurnBefore(WaitingCase.JobKind started, WaitingCase.JobKind job) =>
+        started.Queue == job.Queue
+        && started.Priority > job.Priority
+        && waiting.Kinds.Any(other =>
+            other.Queue != job.Queue && other.Limits.Intersect(job.Limits).Any(started.Limits.Contains)
+        );
 
     private bool IsContended(int limit) =>
         !(waiting.Limits[limit].Concurrency >= 100) && waiting.Kinds.Count(kind => kind.Limits.Contains(limit)) > 1;

@@ -69,7 +69,7 @@ public sealed class PermitReservationTests : IDisposable
             Assert.Empty(_shard.LeaseAll("q"));
         }
 
-        _shard.Advance(3000);
+        _shard.Advance(6000);
         Assert.Single(_shard.LeaseAll("other"));
     }
 

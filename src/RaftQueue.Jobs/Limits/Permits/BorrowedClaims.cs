@@ -4,7 +4,7 @@ namespace RaftQueue.Jobs;
 
 /// <summary>Extends <see cref="PermitReservations"/> to jobs whose limits are shared with other shards.</summary>
 /// <remarks>
-/// To prevent deadlock, a job acquires cluster-wide limits in the order of their names: a permit that is reserved for the job
+/// To prevent deadlock, a job acquires cluster-wide limits in one global order: a permit that is reserved for the job
 /// still goes to another shard while the job lacks a permit of an earlier limit.
 /// </remarks>
 internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
@@ -17,7 +17,7 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
         {
             if (state.Limits.For(names.Current) is not { IsClusterWide: true })
                 continue;
-            int order = names.Current.SequenceCompareTo(name);
+            int order = Compare(names.Current, name);
             if (order < 0)
                 return false;
             hasLater |= order > 0;
@@ -34,7 +34,7 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
     {
         for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext(); )
         {
-            if (names.Current.SequenceCompareTo(name) >= 0 || uses.FreePermits(names.Current, now, claim.Sequence) > 0)
+            if (Compare(names.Current, name) >= 0 || uses.FreePermits(names.Current, now, claim.Sequence) > 0)
                 continue;
             if (uses.Loans.HasRemoteHome(names.Current) || uses.Read(names.Current, now).Unreported > 0)
                 return true;
@@ -63,4 +63,11 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
                 queue.Limited.IsOvertaken = true;
         }
     }
+
+    /// <summary>Orders slow rates first, by descending interval, and otherwise by name.</summary>
+    private int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) =>
+        SlowSpanMs(right).CompareTo(SlowSpanMs(left)) is not 0 and int order ? order : left.SequenceCompareTo(right);
+
+    private long SlowSpanMs(ReadOnlySpan<byte> name) =>
+        state.Limits.For(name) is { } limit && PermitReservations.HasSlowRate(limit) ? limit.Rate!.PerMs : 0;
 }

@@ -10,7 +10,7 @@ namespace RaftQueue.Jobs;
 /// </remarks>
 internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
 {
-    private const long ClaimMs = 3_000;
+    private const long ClaimMs = 6_000;
     private const long RenewAfterMs = 1_000;
 
     /// <summary>
@@ -124,6 +124,12 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
             Withdraw(queue, _jobs.Load(slot));
     }
 
+    /// <summary>
+    /// Returns whether the limit's permits are so rare that a job must reserve one before those of its concurrency limits, which
+    /// would otherwise have to be free at just the right moment.
+    /// </summary>
+    public static bool HasSlowRate(Limit? limit) => limit?.Rate is { } rate && rate.PerMs > rate.Permits * MaxRateWaitMs;
+
     private static long NomineeOf(QueueState queue) =>
         queue.Record.ReadyLimited > 0 || queue.HasLimits ? queue.Limited.Nominee : 0;
 
@@ -146,7 +152,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
     /// <summary>
     /// Registers the job as waiting for each of its rate and concurrency limits. If a later job has overtaken it, also reserves
     /// permits for it, so that it is not starved. A reserved rate permit is wasted while the job cannot start, so it is reserved
-    /// only once the job's concurrency limits and its rate limits with longer intervals have capacity.
+    /// only once the job's rate limits with longer intervals and, unless the rate is slow, its concurrency limits have capacity.
     /// </summary>
     private void Claim(long slot, JobRecord job, long untilMs)
     {
@@ -158,8 +164,9 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         long longestLackingMs = lacking.Select(SpanMsOf).DefaultIfEmpty().Max();
         foreach (byte[] name in needed)
         {
-            bool reservesStart = reservesStarts && SpanMsOf(name) >= longestLackingMs;
-            SetClaim(name, new PermitClaim(slot, job.Sequence, untilMs, reserves, reservesStart));
+            bool isDue = reservesStarts || (isOvertaken && HasSlowRate(_state.Limits.For(name)));
+            bool reservesStart = isDue && SpanMsOf(name) >= longestLackingMs;
+            SetClaim(name, new PermitClaim(slot, job.Sequence, untilMs, reserves || reservesStart, reservesStart));
         }
 
         foreach (byte[] name in lacking)

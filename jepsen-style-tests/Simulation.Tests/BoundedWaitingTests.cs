@@ -9,5 +9,6 @@ public sealed class BoundedWaitingTests
     [InlineData(12)] // A job whose two limits other shards keep exhausted.
     [InlineData(21)] // Two queues that share a limit in a cluster of four shards.
     [InlineData(346)] // A job that needs a slow rate and a concurrency limit.
+    [InlineData(447)] // Reservations for one job after another, while it is another queue's turn.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
 }

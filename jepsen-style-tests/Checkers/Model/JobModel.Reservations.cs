@@ -36,7 +36,8 @@ public sealed partial class JobModel
         queue.Nominee = nominee;
         IEnumerable<ModelJob?> ahead = heads.Take(MaxLinesExamined).TakeWhile(job => job != nominee).Append(queue.FirstReady);
         bool Outranks(ModelJob job) => Precedes(job, nominee) && PermitsOf(job).All(nominee.AllLimits.Contains);
-        if (nominee is null || (!queue.IsNomineeOvertaken && ahead.OfType<ModelJob>().Any(Outranks)))
+        bool awaitsTurn = nominee is not null && PermitsOf(nominee).Any(name => Limits.IsOthersTurn(name, queue.Name));
+        if (nominee is null || (!queue.IsNomineeOvertaken && (awaitsTurn || ahead.OfType<ModelJob>().Any(Outranks))))
             return;
         ModelJob[] rivals =
         [

@@ -211,7 +211,9 @@ public sealed partial class NamedLimitClusterTests : IDisposable
         for (int poll = 0; poll < 7; poll++)
         {
             Work(2000);
-            CommandOutcome outcome = Await(Lease(queue, maxJobs: 1, waitMs: 0));
+            Task<CommandOutcome> call = Lease(queue, maxJobs: 1, waitMs: 0);
+            Work(300);
+            CommandOutcome outcome = Await(call);
             if (outcome.Code == ResultCode.Empty)
                 continue;
             (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(outcome));

@@ -51,12 +51,14 @@ public sealed class ModelLimits
         if (For(name) is not { } limit)
             return true;
         ModelClaim? claim = ClaimOn(name);
-        (string holder, long untilMs) = _turns.GetValueOrDefault(name);
-        bool isOthersTurn = starts && queue is not null && untilMs > Now && holder != queue;
+        bool isOthersTurn = starts && queue is not null && IsOthersTurn(name, queue);
         int Withheld(bool isReserved) => (isReserved ? claim!.Job != job : isOthersTurn) ? 1 : 0;
         return UseOf(name).HasSlot(limit, Withheld(claim is { ReservesSlot: true }))
             && (!starts || UseOf(name).HasStart(limit, Now, Withheld(claim is { ReservesStart: true })));
     }
+
+    public bool IsOthersTurn(string name, string queue) =>
+        _turns.TryGetValue(name, out (string Queue, long UntilMs) turn) && turn.UntilMs > Now && turn.Queue != queue;
 
     /// <summary>Withholds a permit from other queues, unless one is reserved for a job.</summary>
     public ResultCode ReserveTurn(ReserveTurnCommand turn)

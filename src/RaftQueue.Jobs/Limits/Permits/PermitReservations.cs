@@ -62,7 +62,7 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
         queue.Limited.NominatedAt = _entry.Now;
         JobRecord job = _jobs.Load(slot);
         List<byte[]> needed = PermitsOf(job);
-        if (!queue.Limited.IsOvertaken && IsBehindSimplerJob(queue, job))
+        if (!queue.Limited.IsOvertaken && (IsBehindSimplerJob(queue, job) || needed.Exists(name => IsOthersTurn(queue, name))))
             return;
         if (needed.Exists(name => RivalOn(name, job) is { } rival && Precedes(rival, job)))
             return;
@@ -208,6 +208,10 @@ internal sealed class PermitReservations(ShardState state) : JobStorePart(state)
             .Select(slot => _jobs.Load(slot))
             .Any(other => Precedes(other, job) && PermitsOf(other).TrueForAll(name => LimitNames.Contains(limits, name)));
     }
+
+    /// <summary>A job's reservation overrides a turn, so a series of them would starve the queue whose turn it is.</summary>
+    private bool IsOthersTurn(QueueState queue, byte[] name) =>
+        _uses.Read(name, _entry.Now) is var use && use.TurnUntilMs > _entry.Now && use.TurnQueue != _state.NumberOf(queue.Name);
 
     private long FindNominee(QueueState queue)
     {

@@ -55,6 +55,9 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
         QueueState queue = state.Queues.At(job.Queue);
         for (var names = new LimitNames(state.AllLimitsOf(job)); names.MoveNext(); )
         {
+            // The job first waits for its turn at a slower rate. Reserving that permit now would take other shards' turns.
+            if (SlowSpanMs(names.Current) > SlowSpanMs(name))
+                continue;
             long limit = state.NumberOf(names.Current);
             bool isFirst =
                 queue.Limited.QueueHeldBy == limit

@@ -1,3 +1,5 @@
+using RaftQueue.Checkers;
+
 namespace RaftQueue.Simulation.Tests;
 
 public sealed class BoundedWaitingTests
@@ -11,4 +13,32 @@ public sealed class BoundedWaitingTests
     [InlineData(346)] // A job that needs a slow rate and a concurrency limit.
     [InlineData(447)] // Reservations for one job after another, while it is another queue's turn.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
+
+    [Fact]
+    public void APermitIsOwedToTheFirstQueueOfTheRequest()
+    {
+        Repeat(secondQueuesLimit: 0, kinds: [0, 2]);
+        Exception reversed = Assert.Throws<PropertyViolatedException>(() => Repeat(secondQueuesLimit: 0, kinds: [1, 2]));
+        Assert.Contains("queue 0, priority 0, limits [0] had room", reversed.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AJobWithItsOwnLimitMustNotStarveInTheSecondQueue()
+    {
+        Exception starved = Assert.Throws<PropertyViolatedException>(() => Repeat(secondQueuesLimit: 1, kinds: [0, 2]));
+        Assert.Contains("queue 1, priority 9, limits [1] had room", starved.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Checks a history in which a worker of two queues receives these kinds of jobs in turn.</summary>
+    private static void Repeat(int secondQueuesLimit, int[] kinds)
+    {
+        var worker = new WaitingCase.Worker([0, 1], Slots: 1, WaitMs: 0, PauseMs: 0, CarriesAcks: false);
+        WaitingCase.JobKind[] jobs = [new(0, 0, [0]), new(1, 9, [secondQueuesLimit]), new(1, 0, [])];
+        var checker = new WaitingChecker(new(1, 1, 3_000, [new(1, null), new(1, null)], jobs, [worker], HasGroups: false));
+        for (int i = 0; i < 40; i++)
+        {
+            checker.Start(kinds[i % kinds.Length], worker, new HashSet<int>(), nowMs: i * 3_000);
+            checker.Finish(kinds[i % kinds.Length]);
+        }
+    }
 }

@@ -39,7 +39,7 @@ internal sealed class WaitingChecker(WaitingCase waiting)
             CheckSeveralLimits(other, kind, nowMs);
         }
 
-        Reset(_inOrder, key => key.Kind == kind || UsedTurnBefore(started, waiting.Kinds[key.Kind]));
+        Reset(_inOrder, key => key.Kind == kind);
         Reset(_inTurns, key => key.Queue == started.Queue && started.Limits.Contains(key.Limit));
         Reset(_byFewerLimits, _ => started.Limits.Length > 1);
         _sequences[kind] += waiting.Kinds.Length;
@@ -62,7 +62,14 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         (int Queue, int Priority, long Position) RankOf(int each) =>
             (Array.IndexOf(worker.Queues, waiting.Kinds[each].Queue), -waiting.Kinds[each].Priority, _positions[each]);
         bool HasRoom(int limit) => !(_running[limit] >= waiting.Limits[limit].Concurrency) && nowMs >= _hasRoomFromMs[limit];
-        if (RankOf(kind).Queue < 0 || RankOf(kind).CompareTo(RankOf(rival)) >= 0 || !job.Limits.All(HasRoom))
+        bool CanStart(int each) => RankOf(each).Queue >= 0 && waiting.Kinds[each].Limits.All(HasRoom);
+        // A scarce permit is promised to the backlog of the earliest queue and the highest priority, for which the pass counts.
+        bool IsOwedThePermit(int each) =>
+            CanStart(each)
+            && (RankOf(each).Queue, RankOf(each).Priority).CompareTo((RankOf(kind).Queue, RankOf(kind).Priority)) < 0
+            && waiting.Kinds[each].Limits.Intersect(job.Limits).Any(IsContended);
+        bool isLeasable = CanStart(kind) && !Enumerable.Range(0, waiting.Kinds.Length).Any(IsOwedThePermit);
+        if (!isLeasable || RankOf(kind).CompareTo(RankOf(rival)) >= 0)
             return;
         // While a permit is being fetched, the other workers can fill their slots.
         int maxPasses = MaxPasses + (waiting.Workers.Length > 1 ? waiting.Workers.Sum(each => each.Slots) : 0);
@@ -91,17 +98,6 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         int passes = job.Limits.Min(limit => _byFewerLimits.GetValueOrDefault((kind, limit)).Count);
         Require.That(passes <= MaxPasses, $"P7: {job} waited while younger jobs used each of their limits {passes} times");
     }
-
-    /// <summary>
-    /// Returns whether a job has used its queue's turn at a limit that the waiting job needs, and was rightly ahead of that job.
-    /// Between the queue's turns, the permit belongs to other queues.
-    /// </summary>
-    private bool UsedTurnBefore(WaitingCase.JobKind started, WaitingCase.JobKind job) =>
-        started.Queue == job.Queue
-        && started.Priority > job.Priority
-        && waiting.Kinds.Any(other =>
-            other.Queue != job.Queue && other.Limits.Intersect(job.Limits).Any(started.Limits.Contains)
-        );
 
     private bool IsContended(int limit) =>
         !(waiting.Limits[limit].Concurrency >= 100) && waiting.Kinds.Count(kind => kind.Limits.Contains(limit)) > 1;

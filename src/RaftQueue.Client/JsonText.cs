@@ -16,12 +16,12 @@ public readonly record struct JsonText
     internal const string NeedsReflection =
         "In trimmed or Native AOT applications, use the overload that accepts a JsonTypeInfo.";
 
-    private const string GuardedByFeatureSwitch =
+    internal const string GuardedByFeatureSwitch =
         "Trimmed and Native AOT applications disable reflection-based serialization, which removes the branch that uses it.";
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    // A string, a Utf8Text, or null for the default value.
+    // A string, a Utf8Text, a DefaultPayload, or null for the default value.
     private readonly object? _text;
 
     /// <summary>Wraps text that is already known to be exactly one JSON value.</summary>
@@ -29,6 +29,8 @@ public readonly record struct JsonText
 
     /// <summary>Copies UTF-8 text that is already known to be exactly one JSON value.</summary>
     internal JsonText(ReadOnlySpan<byte> utf8) => _text = new Utf8Text(utf8.ToArray());
+
+    private JsonText(DefaultPayload payload) => _text = payload;
 
     /// <summary>Gets the JSON text.</summary>
     public string Text => _text?.ToString() ?? "null";
@@ -72,12 +74,19 @@ public readonly record struct JsonText
     }
 
     /// <summary>Serializes a value to JSON using reflection.</summary>
+    /// <exception cref="NotSupportedException">The value would lose data. The message names the member.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static JsonText From<T>(T value, JsonSerializerOptions? options = null) =>
-        new(JsonSerializer.Serialize(value, options ?? DefaultOptions));
+        ValueSerializer.Write(value, GetReflectedInfo<T>(options));
 
     /// <summary>Serializes a value to JSON using source-generated metadata.</summary>
-    public static JsonText From<T>(T value, JsonTypeInfo<T> jsonTypeInfo) => new(JsonSerializer.Serialize(value, jsonTypeInfo));
+    /// <exception cref="NotSupportedException">The value would lose data. The message names the member.</exception>
+    public static JsonText From<T>(T value, JsonTypeInfo<T> jsonTypeInfo) =>
+        ValueSerializer.Write(value, ValueSerializer.WithChecks(jsonTypeInfo));
+
+    [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
+    private static JsonTypeInfo<T> GetReflectedInfo<T>(JsonSerializerOptions? options) =>
+        (JsonTypeInfo<T>)PayloadOptions(options ?? DefaultOptions).GetTypeInfo(typeof(T));
 
     /// <summary>Serializes a job's payload with the properties of its runtime type.</summary>
     internal static JsonText FromPayload<T>(T payload, JsonSerializerOptions? options)
@@ -86,8 +95,22 @@ public readonly record struct JsonText
         Type type = JobTypes.TypeOf(payload);
         return PayloadOptions(options).TryGetTypeInfo(typeof(T), out JsonTypeInfo? declared)
             ? FromPayload(payload, (JsonTypeInfo<T>)declared)
-            : new JsonText(JsonSerializer.Serialize(payload, GetPayloadInfo(type, options)));
+            : ValueSerializer.Write(payload, GetPayloadInfo(type, options));
     }
+
+    /// <summary>Serializes a payload with the default options, because the client that will send it is not known yet.</summary>
+    internal static JsonText FromPayloadForAnyClient<T>(T payload)
+    {
+        (JsonText json, Type type) = (FromPayload(payload, options: null), JobTypes.TypeOf(payload));
+        if (JobTypes.NameOf(type) is null)
+            return json;
+        return new JsonText(
+            new DefaultPayload(json.Text, options => FromPayload((T)json.ToObject(GetPayloadInfo(type, null))!, options))
+        );
+    }
+
+    /// <summary>Rewrites the result of <see cref="FromPayloadForAnyClient"/> with the options that its handler will use.</summary>
+    internal JsonText For(JsonSerializerOptions options) => _text is DefaultPayload payload ? payload.Rewrite(options) : this;
 
     /// <summary>Returns the serializer's metadata for a payload type.</summary>
     /// <exception cref="NotSupportedException">The options have no metadata for the type, and cannot use reflection.</exception>
@@ -107,7 +130,7 @@ public readonly record struct JsonText
         {
             options ??= DefaultOptions;
             options.MakeReadOnly(populateMissingResolver: true);
-            return options;
+            return ValueSerializer.WithChecks(options);
         }
 
         if (options?.TypeInfoResolver is null)
@@ -119,7 +142,7 @@ public readonly record struct JsonText
         }
 
         options.MakeReadOnly();
-        return options;
+        return ValueSerializer.WithChecks(options);
     }
 
     /// <summary>Serializes a job's payload with the properties of its runtime type, using the given metadata.</summary>
@@ -133,7 +156,7 @@ public readonly record struct JsonText
         Type type = JobTypes.TypeOf(payload);
         return type == typeof(T) || declared.PolymorphismOptions?.DerivedTypes.Any(derived => derived.DerivedType == type) == true
             ? From(payload, declared)
-            : new JsonText(JsonSerializer.Serialize(payload, declared.Options.GetTypeInfo(type)));
+            : ValueSerializer.Write(payload, ValueSerializer.WithChecks(declared).Options.GetTypeInfo(type));
     }
 
     /// <summary>Parses text that contains exactly one JSON value.</summary>
@@ -175,16 +198,13 @@ public readonly record struct JsonText
     /// <summary>Deserializes the value using reflection.</summary>
     /// <exception cref="JsonException">The JSON is not compatible with the type.</exception>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    public T? To<T>(JsonSerializerOptions? options = null) =>
-        _text is Utf8Text utf8
-            ? JsonSerializer.Deserialize<T>(utf8.Bytes, options ?? DefaultOptions)
-            : JsonSerializer.Deserialize<T>(Text, options ?? DefaultOptions);
+    public T? To<T>(JsonSerializerOptions? options = null) => To(GetReflectedInfo<T>(options));
 
     /// <summary>Deserializes the value using source-generated metadata.</summary>
     public T? To<T>(JsonTypeInfo<T> jsonTypeInfo) =>
         _text is Utf8Text utf8
-            ? JsonSerializer.Deserialize(utf8.Bytes, jsonTypeInfo)
-            : JsonSerializer.Deserialize(Text, jsonTypeInfo);
+            ? JsonSerializer.Deserialize(utf8.Bytes, ValueSerializer.WithChecks(jsonTypeInfo))
+            : JsonSerializer.Deserialize(Text, ValueSerializer.WithChecks(jsonTypeInfo));
 
     internal object? ToObject(JsonTypeInfo jsonTypeInfo) =>
         _text is Utf8Text utf8
@@ -196,6 +216,11 @@ public readonly record struct JsonText
     public override int GetHashCode() => StringComparer.Ordinal.GetHashCode(Text);
 
     public override string ToString() => Text;
+
+    private sealed record DefaultPayload(string Json, Func<JsonSerializerOptions, JsonText> Rewrite)
+    {
+        public override string ToString() => Json;
+    }
 
     /// <summary>
     /// Text as it was received. The deserializer reads UTF-8, so a payload is converted to a string only on request.

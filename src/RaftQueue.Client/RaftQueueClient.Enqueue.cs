@@ -194,6 +194,7 @@ public sealed partial class RaftQueueClient
     /// </summary>
     private NewJob AddMetadata(NewJob job, string? idempotencyKey = null)
     {
+        job = job.For(_options.Json);
         if (_options.Source is { } source && job.Source is null)
             job = job with { Source = source };
         return idempotencyKey is null ? Telemetry.WithTrace(job) : job;

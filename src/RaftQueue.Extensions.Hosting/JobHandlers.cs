@@ -80,11 +80,11 @@ internal sealed class JobHandlers
         ];
 
     /// <summary>Fails at startup if a payload type cannot be deserialized, before its jobs use up their attempts.</summary>
-    /// <exception cref="NotSupportedException">The client's serializer options lack a payload type.</exception>
+    /// <exception cref="NotSupportedException">A payload type loses data, or the serializer options lack it.</exception>
     public void CheckPayloadTypes(RaftQueueClient client)
     {
         foreach (Type payload in _registrations.Select(handler => handler.Payload).OfType<Type>())
-            client.GetPayloadInfo(payload);
+            TypeCheck.RequirePayload(client.GetPayloadInfo(payload));
     }
 
     public WorkerOptions Configure(WorkerOptions options) =>

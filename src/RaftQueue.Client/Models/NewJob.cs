@@ -13,10 +13,16 @@ public sealed record NewJob : JobSettings
     /// <summary>
     /// Creates a job with this payload. The payload's runtime type determines the serialized properties,
     /// <see cref="JobSettings.Type"/> (see <see cref="JobTypes.NameOf"/>) and the settings of <see cref="JobOptionsAttribute"/>.
+    /// Without options, a payload that has a job type is sent with the <see cref="RaftQueueClientOptions.Json"/> of the client.
     /// </summary>
+    /// <exception cref="NotSupportedException">The value would lose data. The message names the member.</exception>
     [RequiresUnreferencedCode(JsonText.NeedsReflection), RequiresDynamicCode(JsonText.NeedsReflection)]
     public static NewJob Of<T>(T payload, JsonSerializerOptions? options = null) =>
-        TypedJobs.Create(JsonText.FromPayload(payload, options), JobTypes.TypeOf(payload), options: null);
+        TypedJobs.Create(
+            options is null ? JsonText.FromPayloadForAnyClient(payload) : JsonText.FromPayload(payload, options),
+            JobTypes.TypeOf(payload),
+            options: null
+        );
 
     /// <summary>Creates a job with this payload, using source-generated serialization.</summary>
     [OverloadResolutionPriority(-1)] // keeps a null argument unambiguous
@@ -102,6 +108,9 @@ public sealed record NewJob : JobSettings
     /// Whether this job defines or uses a <see cref="Ref"/>, so that it must not share a request with the jobs of other callers.
     /// </summary>
     internal bool UsesRefs => Ref is not null || DependsOn?.Any(id => id is ['#', ..]) == true;
+
+    /// <inheritdoc cref="JsonText.For"/>
+    internal NewJob For(JsonSerializerOptions? options) => options is null ? this : this with { Payload = Payload?.For(options) };
 
     internal NewJob WithHeader(string name, string value) =>
         this with

@@ -107,7 +107,7 @@ internal sealed partial class ResumableRun
     public JobCursor<T> Cursor<T>(string name, T initial, JsonTypeInfo<T>? type)
     {
         var loop = new CursorLoop(this, name);
-        type ??= TypeInfoOf<T>(loop.Subject);
+        type = TypeInfoOf(type, loop.Subject);
         T value = Document.Cursors.TryGet(name, out JsonText stored) ? Deserialize(stored, type, loop.Subject) : initial;
         return new JobCursor<T>(this, loop, value, Serialize(initial, type, loop.Subject), type);
     }
@@ -185,15 +185,19 @@ internal sealed partial class ResumableRun
         }
     }
 
-    public JsonTypeInfo<T> TypeInfoOf<T>(string subject)
+    public JsonTypeInfo<T> TypeInfoOf<T>(JsonTypeInfo<T>? given, string subject)
     {
         try
         {
-            return (JsonTypeInfo<T>)Client.GetPayloadInfo(typeof(T));
+            JsonTypeInfo<T> type = ValueSerializer.WithChecks(given ?? (JsonTypeInfo<T>)Client.GetPayloadInfo(typeof(T)));
+            // A step that returns an outcome gets a more specific error.
+            if (typeof(T) != typeof(JobOutcome))
+                TypeCheck.RequireReadable(type);
+            return type;
         }
         catch (Exception exception) when (exception is NotSupportedException or InvalidOperationException)
         {
-            throw Reject($"{subject} cannot be serialized. {exception.Message}", exception);
+            throw Reject($"{subject} cannot be serialized. Use plain data, such as an id. {exception.Message}", exception);
         }
     }
 

@@ -131,7 +131,7 @@ internal sealed class JobCreation(StorageConnection connection)
         return new NewJob
         {
             Type = type.Length <= MaxTypeLength ? type : type[^MaxTypeLength..],
-            Payload = JsonText.From(payload, JobPayload.Json),
+            Payload = payload.ToJson(),
             Limits = connection.Storage.Locks.LimitsOf(job) is { Count: > 0 } limits ? limits : null,
             MaxAttempts = Math.Min(retries, MaxRetries) + SpareAttempts,
             Keep = connection.Storage.JobExpirationTimeout < Forever ? connection.Storage.JobExpirationTimeout : Forever,

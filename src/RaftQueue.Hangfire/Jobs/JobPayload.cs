@@ -67,6 +67,8 @@ internal sealed record JobPayload(string Type, string Method, string[] Parameter
         };
     }
 
+    public JsonText ToJson() => new(JsonSerializer.Serialize(this, Json));
+
     /// <summary>Returns null if the text is not the payload of a Hangfire job.</summary>
     public static JobPayload? Parse(string? json)
     {

@@ -96,7 +96,7 @@ internal static class StoredJob
             }
 
             var parameters = new Dictionary<string, string?>(payload.Parameters ?? [], StringComparer.Ordinal) { [name] = value };
-            var change = new JobChange { Payload = JsonText.From(payload with { Parameters = parameters }, JobPayload.Json) };
+            var change = new JobChange { Payload = (payload with { Parameters = parameters }).ToJson() };
             try
             {
                 if (await client.ChangeAsync(id, change, job.Version).ConfigureAwait(false) is { } changed)

@@ -74,14 +74,10 @@ public sealed class StepTests : QueueFixture
     [Fact]
     public async Task AStepReturnsWhatAReplayWould()
     {
-        (int, int)? result = null;
-        Handle = async (_, context, _) =>
-        {
-            // The serializer ignores the fields of a tuple.
-            result = await context.StepAsync("a", () => Task.FromResult((1, 2)));
-        };
+        object? result = null;
+        Handle = async (_, context, _) => result = await context.StepAsync("a", () => Task.FromResult<object>(1));
         await EnqueueAndRunAsync();
-        Assert.Equal((0, 0), result);
+        Assert.Equal(1, Assert.IsType<System.Text.Json.JsonElement>(result).GetInt32());
     }
 
     [Fact]

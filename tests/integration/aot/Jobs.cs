@@ -17,11 +17,29 @@ internal sealed record Notify(string Text);
 
 internal sealed record Thumbnail(string File);
 
+internal sealed class Receipt
+{
+    public int Total { get; private set; }
+
+    public static Receipt Of(int total) => new() { Total = total };
+}
+
+internal sealed class Folder
+{
+    public required string Name { get; init; }
+
+    public List<KeyValuePair<string, int>> Sizes { get; init; } = [];
+
+    public int Count => Sizes.Count;
+}
+
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(Resize))]
 [JsonSerializable(typeof(Notify))]
 [JsonSerializable(typeof(Thumbnail))]
 [JsonSerializable(typeof(int))]
+[JsonSerializable(typeof(Receipt))]
+[JsonSerializable(typeof((Folder, decimal)))]
 internal sealed partial class AppJson : JsonSerializerContext;
 
 internal sealed class ResizeHandler : IJobHandler<Resize>
@@ -46,6 +64,10 @@ internal sealed class ResizeHandler : IJobHandler<Resize>
             Console.WriteLine($"replayed: {error.StepName} {error.ErrorType} {error.Message} {error.Details?.Text}");
         }
 
+        (Folder folder, decimal price) = await context.StepAsync("quote", () =>
+            Task.FromResult((new Folder { Name = "out", Sizes = [new("a", 7)] }, 99m))
+        );
+        Console.WriteLine($"tuple: {folder.Name} {folder.Sizes[0].Value} {price}");
         context.Then(new Notify("follow-up"));
         context.Outcome = JobOutcome.Done(JsonText.From(thumbnail, AppJson.Default.Thumbnail));
     }

@@ -27,13 +27,18 @@ Console.WriteLine(
 );
 
 using var unconfigured = new RaftQueueClient(new Uri("http://127.0.0.1:1"));
-try
-{
-    await unconfigured.EnqueueAsync(new Notify("never sent"));
-}
-catch (NotSupportedException exception)
-{
-    Console.WriteLine(exception.Message);
-}
-
+await PrintRejectionAsync(() => unconfigured.EnqueueAsync(new Notify("never sent")));
+await PrintRejectionAsync(() => queue.EnqueueAsync("receipts", Receipt.Of(5)));
 await host.WaitForShutdownAsync();
+
+static async Task PrintRejectionAsync(Func<Task> enqueue)
+{
+    try
+    {
+        await enqueue();
+    }
+    catch (NotSupportedException exception)
+    {
+        Console.WriteLine(exception.Message);
+    }
+}

@@ -37,6 +37,8 @@ running+=($!)
 check "reflection-based JSON is disabled" prints "reflection: False, JIT: $jit"
 check "a derived job inherits its options, and has progress and a result" prints "Succeeded: images AotWorker.Crop 3 gpu 64-a.png"
 check "a step's error is replayed after a sleep" prints "replayed: upload PermanentFailureException full 507"
+check "a step returns a tuple" prints "tuple: out 7 99"
+check "a type that loses data is rejected" prints "Receipt.Total cannot be restored"
 check "a follow-up job runs" prints "notified: follow-up []"
 check "a continuation reads the result" prints "notified: continued [Thumbnail { File = 64-a.png }]"
 check "a declared schedule fires" prints "notified: scheduled []"

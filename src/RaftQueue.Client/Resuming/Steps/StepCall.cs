@@ -17,7 +17,7 @@ internal sealed class StepCall<T>(ResumableRun run, string name, StepOptions opt
 
     private string Subject => $"The result of {_step}";
 
-    private JsonTypeInfo<T> ResultType => field ??= type ?? run.TypeInfoOf<T>(Subject);
+    private JsonTypeInfo<T> ResultType => field ??= run.TypeInfoOf(type, Subject);
 
     public async Task<T> RunAsync(Func<CancellationToken, Task<T>> body)
     {

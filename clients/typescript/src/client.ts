@@ -28,6 +28,7 @@ import type { NewSchedule, Schedule } from "./types/schedules.js";
 import type { WorkerOptions } from "./types/worker-options.js";
 import type { StuckJob } from "./types/worker.js";
 import { Validator } from "./validator.js";
+import { copyValue } from "./values.js";
 import { decodePayload, encodeJob, encodeQuery, encodeSettings, requireFinite, segment } from "./wire.js";
 import { stuckJobsOf } from "./worker/stuck.js";
 import { Worker } from "./worker/worker.js";
@@ -123,7 +124,7 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
    * another way, such as by its timeout.
    */
   async completeJob(id: string, completion: Completion = {}, { signal }: CallOptions = {}): Promise<Job> {
-    const body = JSON.stringify(completion);
+    const body = JSON.stringify({ ...completion, result: copyValue(completion.result, "result") });
     return decodePayload(await this.#transport.send<Job>({ method: "POST", path: `${jobPath(id)}/complete`, body, signal }));
   }
 

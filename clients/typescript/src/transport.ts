@@ -8,6 +8,7 @@ import { nodeExchange } from "./http/node.js";
 import { requireAtLeast, resolveServers, resolveToken } from "./settings.js";
 import type { ClientOptions } from "./types/client.js";
 import { byteLength } from "./wire.js";
+import { parseJson } from "./values.js";
 
 const MAX_BODY_BYTES = 8 * 1024 * 1024;
 
@@ -223,7 +224,7 @@ function toError(last: Failure, ambiguous: Failure | undefined): RequestError {
 
 function parseObject(text: string): Record<string, any> | undefined {
   try {
-    const value = JSON.parse(text);
+    const value = parseJson(text);
     return typeof value === "object" && value !== null ? value : undefined;
   } catch {
     return undefined;

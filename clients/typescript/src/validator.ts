@@ -2,6 +2,7 @@ import { InvalidPayloadError } from "./errors.js";
 import type { Schema } from "./types/definitions.js";
 import type { NewJob } from "./types/jobs.js";
 import type { Middleware } from "./types/middleware.js";
+import { copyValue } from "./values.js";
 import { snapshot } from "./wire.js";
 
 type Validation = Awaited<ReturnType<Schema["~standard"]["validate"]>>;
@@ -45,7 +46,7 @@ export class Validator {
     const schema = this.#schemas.get(job.type);
     if (!schema) return job;
     const isBinary = job.payload instanceof Uint8Array;
-    const checked = { ...job, payload: isBinary ? job.payload : snapshot(job.payload) };
+    const checked = { ...job, payload: isBinary ? job.payload : copyValue(job.payload, "payload") };
     // Some schemas change their input, so they get another copy.
     const result = schema["~standard"].validate(isBinary ? job.payload : (snapshot(checked.payload) ?? null));
     const accept = (validation: Validation) => (valueOf(job.type!, validation), checked);

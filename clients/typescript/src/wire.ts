@@ -1,11 +1,13 @@
+import { copyValue } from "./values.js";
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Checks a job's options, and converts a binary payload to the form that the HTTP API expects. */
+/** Checks a job's options and payload, and converts a binary payload to the form that the HTTP API expects. */
 export function encodeJob<T extends { payload?: unknown }>(job: T): object {
   requireFinite({ ...job, payload: undefined });
   if (job.payload instanceof ArrayBuffer) throw new TypeError("A binary payload must be a Uint8Array, not an ArrayBuffer.");
-  if (!(job.payload instanceof Uint8Array)) return job;
+  if (!(job.payload instanceof Uint8Array)) return { ...job, payload: copyValue(job.payload, "payload") };
   let binary = "";
   for (let start = 0; start < job.payload.length; start += 8192) {
     binary += String.fromCharCode(...job.payload.subarray(start, start + 8192));
@@ -63,36 +65,10 @@ export function decodePayload<T extends { payload?: unknown; payloadBase64?: str
   return job;
 }
 
-/** Copies a value as JSON, so that later changes do not affect it. Throws if it cannot be serialized. */
+/** Copies a value that has already been checked, so that later changes do not affect it. */
 export function snapshot(value: unknown): unknown {
   const json = JSON.stringify(value);
   return json === undefined ? undefined : JSON.parse(json);
-}
-
-/** Like `JSON.stringify`, but throws for a `Map` or a `Set`, whose content it would drop. */
-export const stringifyResult = (value: unknown): string | undefined => stringifyChecked(value, rejectCollection);
-
-/** The handler continues with a stored value, so this throws for any instance whose content is dropped, such as a `Response`. */
-export const stringifyStored = (value: unknown): string | undefined => stringifyChecked(value, rejectOpaque);
-
-function stringifyChecked(value: unknown, check: typeof rejectOpaque): string | undefined {
-  const json: string | undefined = JSON.stringify(value);
-  // The rejected values become an empty object, so most values need no replacer, which is slow.
-  return json?.includes("{}") ? JSON.stringify(value, check) : json;
-}
-
-function rejectCollection(name: string, value: unknown): unknown {
-  // Unlike instanceof, the tag also identifies the collections of another realm.
-  const tag = typeof value === "object" && (value as Partial<Set<unknown>> | null)?.[Symbol.toStringTag];
-  return tag === "Map" || tag === "Set" ? rejectOpaque(name, value) : value;
-}
-
-function rejectOpaque(_name: string, value: unknown): unknown {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
-  // Unlike a comparison with Object.prototype, this also identifies the plain objects of another realm.
-  const prototype = Object.getPrototypeOf(value);
-  if (!prototype || !Object.getPrototypeOf(prototype) || JSON.stringify(value) !== "{}") return value;
-  throw new TypeError(`JSON cannot represent a ${value.constructor?.name}. Convert it to an object or an array.`);
 }
 
 export function byteLength(text: string): number {

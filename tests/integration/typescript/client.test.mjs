@@ -50,7 +50,7 @@ describe("jobs", { concurrency: true }, () => {
       await assert.rejects(client.putSchedule(queue, { everyMs: 1e9, queue, job }), expected);
     }
     await assert.rejects(client.enqueue(queue, { payload: new ArrayBuffer(2) }), /Uint8Array/);
-    await client.enqueue(queue, { payload: { ratio: NaN } });
+    await client.enqueue(queue, { payload: { ratio: null } });
     assert.equal((await jobsIn(queue)).length, 1);
   });
 

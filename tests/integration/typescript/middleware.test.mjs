@@ -127,6 +127,7 @@ describe("a result that is not JSON", { concurrency: true }, () => {
   cycle.self = cycle;
   for (const [name, value] of Object.entries({
     BigInt: 1n,
+    surrogate: "\ud800",
     circular: cycle,
     Map: new Map([[1, 2]]),
     Set: [{ a: new Set([1]) }],
@@ -155,7 +156,6 @@ describe("a rejected ack", { concurrency: true }, () => {
     "exceeds 1 MiB": "x".repeat(1 << 20),
     "exceeds the size of a request": "x".repeat(8 << 20),
     "is nested too deeply": JSON.parse("[".repeat(200) + "]".repeat(200)),
-    "has a lone surrogate": "\ud800",
   };
   for (const [what, value] of Object.entries(results)) {
     test(`fails the job permanently if the result ${what}`, async (t) => {

@@ -20,7 +20,7 @@ RaftQueue__Shards=2 start_dev "$scratch/data" --nodes 1 --token "$RAFTQUEUE_TOKE
 
 tests/scripts/typescript-client.sh "$app" >"$scratch/output" 2>&1 || abort "the package builds" "$scratch/output"
 cp -r tests/integration/typescript/{*.mjs,*.ts,resume} "$app"
-ln -s "$package"/node_modules/{@types,undici} "$app/node_modules"
+ln -s "$package"/node_modules/{@types,fast-check,undici} "$app/node_modules"
 echo '{ "type": "module" }' >"$app/package.json"
 in_app openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1 \
   -keyout key.pem -out ca.pem || abort "a certificate is created" "$scratch/output"

@@ -2,9 +2,11 @@ import { deferred } from "../async.js";
 import { Pipeline } from "../middleware.js";
 import type { Job, NewJob } from "../types/jobs.js";
 import type { NextRun, RunningJob } from "../types/worker.js";
+import { copyValue } from "../values.js";
 import { decodePayload, encodeJob, encodeNextRun, snapshot } from "../wire.js";
 import { HandlerCall } from "../worker/handler-call.js";
 import type { LeasedJob } from "../worker/leases.js";
+import { snapshotResult } from "../worker/results.js";
 import { isPermanent } from "../worker/resume/step-errors.js";
 
 /** The fields of a test job. By default, it is the first of 25 attempts of a job without a payload in the queue `test`. */
@@ -59,7 +61,7 @@ export function testJob<Payload = null>(options: TestJobOptions<Payload> = {}): 
     get savedState() {
       return call.resumable?.unsaved?.resumeState ?? storedState;
     },
-    setProgress: (progress) => void Object.assign(recording, { progress: snapshot(progress) ?? null }),
+    setProgress: (progress) => void Object.assign(recording, { progress: copyValue(progress, "progress") ?? null }),
     log: (message, level = "info") => void logs.push({ level, message: String(message) }),
     followUp: (queue, next) => {
       followUp(queue, next);
@@ -92,6 +94,7 @@ async function runToEnd(call: HandlerCall, handler: () => unknown, abandoned: Pr
   try {
     const result = await Promise.race([handler(), abandoned.then((error) => Promise.reject(error))]);
     await call.complete();
+    if (!call.nextRun && call.snoozeMs === undefined) snapshotResult(result);
     return result;
   } catch (thrown) {
     const error = await call.settle(thrown);

@@ -2,7 +2,8 @@ import { detached } from "../async-context.js";
 import { after, backoffMs, deferred, onAbort, sleep } from "../async.js";
 import { JobAbortedError, JobInterruptedError, RaftQueueError, RetryAfterError } from "../errors.js";
 import type { Handler, RunningJob } from "../types/worker.js";
-import { decodePayload, snapshot, truncate } from "../wire.js";
+import { copyValue } from "../values.js";
+import { decodePayload, truncate } from "../wire.js";
 import { addAttempt, removeAttempt } from "./active-attempts.js";
 import { ON_ABANDONED, RESTART, type BatchJob } from "./batch.js";
 import type { WorkerContext } from "./context.js";
@@ -48,6 +49,7 @@ export class JobRun {
   #call: HandlerCall;
   #handling: Promise<Outcome> | undefined;
   #isCancelRequested = false;
+  #hasDiscardedProgress = false;
 
   /** `grantedAt` is the `performance.now()` at which the grant arrived. */
   constructor(worker: WorkerContext, job: LeasedJob, grantedAt: number) {
@@ -196,7 +198,7 @@ export class JobRun {
     const members: Partial<BatchJob> = {
       fence: lease.fence,
       signal: this.#controller.signal,
-      setProgress: (progress) => void (this.#keeper.progress = { value: snapshot(progress) ?? null }),
+      setProgress: (progress) => this.#setProgress(progress),
       log: (message, level = "info") => this.#keeper.logs.add(String(message), truncate(String(level), 32)),
       [ON_ABANDONED]: (callback) => void this.#onHandlerAbandoned.push(callback),
       [RESTART]: async (error) => (this.#call = await this.#call.restart(error)).attach({ ...job }),
@@ -205,6 +207,17 @@ export class JobRun {
     if (job.dependencies) job.dependencies = [...job.dependencies];
     // In Node.js 20, a literal that adds properties after a spread takes several microseconds for each of them.
     return this.#call.attach(Object.assign(job, members));
+  }
+
+  /** Progress is only informative, so a value such as 0 / 0 must not fail the attempt and repeat its work. */
+  #setProgress(progress: unknown): void {
+    try {
+      this.#keeper.progress = { value: copyValue(progress, "progress") ?? null };
+    } catch (error) {
+      if (this.#hasDiscardedProgress) return;
+      this.#hasDiscardedProgress = true;
+      this.#worker.logger.warn(`The progress of job ${this.#job.id} was discarded: ${error}`, about(this.#job));
+    }
   }
 
   #failure(error: unknown, text: string, fields: { delayMs?: number; dead?: boolean } = {}): Outcome {

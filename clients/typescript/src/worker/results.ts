@@ -1,12 +1,11 @@
 import { PermanentError } from "../errors.js";
-import { stringifyResult } from "../wire.js";
+import { copyResult } from "../values.js";
 
-/** Copies a handler's result as JSON. Throws a `PermanentError` if it cannot be serialized. */
+/** Copies a handler's result as JSON. A failure is a `PermanentError`, because a retry would repeat finished work. */
 export function snapshotResult(result: unknown): unknown {
   try {
-    const json = stringifyResult(result);
-    return json === undefined ? undefined : JSON.parse(json);
+    return copyResult(result);
   } catch (cause) {
-    throw new PermanentError("The handler succeeded, but its result cannot be stored as JSON.", { cause });
+    throw new PermanentError(`The handler succeeded, but its result cannot be stored as JSON: ${cause}`, { cause });
   }
 }

@@ -114,7 +114,11 @@ describe("a step", { concurrency: true }, () => {
     ["its result is a BigInt", ({ step }) => step("a", () => 1n), /step "a" cannot be stored as JSON/],
     ["its result has a Map", ({ step }) => step("a", () => ({ b: new Map([[1, 2]]) })), /step "a" cannot be stored as JSON/],
     ["its result is a function", ({ step }) => step("a", () => () => {}), /step "a" cannot be stored as JSON/],
-    ["the cluster rejects its result", ({ step }) => step("a", () => "\ud83d"), /rejected the job's resume state/],
+    [
+      "the cluster rejects its result",
+      ({ step }) => step("a", () => JSON.parse("[".repeat(200) + "]".repeat(200))),
+      /rejected the job's resume state/,
+    ],
     ["a cursor is too large", (job) => job.cursor("c", "").advance("x".repeat(65_536)), /cursor "c", .* the limit/],
     [
       "it adds a follow-up",

@@ -1,5 +1,6 @@
 import { PermanentError } from "../../errors.js";
-import { byteLength, stringifyStored } from "../../wire.js";
+import { copyValue } from "../../values.js";
+import { byteLength } from "../../wire.js";
 
 const MAX_BYTES = 64 * 1024;
 const SECTIONS = ["steps", "cursors", "waits", "sleeps", "failures", "attempts", "order", "holds", "contains"] as const;
@@ -77,8 +78,6 @@ export class ResumeState {
   }
 
   addFailure(name: string, failure: StoredFailure): void {
-    // Inside the record, JSON would silently drop details such as a function.
-    serialize("failures", name, failure.details);
     this.set("failures", name, failure);
     this.#hasNewFailure = true;
   }
@@ -169,11 +168,11 @@ export function hasEntries(stored: unknown, ...sections: Section[]): boolean {
 /** Throws a `PermanentError` if the value cannot be serialized. */
 export function serialize(section: Section, name: string, value: unknown): string {
   try {
-    const json = stringifyStored(value ?? null);
+    const json = JSON.stringify(copyValue(value ?? null, "value"));
     if (json === undefined) throw new TypeError(`JSON cannot represent this ${typeof value}.`);
     return json;
   } catch (cause) {
-    throw new PermanentError(`The value of ${describe(section, name)} cannot be stored as JSON. Use plain data.`, { cause });
+    throw new PermanentError(`The value of ${describe(section, name)} cannot be stored as JSON: ${cause}`, { cause });
   }
 }
 

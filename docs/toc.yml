@@ -88,6 +88,7 @@
         - href: http-api/monitoring.md
         - href: http-api/schemas.md
     - href: workers.md
+    - href: values.md
     - href: operations/configuration.md
     - href: consistency.md
     - href: timeouts.md

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Type-checks the Python client, and runs its tests and the examples in its documentation against a node with four shards.
 #
-# Usage: run.sh [MODULE…]. Needs the Debian packages python3-aiohttp and mypy. PYTHON names another interpreter that has aiohttp.
-# Ends with "N passed, N failed".
+# Usage: run.sh [MODULE…]. Needs the Debian packages python3-aiohttp, python3-hypothesis and mypy. PYTHON names another
+# interpreter that has both libraries. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh

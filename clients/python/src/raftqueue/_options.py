@@ -9,6 +9,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Literal, TypedDict, Unpack
 
 from ._models import Json
+from ._values import convert_checked
 
 Duration = timedelta | float
 """A `timedelta`, or a number of seconds."""
@@ -110,7 +111,12 @@ class NewJob:
         return self._encoded
 
 
-def encode(value: object) -> bytes:
+def encode(value: object, name: str = "") -> bytes:
+    """Raises one of `ENCODING_ERRORS` if data would be lost. `name` begins the path in its message."""
+    return convert_checked(value, _to_json, name)
+
+
+def _to_json(value: object) -> bytes:
     return _ENCODER.encode(value).encode()
 
 

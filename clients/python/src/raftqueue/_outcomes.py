@@ -71,7 +71,7 @@ def result_error(value: object) -> PermanentError | None:
     """Returns an error if a handler's return value cannot be sent. A retry would repeat finished work and fail again."""
     try:
         if value is not None:
-            encode(value._fields if isinstance(value, Reschedule | Snooze) else value)
+            encode(value._fields if isinstance(value, Reschedule | Snooze) else {"result": value})
     except ENCODING_ERRORS as error:
         if inspect.isawaitable(value) or isinstance(value, concurrent.futures.Future):
             return PermanentError(f"The handler's result is a {type(value).__name__}. Await it, or return its result().")

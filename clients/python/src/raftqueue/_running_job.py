@@ -11,7 +11,7 @@ from typing import Any, Literal, TypeVar, Unpack
 
 from ._errors import PermanentError, native_field
 from ._invocation import Ending, Invocation, batch_entries
-from ._logs import LogBuffer
+from ._logs import LogBuffer, logger
 from ._middleware.enqueuing import defer, enqueuing
 from ._middleware.middleware import Middleware
 from ._models import Dependency, Job, Json, job_fields
@@ -47,6 +47,7 @@ class RunningJob(Job, StepMethods):
     _middleware: Sequence[Middleware] = ()
     _batch: "Batch | None" = None
     _batch_context: contextvars.Context | None = None
+    _has_discarded_progress = False
 
     def __init__(self, data: Json) -> None:
         super().__init__(**job_fields(data))
@@ -72,8 +73,18 @@ class RunningJob(Job, StepMethods):
 
     def set_progress(self, progress: Any) -> None:
         """Publishes a JSON value of up to 4 KiB as the job's progress, within about a second. None changes nothing."""
-        self.progress = _snapshot(progress)
-        self._progress = {"progress": self.progress}
+        try:
+            self.progress = _snapshot(progress, "progress")
+        except ENCODING_ERRORS as error:
+            self._reject_progress(error)
+        else:
+            self._progress = {"progress": self.progress}
+
+    def _reject_progress(self, error: Exception) -> None:
+        """Progress is only informative, so it must not fail the attempt and repeat its work."""
+        if not self._has_discarded_progress:
+            self._has_discarded_progress = True
+            logger.warning("The progress of job %s was discarded: %s", self.id, error)
 
     def log(self, message: str, level: Literal["debug", "info", "warning", "error"] = "info") -> None:
         """Adds a line to the job's log, which everyone who may read the payload can read. A job keeps its newest 64 KiB."""
@@ -307,6 +318,6 @@ class Batch:
             self._is_cancelled = True
 
 
-def _snapshot(value: object) -> Any:
+def _snapshot(value: object, name: str = "") -> Any:
     """Copies a value, so that later changes do not affect it. An invalid JSON value raises an error in the handler."""
-    return json.loads(encode(value))
+    return json.loads(encode(value, name))

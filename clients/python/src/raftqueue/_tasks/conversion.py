@@ -3,6 +3,7 @@
 import base64
 import dataclasses
 import enum
+import json
 import re
 import typing
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -13,6 +14,8 @@ from types import NoneType, UnionType
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
 
+from .._options import encode
+from .._values import has_several_values
 from .models import dump_model, model_loader
 from .round_trip import find_difference, is_model
 
@@ -102,6 +105,7 @@ class Converters:
 
         def convert(value: Any) -> Any:
             _expect(isinstance(value, dict), "an object", value)
+            _reject_repeated_keys(value)
             if missing := [name for name in required if name not in value]:
                 raise MismatchError("a value is required", (missing[0],))
             if others is None and (unknown := [name for name in value if name not in converters]):
@@ -230,7 +234,12 @@ def lossless(dump: Convert, load: Convert) -> Convert:
 
     def convert(value: object) -> Any:
         dumped = dump(value)
-        if difference := find_difference(value, load(dumped)):
+        try:
+            received = json.loads(encode(dumped))
+        except (TypeError, ValueError) as error:
+            raise MismatchError(str(error)) from None
+        # `dumped` shares members with the value, and the comparison skips identical objects.
+        if difference := find_difference(value, load(dumped if received == dumped else received)):
             raise MismatchError(*difference)
         return dumped
 
@@ -265,9 +274,15 @@ def _scalar(cls: type) -> Convert:
 def _mapping(convert_item: Convert) -> Convert:
     def convert(value: Any) -> Any:
         _expect(isinstance(value, Mapping) and all(isinstance(key, str) for key in value), "an object with string keys", value)
+        _reject_repeated_keys(value)
         return {key: _at(key, convert_item, item) for key, item in value.items()}
 
     return convert
+
+
+def _reject_repeated_keys(mapping: Any) -> None:
+    if type(mapping) is not dict and (repeated := [key for key in mapping if has_several_values(mapping, key)]):
+        raise MismatchError("the key has several values, so use getlist", (repeated[0],))
 
 
 def _required_keys(cls: Any) -> list[str]:

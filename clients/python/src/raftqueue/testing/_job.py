@@ -141,6 +141,9 @@ class FakeJob(RunningJob):
         """Acts as if the worker were stopping: `Cursor.advance` and the next step that would run raise `JobSuspended`."""
         self._local_run.is_stopping = True
 
+    def _reject_progress(self, error: Exception) -> NoReturn:
+        raise error
+
     def _waits(self) -> NoReturn:
         raise RuntimeError(_NEEDS_NODE)
 

@@ -9,7 +9,9 @@ import pytest
 import test_django
 from asgiref.sync import async_to_sync
 from django.db import connection, transaction
+from django.http import QueryDict
 from django.tasks.exceptions import TaskResultDoesNotExist
+from django.utils.translation import gettext_lazy
 from test_django import both_kinds, finished, tasks, until
 
 import raftqueue
@@ -69,6 +71,16 @@ def test_a_failure_after_the_commit_is_raised_and_spares_other_tasks(node, caplo
     assert finished(node, kept).return_value == 1
 
 
+@pytest.mark.parametrize("value", [{1: 2}, gettext_lazy("Yes"), QueryDict("a=1&a=2"), {1}, float("nan"), b"\xff"], ids=type)
+def test_an_argument_that_would_lose_data_is_rejected_before_the_commit(value):
+    with transaction.atomic(), pytest.raises((TypeError, ValueError), match=r"kwargs\.second\.0"):
+        tasks.add.enqueue([], second=[value])
+
+
+def test_djangos_own_conversions_apply(node):
+    assert finished(node, tasks.add.enqueue((QueryDict("a=1"),), [b"b"])).return_value == [{"a": "1"}, "b"]
+
+
 @contextmanager
 def manual_rollback():
     transaction.set_autocommit(False)
@@ -98,7 +110,7 @@ def test_a_test_case_with_two_databases_can_run_its_commit_hooks(node):
         Case._rollback_atomics(atomics)
 
 
-def test_the_outbox_needs_no_cluster(node, configure):
+def test_the_outbox_needs_no_cluster(node, configure, signals):
     configure(outbox=True)
     cursor = connection.cursor()
     cursor.execute("create schema tasks; alter role current_user set search_path = tasks; set search_path = tasks")
@@ -111,6 +123,10 @@ def test_the_outbox_needs_no_cluster(node, configure):
             dropped = tasks.add.enqueue(6)
         with pytest.raises(TaskResultDoesNotExist):
             dropped.refresh()
+        with pytest.raises(ZeroDivisionError), transaction.atomic():
+            transaction.on_commit(lambda: 1 / 0)
+            tasks.ends.enqueue("well")
+        assert signals == ["READY"]
         info = connection.connection.info
         database = f"postgres://{info.user}:{info.password}@{info.host}:{info.port}/{info.dbname}"
         subprocess.run(["raftqueue", "relay", database, "--drain", "--server", node.url], check=True)

@@ -18,7 +18,9 @@ from .._errors import AccessDeniedError
 from .._models import Job, Json
 from .._options import NewJob, Unique
 from .._sync_client import Client
+from .._values import convert_checked
 from ..outbox import JobOutbox
+from ._commit_hooks import after_commit
 from ._discovery import find_task
 from ._result_ids import new_marker, split_id
 from ._results import job_priority, job_source, ready_result, task_result
@@ -75,7 +77,7 @@ class TaskBackend(BaseTaskBackend):
             if is_manual(connection):
                 announce()
             else:
-                connection.on_commit(announce, robust=True)
+                after_commit(connection, lambda: task_enqueued.send_robust(type(self), task_result=result))
         elif any(map(is_manual, [connection, *(transactions := open_transactions())])):
             raise TransactionManagementError("With autocommit off, a task cannot wait for the commit. Set the option 'outbox'.")
         elif not transactions:
@@ -129,7 +131,7 @@ class TaskBackend(BaseTaskBackend):
             run_at = timezone.make_aware(run_at, timezone.get_default_timezone())
         options = self._settings.job_options | self._settings.task_options.get(task.module_path, {})
         options |= {"type": task.module_path, "priority": job_priority(task), "run_at": run_at, "source": job_source(task)}
-        return normalize_json({"args": args, "kwargs": kwargs}), options
+        return convert_checked({"args": args, "kwargs": kwargs}, normalize_json), options
 
 
 def checked_backend(backend: BaseTaskBackend) -> TaskBackend:

@@ -4,7 +4,7 @@ import contextvars
 import json
 from collections.abc import Callable
 from functools import partial
-from weakref import WeakValueDictionary
+from weakref import WeakValueDictionary, finalize
 
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.backends.base.base import BaseDatabaseWrapper
@@ -12,6 +12,7 @@ from django.tasks import TaskResult
 
 from .._logs import logger
 from .._models import Json
+from ._commit_hooks import after_commit
 
 # Only the commit hooks refer to a pending task, so a rollback, which discards them, also removes the entry.
 _pending: WeakValueDictionary[str, "_PendingTask"] = WeakValueDictionary()
@@ -22,31 +23,26 @@ class _PendingTask:
         self.result = result
         self._send = send
         self._open = set(transactions)
-        self._error: Exception | None = None
+        self._report_rollback: finalize[..., _PendingTask] | None = None
         self._context = contextvars.copy_context()  # Middleware must see the tenant or the trace of the call to `enqueue`.
 
     def on_commit(self, connection: BaseDatabaseWrapper) -> None:
         self._open.remove(connection)
-        if not self._open:
-            self._try_send()
-        error, self._error = self._error, None
-        if error is None:
+        name = f"{self.result.task.module_path} ({self.result.id})"
+        if self._report_rollback:
+            self._report_rollback.detach()
+        if self._open:
+            # Django has no hook for a rollback, but a rollback releases this object.
+            message = "The database %r has committed, but %s was discarded, because another database rolled back."
+            self._report_rollback = finalize(self, logger.error, message, connection.alias, name)
             return
-        # An error discards the later hooks, so the transaction's last task raises it.
-        for reference in _pending.valuerefs():
-            if (later := reference()) and connection in later._open:
-                later._error = error
-                return
-        raise error
-
-    def _try_send(self) -> None:
         try:
             self._context.run(self._send)
         except Exception as error:
-            message = f"The transaction has committed, but {self.result.task.module_path} ({self.result.id}) may be lost."
+            message = f"The transaction has committed, but {name} may be lost."
             logger.exception(message)
             error.add_note(message)
-            self._error = self._error or error
+            raise
         finally:
             del _pending[self.result.id]
 
@@ -72,7 +68,7 @@ def send_after_commit(result: TaskResult, send: Callable[[], None], transactions
     """Calls `send` when all transactions have committed, because the task may read rows from any of their databases."""
     pending = _pending[result.id] = _PendingTask(result, send, transactions)
     for connection in transactions:
-        connection.on_commit(partial(pending.on_commit, connection))
+        after_commit(connection, partial(pending.on_commit, connection))
 
 
 def pending_result(result_id: str) -> TaskResult | None:

@@ -12,12 +12,12 @@ from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
 
-from .._error_text import describe
 from .._errors import PermanentError
 from .._invocation import Ending, await_ending, call_ending, unwrap
 from .._job_run import Handler, JobRun
 from .._outcomes import Reschedule, Snooze, deciding_error, is_permanent, result_error
 from .._running_job import RunningJob
+from .._values import convert_checked
 from .._worker import Worker
 from ._backend import TaskBackend, checked_backend
 from ._database import DatabaseMiddleware
@@ -159,7 +159,7 @@ class _InvalidResultError(PermanentError):
     """Prevents a retry, but is reported as the original exception, as Django's own backends report it."""
 
     def __init__(self, original: Exception) -> None:
-        super().__init__(describe(original))
+        super().__init__("".join(traceback.format_exception_only(original) + traceback.format_exception(original)).strip())
         self.original = original
 
 
@@ -167,7 +167,7 @@ def _serializable(value: object) -> Any:
     if isinstance(value, Reschedule | Snooze):
         return value
     try:
-        value = normalize_json(value)
+        value = convert_checked(value, normalize_json, "result")
     except (TypeError, ValueError, RecursionError) as error:
         raise _InvalidResultError(error) from None
     if rejection := result_error(value):

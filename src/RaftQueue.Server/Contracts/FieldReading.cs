@@ -139,13 +139,4 @@ public static class FieldReading
         errors.Add(name, detail);
         reader.Skip();
     }
-
-    /// <summary>Rejects a field that the API defines but this version does not implement.</summary>
-    public static void NotImplemented(scoped ref ValueReader reader, RequestErrors errors, string? name)
-    {
-        if (reader.TryTakeNull())
-            return;
-        errors.Add(ProblemCode.NotImplemented, name, $"\"{name}\" is not available yet in this version.");
-        reader.Skip();
-    }
 }

@@ -100,7 +100,7 @@ public sealed partial class OpenApiFuzzTests(ITestOutputHelper output) : IAsyncL
             response = await SendAsync(call, identifier);
             (sent, accepted) = (sent + 1, accepted + (IsAccepted(response) ? 1 : 0));
             string failure = $"{operation.Id} {string.Join(' ', call.Parameters)} {call.Body}: {response}";
-            if (response.Status is >= 500 and not 501)
+            if (response.Status >= 500)
                 _failures.Insert(0, failure);
             else if (response.Status != 200 && HandlerValue().IsMatch(call.Pointer))
                 _failures.Add($"One item failed the whole request: {failure}");

@@ -92,14 +92,15 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Theory]
-    [InlineData("PATCH /v1/queues/later", """{"defaults":{"onDependencyFailure":"run"}}""")]
-    public async Task APlannedFieldReturnsNotImplementedAndHasNoEffect(string address, string body)
+    [InlineData("runAt", "\"2030-01-01T00:00:00Z\"")]
+    [InlineData("onDependencyFailure", "\"run\"")]
+    [InlineData("external", "{}")]
+    public async Task AFieldThatCannotBeADefaultIsInvalid(string name, string value)
     {
-        string[] parts = address.Split(' ');
-        var method = new HttpMethod(parts.Length > 1 ? parts[0] : "POST");
-        Reply reply = await node.Http.SendAsync(method, parts[^1], Encoding.UTF8.GetBytes(body), "application/json");
-        Assert.Equal((501, "not_implemented"), (reply.Status, reply.Code));
-        Assert.Contains("not available yet", reply.Json["detail"]!.GetValue<string>(), StringComparison.Ordinal);
+        byte[] body = Encoding.UTF8.GetBytes($$$"""{"defaults":{"{{{name}}}":{{{value}}}}}""");
+        Reply reply = await node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/later", body, "application/json");
+        Assert.Equal((400, "invalid_request"), (reply.Status, reply.Code));
+        Assert.Equal([$"/defaults/{name}"], reply.Pointers);
         Assert.Equal(404, (await node.Http.GetReplyAsync("/v1/queues/later")).Status);
     }
 
@@ -457,8 +458,7 @@ public sealed class ConventionsTests(TestNode node) : IClassFixture<TestNode>
                     new HttpRequestMessage(new HttpMethod(method), address),
                     HttpCompletionOption.ResponseHeadersRead
                 );
-                if ((int)response.StatusCode != 501)
-                    served.Add($"{method} {route.RoutePattern.RawText}");
+                served.Add($"{method} {route.RoutePattern.RawText}");
             }
         }
 

@@ -39,8 +39,4 @@ public sealed record Problem(ProblemCode Code, string Detail)
     /// <summary>Creates a problem for invalid input at one JSON pointer.</summary>
     public static Problem Invalid(string pointer, string detail) =>
         new(ProblemCode.InvalidRequest, detail) { Errors = [new RequestError(pointer, detail)] };
-
-    /// <summary>Creates a problem for a part of the API that this version does not implement.</summary>
-    public static Problem NotImplemented(string what) =>
-        new(ProblemCode.NotImplemented, $"{what} is not available yet in this version.");
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using RaftQueue.Jobs;
 using RaftQueue.JobService;
@@ -116,8 +117,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
                 CheckDeadLetterQueue(ref reader, name);
                 break;
             default:
-                FieldReading.NotImplemented(ref reader, _errors, name);
-                break;
+                throw new UnreachableException($"The setting {name} is not validated.");
         }
     }
 
@@ -162,10 +162,18 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
             if (name == "leaseMs")
                 FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs);
             else if (name is "runAt" or "onDependencyFailure" or "external")
-                FieldReading.NotImplemented(ref reader, _errors, name);
+                RejectAsDefault(ref reader, name);
             else
                 parser.ReadField(ref reader, ref job, name);
         }
+    }
+
+    private void RejectAsDefault(scoped ref ValueReader reader, string name)
+    {
+        if (reader.TryTakeNull())
+            return;
+        _errors.Add(name, $"Cannot be a default of the queue. Set it on each job{(name == "runAt" ? ", or use delayMs" : "")}.");
+        reader.Skip();
     }
 
     private void CheckUniqueBy(scoped ref ValueReader reader, string name)

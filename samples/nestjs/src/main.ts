@@ -7,7 +7,10 @@
 // `npm test` starts its own node, and needs `raftqueue` on the PATH.
 import { NestFactory } from "@nestjs/core";
 import { AppModule } from "./app.module.js";
+import { JobQueue } from "./job-queue.js";
+import { MailWorker } from "./mail.worker.js";
 
 const app = await NestFactory.create(AppModule);
-app.enableShutdownHooks();
 await app.listen(process.env.PORT ?? 3000);
+await app.get(JobQueue).work(app.get(MailWorker).options()); // Resolves after SIGTERM, when no job is running.
+await app.close();

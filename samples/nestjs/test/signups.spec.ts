@@ -1,9 +1,10 @@
 import type { INestApplication } from "@nestjs/common";
 import { Test } from "@nestjs/testing";
-import { startNode, type TestNode } from "raftqueue/testing";
+import { runDueJobs, startNode, type TestNode } from "raftqueue/testing";
 import request from "supertest";
 import { AppModule } from "../src/app.module.js";
 import { JobQueue } from "../src/job-queue.js";
+import { MailWorker } from "../src/mail.worker.js";
 import { Mailer } from "../src/mailer.js";
 
 const sent: string[] = [];
@@ -27,9 +28,9 @@ afterAll(async () => {
 }, 60_000);
 
 test("a signup sends a welcome mail", async () => {
-  const { body } = await request(app.getHttpServer()).post("/signups").send({ email: "ada@example.org" }).expect(202);
+  await request(app.getHttpServer()).post("/signups").send({ email: "ada@example.org" }).expect(202);
 
-  await app.get(JobQueue).waitForResult(body.jobId);
+  await runDueJobs(app.get(JobQueue), app.get(MailWorker).options());
 
   expect(sent).toEqual(["ada@example.org: Welcome"]);
 }, 60_000);

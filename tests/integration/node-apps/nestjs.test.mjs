@@ -69,11 +69,42 @@ test("the sample passes its tests", () => {
   execFileSync("npm", ["test", "--", "--no-cache", "--runInBand"], { cwd: "nestjs", stdio: "pipe" });
 });
 
-test("the sample compiles, runs a job, and exits on SIGTERM", async (t) => {
-  await succeeds(t, [tsc, "--project", "nestjs"]);
+/** Runs the sample's main.js with a slow mailer, and a slow provider whose hooks NestJS runs inside those of the worker. */
+const withDatabase = `
+  import { setTimeout } from "node:timers/promises";
+  import { AppModule } from "./nestjs/out/src/app.module.js";
+  import { MailWorker } from "./nestjs/out/src/mail.worker.js";
+  import { Mailer } from "./nestjs/out/src/mailer.js";
+  let isOpen = false;
+  class Database {
+    async onApplicationBootstrap() { await setTimeout(1000); isOpen = true; }
+    onModuleDestroy() { isOpen = false; }
+  }
+  Reflect.defineMetadata("design:paramtypes", [MailWorker], Database);
+  Reflect.defineMetadata("providers", [...Reflect.getMetadata("providers", AppModule), Database], AppModule);
+  Mailer.prototype.send = async () => {
+    console.log("started", isOpen);
+    await new Promise((resolve) => process.once("SIGTERM", resolve));
+    await setTimeout(300);
+    console.log("ended", isOpen);
+  };
+  await import("./nestjs/out/src/main.js");`;
+
+test("the sample compiles", (t) => succeeds(t, [tsc, "--project", "nestjs"]));
+
+test("the sample's jobs run only between the other providers' hooks", async (t) => {
+  await client.enqueue("mail", { type: "tips", payload: { email: "ada@example.org" } });
+  const run = startNode(t, ["--input-type=module", "-e", withDatabase], { PORT: "0" });
+  await until(() => /^started/m.test(run.output));
+  run.child.kill("SIGTERM");
+  await run.exited;
+  assert.deepEqual(run.output.match(/^(started|ended).*/gm), ["started true", "ended true"]);
+});
+
+test("the sample runs a job, and exits on SIGTERM", async (t) => {
   const run = startNode(t, ["nestjs/out/src/main.js"], { PORT: "0" });
   await client.enqueue("mail", { type: "welcome", payload: { email: "ada@example.org" } });
   await until(() => run.output.includes("To ada@example.org: Welcome"));
   run.child.kill("SIGTERM");
-  assert.equal(await run.exited, "SIGTERM");
+  assert.equal(await run.exited, 0);
 });

@@ -19,7 +19,7 @@ shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.js
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {src,tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
   {tests,jepsen-style-tests}/*.Tests tests/{golden,benchmarks}
-  tests/integration/{aspire,dotnet-apps,node-apps,opentofu,platform,python-apps,resume,site,tour}
+  tests/integration/{aspire,aspnet-host,dotnet-apps,node-apps,opentofu,platform,python-apps,resume,site,tour}
   jepsen-style-tests/faults/memory .github site
 )
 
@@ -96,6 +96,7 @@ suite site              -       $integration/site/run.sh                soak
 suite programs          program "$integration/conformance/run.sh --scenario generated_programs --programs 300" soak
 suite temporal          -       $integration/conformance/temporal/run.sh soak
 suite import-current    program $integration/import/current.sh          soak
+suite aspnet-host       program $integration/aspnet-host/run.sh         soak
 suite dotnet-apps       program $integration/dotnet-apps/run.sh         soak
 suite node-apps         program $integration/node-apps/run.sh           soak
 suite opentofu          program $integration/opentofu/run.sh            soak

@@ -10,16 +10,14 @@ namespace RaftQueue.Extensions.Hosting;
 internal sealed class JobWorkers(
     IEnumerable<JobHandlers.Registration> registrations,
     IServiceProvider services,
+    IHostApplicationLifetime application,
     IOptions<HostOptions> host,
     ILogger<JobWorkers> logger
-) : IHostedService, IDisposable
+) : IHostedLifecycleService, IDisposable
 {
-    /// <summary>Running jobs are cancelled this long before the shutdown timeout, which leaves time to release them.</summary>
-    private static readonly TimeSpan ReleaseTime = TimeSpan.FromSeconds(3);
+    private readonly WorkerLifetime _lifetime = new(application);
 
-    private readonly CancellationTokenSource _stop = new();
-    private readonly CancellationTokenSource _abort = new();
-    private Task _workers = Task.CompletedTask;
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
@@ -28,11 +26,25 @@ internal sealed class JobWorkers(
         [
             .. registrations.Select(handler => handler.ClientName).Distinct(StringComparer.Ordinal).SelectMany(CreateWorkers),
         ];
-        _workers = Task.WhenAll(
-            workers.Select(worker => Task.Run(() => worker.RunAsync(_stop.Token, _abort.Token), CancellationToken.None))
+        _lifetime.RunWhenStarted(WorkerLifetime.GracePeriodWithin(host.Value.ShutdownTimeout), (stop, abort) =>
+            Task.WhenAll(workers.Select(worker => worker.RunAsync(stop, abort)))
         );
         return Task.CompletedTask;
     }
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        if (!await _lifetime.StopAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))
+            logger.LogWarning("Some jobs have not stopped in time. Each loses an attempt when its lease expires");
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public void Dispose() => _lifetime.Dispose();
 
     private IEnumerable<QueueWorker> CreateWorkers(string? clientName)
     {
@@ -45,25 +57,5 @@ internal sealed class JobWorkers(
                 _ = QueueWorker.CreateOptions(handlers);
             yield return new QueueWorker(client, handlers, services, failingQueues, logger);
         }
-    }
-
-    /// <summary>
-    /// Stops leasing and waits for running jobs. Shortly before the shutdown timeout, the remaining jobs are cancelled and
-    /// released.
-    /// </summary>
-    public async Task StopAsync(CancellationToken cancellationToken)
-    {
-        TimeSpan shutdownTimeout = host.Value.ShutdownTimeout;
-        _abort.CancelAfter(shutdownTimeout > ReleaseTime * 2 ? shutdownTimeout - ReleaseTime : shutdownTimeout / 2);
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAny(_workers, Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken)).ConfigureAwait(false);
-        if (_workers.IsCompleted)
-            await _workers.ConfigureAwait(false);
-    }
-
-    public void Dispose()
-    {
-        _stop.Dispose();
-        _abort.Dispose();
     }
 }

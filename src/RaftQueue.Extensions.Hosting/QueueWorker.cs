@@ -15,8 +15,6 @@ internal sealed class QueueWorker(
     ILogger logger
 )
 {
-    private const int DefaultConcurrency = 10;
-
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MinReleaseDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxReleaseDelay = TimeSpan.FromMinutes(5);
@@ -59,7 +57,7 @@ internal sealed class QueueWorker(
     /// <exception cref="ArgumentException">The configured concurrency is less than the size of a batch.</exception>
     public static WorkerOptions CreateOptions(JobHandlers handlers)
     {
-        int concurrency = Math.Max(DefaultConcurrency, handlers.TotalBatchSize);
+        int concurrency = Math.Max(WorkerOptions.DefaultConcurrency, handlers.TotalBatchSize);
         WorkerOptions options = handlers.Configure(new WorkerOptions { Queues = [handlers.Queue], Concurrency = concurrency });
         if (handlers.MaxBatchSize > 1)
             options.RequireRoomFor(handlers.MaxBatchSize);

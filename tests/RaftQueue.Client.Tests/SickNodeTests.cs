@@ -75,7 +75,9 @@ public sealed class SickNodeTests
         );
         using RaftQueueClient client = servers.Client(retryFor: TimeSpan.Zero);
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, (_, _) => throw new InvalidOperationException());
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], Concurrency = 1 }, (_, _) =>
+            throw new InvalidOperationException()
+        );
         Task running = Task.Run(() => worker.RunAsync(stop.Token));
         while (Volatile.Read(ref calls) < 6)
             await Task.Delay(10, stop.Token);

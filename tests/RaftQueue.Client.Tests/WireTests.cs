@@ -329,7 +329,12 @@ public sealed class WireTests
     {
         var queue = new FakeQueue("1");
         using RaftQueueClient client = queue.Servers.Client();
-        var options = new WorkerOptions { Queues = ["mail=3", "reports=1"], StopWhenEmpty = true };
+        var options = new WorkerOptions
+        {
+            Queues = ["mail=3", "reports=1"],
+            Concurrency = 1,
+            StopWhenEmpty = true,
+        };
         await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done())).RunAsync(CancellationToken.None);
         Assert.Equal(
             ["/v1/queues/mail", "/v1/queues/reports"],

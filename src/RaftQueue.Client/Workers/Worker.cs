@@ -81,7 +81,7 @@ public sealed class Worker
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(batchOptions);
         if (!options.HasConcurrency)
-            return options with { Concurrency = batchOptions.MaxSize };
+            return options with { Concurrency = Math.Max(options.Concurrency, batchOptions.MaxSize) };
         options.RequireRoomFor(batchOptions.MaxSize);
         return options;
     }

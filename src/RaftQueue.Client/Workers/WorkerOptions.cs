@@ -3,6 +3,8 @@ namespace RaftQueue.Client;
 /// <summary>Configures a <see cref="Worker"/>.</summary>
 public sealed record WorkerOptions
 {
+    internal const int DefaultConcurrency = 10;
+
     private readonly int? _concurrency;
 
     /// <summary>
@@ -11,11 +13,11 @@ public sealed record WorkerOptions
     public required IReadOnlyList<string> Queues { get; init; }
 
     /// <summary>
-    /// The maximum number of jobs that run concurrently. The default is 1, or the size of a batch for a batch handler.
+    /// The maximum number of jobs that run concurrently. The default is 10, or the size of a batch if that is more.
     /// </summary>
     public int Concurrency
     {
-        get => _concurrency ?? 1;
+        get => _concurrency ?? DefaultConcurrency;
         init => _concurrency = value;
     }
 

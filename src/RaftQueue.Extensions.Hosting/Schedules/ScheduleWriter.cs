@@ -11,6 +11,7 @@ namespace RaftQueue.Extensions.Hosting;
 internal sealed class ScheduleWriter(
     IEnumerable<DeclaredSchedule> declared,
     IServiceProvider services,
+    IHostApplicationLifetime application,
     ILogger<ScheduleWriter> logger
 ) : BackgroundService
 {
@@ -33,8 +34,15 @@ internal sealed class ScheduleWriter(
         return base.StartAsync(cancellationToken);
     }
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        Task.WhenAll(_pending.Select(each => PutAsync(each.Declared, each.Client, each.Schedule, stoppingToken)));
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        // A version that fails to start must not change the schedules of the version that keeps running.
+        using var started = CancellationTokenSource.CreateLinkedTokenSource(application.ApplicationStarted, stoppingToken);
+        await Task.Delay(Timeout.Infinite, started.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await Task.WhenAll(_pending.Select(each => PutAsync(each.Declared, each.Client, each.Schedule, stoppingToken)))
+            .ConfigureAwait(false);
+    }
 
     private async Task PutAsync(
         DeclaredSchedule declared,

@@ -15,11 +15,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
 {
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(2);
 
-    /// <summary>The time that cancelled jobs need to be released before the host's shutdown timeout.</summary>
-    private static readonly TimeSpan ReleaseTime = TimeSpan.FromSeconds(3);
-
-    private readonly CancellationTokenSource _stop = new();
-    private readonly CancellationTokenSource _abort = new();
+    private readonly WorkerLifetime _lifetime;
     private readonly RecentMessages _errors = new();
     private readonly RaftQueueStorage _storage;
     private readonly BackgroundJobServerOptions _options;
@@ -27,7 +23,6 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
     private readonly FailingQueues _failingQueues;
     private readonly JobExecutor _executor;
     private readonly ILogger _logger;
-    private Task _running = Task.CompletedTask;
 
     public HangfireServer(RaftQueueStorage storage, BackgroundJobServerOptions options, IServiceProvider services)
     {
@@ -40,6 +35,7 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             );
         }
 
+        _lifetime = new WorkerLifetime(services.GetRequiredService<IHostApplicationLifetime>());
         _storage = storage;
         _options = options;
         _services = services;
@@ -69,40 +65,29 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>Jobs may rely on what other hosted services do when they start, such as migrating a database.</summary>
-    public Task StartedAsync(CancellationToken cancellationToken)
+    /// <summary>Running jobs are cancelled after the stop timeout, or in time for the host's own timeout.</summary>
+    public Task StartAsync(CancellationToken cancellationToken)
     {
         // A test queue passes jobs to this server itself.
-        if (!ClientRegistry.IsReplaced(_services))
-            _running = Task.Run(RunAsync, CancellationToken.None);
+        if (ClientRegistry.IsReplaced(_services))
+            return Task.CompletedTask;
+        TimeSpan grace = WorkerLifetime.GracePeriodWithin(
+            _services.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout
+        );
+        if (
+            _options.StopTimeout != Timeout.InfiniteTimeSpan
+            && (grace == Timeout.InfiniteTimeSpan || _options.StopTimeout < grace)
+        )
+            grace = _options.StopTimeout;
+        _lifetime.RunWhenStarted(grace, RunAsync);
         return Task.CompletedTask;
     }
 
-    /// <summary>
-    /// Stops leasing, and cancels the running jobs after the stop timeout, or in time for the host's own timeout.
-    /// </summary>
-    public Task StoppingAsync(CancellationToken cancellationToken)
-    {
-        TimeSpan host = _services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
-        TimeSpan grace = _options.StopTimeout;
-        if (host != Timeout.InfiniteTimeSpan)
-        {
-            TimeSpan latest = host > ReleaseTime * 2 ? host - ReleaseTime : host / 2;
-            grace = grace == Timeout.InfiniteTimeSpan || grace > latest ? latest : grace;
-        }
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-        _abort.CancelAfter(grace);
-        return _stop.CancelAsync();
-    }
-
-    public async Task StopAsync(CancellationToken cancellationToken)
+    public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        await _running
-            .WaitAsync(_options.ShutdownTimeout, cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_running.IsCompleted)
+        if (await _lifetime.StopAsync(_options.ShutdownTimeout, cancellationToken).ConfigureAwait(false))
             return;
         _logger.LogWarning(
             "Jobs of queues {Queues} have not stopped in time, and run again when their leases expire",
@@ -110,12 +95,13 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
         );
     }
 
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public void Dispose()
     {
-        _stop.Dispose();
-        _abort.Dispose();
+        _lifetime.Dispose();
         _executor.Dispose();
     }
 
@@ -135,10 +121,8 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
         return [.. settings.Where(each => !Equals(each.Read(options), each.Read(defaults))).Select(each => each.Name)];
     }
 
-    private async Task RunAsync()
+    private async Task RunAsync(CancellationToken stop, CancellationToken abort)
     {
-        CancellationToken stop = _stop.Token;
-        CancellationToken abort = _abort.Token;
         var options = new WorkerOptions
         {
             Queues = _options.Queues,

@@ -163,6 +163,7 @@ public sealed class WorkerLogTests
         var options = new WorkerOptions
         {
             Queues = ["q"],
+            Concurrency = 1,
             StopWhenEmpty = true,
             ProgressInterval = interval,
             OnError = errors.Add,

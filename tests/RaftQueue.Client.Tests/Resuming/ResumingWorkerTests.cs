@@ -229,7 +229,7 @@ public sealed class ResumingWorkerTests : IDisposable
     {
         using RaftQueueClient client = _queue.Servers.Client();
         Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["q"])));
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, async (run, _) =>
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], Concurrency = 1 }, async (run, _) =>
         {
             await run.WaitForJobsAsync("w", [1, 2]);
             return JobOutcome.Done();
@@ -245,11 +245,16 @@ public sealed class ResumingWorkerTests : IDisposable
         _queue = new FakeQueue("1", "2");
         using RaftQueueClient client = _queue.Servers.Client();
         var batch = new BatchHandlerOptions { MaxSize = 2, MaxWait = TestTimeout };
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], MaxJobs = 2 }, batch, async (runs, _) =>
-        {
-            await runs[0].WaitForEventAsync("w", "id");
-            return [JobOutcome.Done(), JobOutcome.Done()];
-        });
+        var worker = new Worker(
+            client,
+            new WorkerOptions { Queues = ["q"], MaxJobs = 2 },
+            batch,
+            async (runs, _) =>
+            {
+                await runs[0].WaitForEventAsync("w", "id");
+                return [JobOutcome.Done(), JobOutcome.Done()];
+            }
+        );
         await worker.RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
         Assert.Equal([false, true], _queue.Calls("release").Select(item => item.TryGetProperty("dependsOn", out _)).Order());
     }
@@ -269,6 +274,7 @@ public sealed class ResumingWorkerTests : IDisposable
         var options = new WorkerOptions
         {
             Queues = ["q"],
+            Concurrency = 1,
             StopWhenEmpty = true,
             ProgressInterval = _progressInterval,
             OnFinished = (_, outcome, _) => _outcomes.Enqueue(outcome),

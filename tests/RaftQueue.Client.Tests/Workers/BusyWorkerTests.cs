@@ -54,7 +54,12 @@ public sealed class BusyWorkerTests
                 ? FakeServers.Problem(503, "overloaded")
                 : null;
         using RaftQueueClient client = queue.Servers.Client();
-        var options = new WorkerOptions { Queues = ["q"], StopWhenEmpty = true };
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            Concurrency = 1,
+            StopWhenEmpty = true,
+        };
         await new Worker(client, options, (run, _) =>
             Task.FromResult(run.Job.Payload?.Text == "1" ? JobOutcome.Done(JsonText.Parse("1")) : JobOutcome.Done())
         )
@@ -116,6 +121,7 @@ public sealed class BusyWorkerTests
         var options = new WorkerOptions
         {
             Queues = ["q"],
+            Concurrency = 1,
             StopWhenEmpty = true,
             OnFinished = (run, _, result) => steps.Enqueue($"{result.Status} {run.Job.Payload}"),
         };

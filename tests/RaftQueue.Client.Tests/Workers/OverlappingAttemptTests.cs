@@ -22,7 +22,7 @@ public sealed class OverlappingAttemptTests
     [Fact]
     public async Task AnImmediateRetryRuns()
     {
-        await RunAsync(_queue, Once with { MaxJobs = 3 }, () => throw new IOException());
+        await RunAsync(_queue, Once with { Concurrency = 1, MaxJobs = 3 }, () => throw new IOException());
         Assert.Equal(3, _queue.Calls("nack").Count);
     }
 

@@ -8,7 +8,12 @@ public sealed class PrefetchingWorkerTests
 {
     private const int Jobs = 2000;
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
-    private static readonly WorkerOptions Draining = new() { Queues = ["q"], StopWhenEmpty = true };
+    private static readonly WorkerOptions Draining = new()
+    {
+        Queues = ["q"],
+        Concurrency = 1,
+        StopWhenEmpty = true,
+    };
 
     private readonly FakeQueue _queue = new([.. Enumerable.Repeat("1", Jobs)]) { Prefetches = true };
     private readonly ConcurrentQueue<string> _started = new();

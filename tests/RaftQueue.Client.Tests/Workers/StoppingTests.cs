@@ -72,7 +72,12 @@ public sealed class StoppingTests : IDisposable
                 OnNoResponse = _ => _stop.Cancel(),
             }
         );
-        var options = new WorkerOptions { Queues = ["q"], OnError = error => Assert.Fail(error.Message) };
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            Concurrency = 1,
+            OnError = error => Assert.Fail(error.Message),
+        };
         await new Worker(client, options, (_, _) => Task.FromResult(JobOutcome.Done()))
             .RunAsync(_stop.Token)
             .WaitAsync(TestTimeout);
@@ -86,7 +91,12 @@ public sealed class StoppingTests : IDisposable
         queue.Before = request => request.Path == "/v1/leases" ? null : FakeServers.Silence;
         using RaftQueueClient client = queue.Servers.Client(TimeSpan.FromDays(1));
         LeaseResult? reported = null;
-        var options = new WorkerOptions { Queues = ["q"], OnFinished = (_, _, result) => reported = result };
+        var options = new WorkerOptions
+        {
+            Queues = ["q"],
+            Concurrency = 1,
+            OnFinished = (_, _, result) => reported = result,
+        };
         var worker = new Worker(client, options, async (_, cancellationToken) =>
         {
             await _stop.CancelAsync();

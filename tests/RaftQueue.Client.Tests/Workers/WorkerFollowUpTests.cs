@@ -107,6 +107,7 @@ public sealed class WorkerFollowUpTests
         var options = new WorkerOptions
         {
             Queues = ["q"],
+            Concurrency = 1,
             StopWhenEmpty = true,
             ExtendInterval = TimeSpan.FromMilliseconds(20),
             OnFinished = (_, outcome, _) => _reported = outcome,

@@ -13,6 +13,7 @@ public sealed class WorkerPermissionTests
         new()
         {
             Queues = ["q"],
+            Concurrency = 1,
             StopWhenEmpty = true,
             OnError = _errors.Enqueue,
             OnFinished = (run, outcome, result) => _finished[run.Job.Id] = (run, outcome, result),

@@ -241,7 +241,7 @@ public sealed class WorkerTests
         var queue = new FakeQueue("1", "2");
         using var stop = new CancellationTokenSource();
         using RaftQueueClient client = queue.Servers.Client();
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, async (_, cancellationToken) =>
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], Concurrency = 1 }, async (_, cancellationToken) =>
         {
             await stop.CancelAsync();
             Assert.False(cancellationToken.IsCancellationRequested);
@@ -258,7 +258,7 @@ public sealed class WorkerTests
         var queue = new FakeQueue("1");
         using var abort = new CancellationTokenSource();
         using RaftQueueClient client = queue.Servers.Client();
-        var worker = new Worker(client, new WorkerOptions { Queues = ["q"] }, async (run, cancellationToken) =>
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], Concurrency = 1 }, async (run, cancellationToken) =>
         {
             await abort.CancelAsync();
             return await UntilCancelledAsync(run, cancellationToken);
@@ -298,6 +298,7 @@ public sealed class WorkerTests
         var options = new WorkerOptions
         {
             Queues = ["q"],
+            Concurrency = 1,
             StopWhenEmpty = true,
             OnError = _ => errors++,
         };

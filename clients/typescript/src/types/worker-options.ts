@@ -32,7 +32,7 @@ export interface WorkerOptions<Jobs = AnyJobs> {
   signal?: AbortSignal;
   /** Whether SIGTERM and SIGINT shut the worker down gracefully. A second one ends the grace period. Default: true. */
   handleSignals?: boolean;
-  /** How long running jobs may take to finish during a shutdown before they are aborted and released. Default: 20,000. */
+  /** How long running jobs may take to finish during a shutdown before they are aborted and released. Default: 25,000. */
   gracePeriodMs?: number;
   /** Receives failures of jobs and requests. Default: `console`. */
   logger?: Logger;

@@ -71,7 +71,7 @@ export class Worker {
     this.#handlers = new HandlerTable(options, logger, this.#stopping.signal);
     this.#concurrency = this.#handlers.concurrency;
     this.#maxPrefetch = requireInteger("maxPrefetch", options.maxPrefetch ?? 200, 0);
-    this.#gracePeriodMs = requireAtLeast("gracePeriodMs", options.gracePeriodMs ?? 20_000, 0);
+    this.#gracePeriodMs = requireAtLeast("gracePeriodMs", options.gracePeriodMs ?? 25_000, 0);
     this.#context = {
       client,
       enqueuer: new Enqueuer(transport, pipeline),

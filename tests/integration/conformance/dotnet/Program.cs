@@ -20,9 +20,9 @@ switch (args)
         await WorkAsync(
             queues.Split(','),
             types.Split(','),
-            int.Parse(concurrency),
+            concurrency == "default" ? null : int.Parse(concurrency),
             Milliseconds(leaseMs),
-            Milliseconds(graceMs),
+            graceMs == "default" ? null : Milliseconds(graceMs),
             JsonSerializer.Deserialize<ExtraOptions>(rest is [var json] ? json : "{}", JsonSerializerOptions.Web)!
         );
         break;
@@ -30,13 +30,18 @@ switch (args)
         throw new ArgumentException("Usage: produce RETRY_MS | work QUEUES TYPES CONCURRENCY LEASE_MS GRACE_MS [OPTIONS]");
 }
 
-async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan lease, TimeSpan grace, ExtraOptions extra)
+async Task WorkAsync(string[] queues, string[] types, int? concurrency, TimeSpan lease, TimeSpan? grace, ExtraOptions extra)
 {
     HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
     builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
 
-    // Handlers are cancelled three seconds before the shutdown timeout.
-    builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = grace + TimeSpan.FromSeconds(3));
+    // Handlers are cancelled five seconds before the shutdown timeout, or after half of a short one.
+    if (grace is { } period)
+    {
+        TimeSpan rest = TimeSpan.FromSeconds(Math.Min(5, period.TotalSeconds));
+        builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = period + rest);
+    }
+
     builder.Services.AddRaftQueue(_ => options);
     foreach (string queue in queues)
     {
@@ -59,7 +64,7 @@ async Task WorkAsync(string[] queues, string[] types, int concurrency, TimeSpan 
     WorkerOptions Configure(WorkerOptions worker) =>
         worker with
         {
-            Concurrency = concurrency,
+            Concurrency = concurrency ?? worker.Concurrency,
             Lease = lease,
             MaxPrefetch = extra.MaxPrefetch ?? worker.MaxPrefetch,
             PullAhead = extra.PullAheadMs is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null,

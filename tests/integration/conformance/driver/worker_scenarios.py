@@ -89,6 +89,21 @@ def sigterm_releases_long_job(t):
     expect("whether the released job had started", proxy.started_flags(), {True})
 
 
+def defaults(t):
+    """A slow machine can only lengthen the grace period that is measured here."""
+    for _ in range(11):
+        t.enqueue(gated=True)
+    worker = t.worker(concurrency="default", grace_ms="default")
+    worker.await_events(10, "started")
+    signalled_at = time.monotonic()
+    worker.signal(signal.SIGTERM)
+    worker.await_event("cancelled")
+    grace_seconds = time.monotonic() - signalled_at
+    worker.await_exit()
+    require(f"a grace period of {grace_seconds:.1f} s is the default", grace_seconds > 24.5)
+    expect("the number of concurrent jobs", len(worker.events("started")), 10)
+
+
 def lease_extended(t):
     """The handler reports nothing, so only the passing of time can cause an extension."""
     job_id = t.enqueue(gated=True)
@@ -203,6 +218,7 @@ def work_role_only(t):
 
 
 SCENARIOS = [
+    defaults,
     thread_pool_starved,
     work_role_only,
     lease_lost,

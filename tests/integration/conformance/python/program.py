@@ -171,7 +171,11 @@ def handle_batch_with_threads(handler, jobs):
 
 def work(handle, handle_batch, interpret, queues, types, concurrency, lease_ms, grace_ms, extra="{}"):
     extra = json.loads(extra)
-    options = {"concurrency": int(concurrency), "lease": int(lease_ms) / 1000, "grace_period": int(grace_ms) / 1000}
+    options = {"lease": int(lease_ms) / 1000}
+    if concurrency != "default":
+        options["concurrency"] = int(concurrency)
+    if grace_ms != "default":
+        options["grace_period"] = int(grace_ms) / 1000
     if "maxPrefetch" in extra:
         options["max_prefetch"] = extra["maxPrefetch"]
     if "pullAheadMs" in extra:

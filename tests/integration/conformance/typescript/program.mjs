@@ -92,9 +92,9 @@ async function work(queues, types, concurrency, leaseMs, graceMs, options = "{}"
     await new RaftQueue().work({
       queues: queues.split(","),
       handlers: Object.fromEntries(types.split(",").map((type) => [type, handlerOf(type)])),
-      concurrency: Number(concurrency),
+      concurrency: concurrency === "default" ? undefined : Number(concurrency),
       leaseMs: Number(leaseMs),
-      gracePeriodMs: Number(graceMs),
+      gracePeriodMs: graceMs === "default" ? undefined : Number(graceMs),
       maxPrefetch,
       pullAheadMs,
     });

@@ -1,0 +1,59 @@
+using Microsoft.Extensions.Hosting;
+
+namespace RaftQueue.Extensions.Hosting;
+
+/// <summary>
+/// Runs workers only while every other hosted service is running, because jobs may depend on any of them: the workers start after
+/// the application has started, stop leasing as soon as it is asked to stop, and end before the first service is stopped.
+/// </summary>
+internal sealed class WorkerLifetime(IHostApplicationLifetime application) : IDisposable
+{
+    /// <summary>The time that cancelled jobs and the other services have before the host's shutdown timeout.</summary>
+    private static readonly TimeSpan ReleaseTime = TimeSpan.FromSeconds(5);
+
+    // Neither source is disposed, because a stop can still be in progress when the host is disposed.
+    private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _abort = new();
+    private volatile Task _workers = Task.CompletedTask;
+
+    /// <summary>Returns how long running jobs may continue within a host's shutdown timeout. Both can be infinite.</summary>
+    public static TimeSpan GracePeriodWithin(TimeSpan shutdownTimeout) =>
+        shutdownTimeout == Timeout.InfiniteTimeSpan ? shutdownTimeout
+        : shutdownTimeout > ReleaseTime * 2 ? shutdownTimeout - ReleaseTime
+        : shutdownTimeout / 2;
+
+    /// <summary>Arranges for the workers to run. If the application fails to start, they never do.</summary>
+    /// <param name="run">Receives a token that ends the leasing, and one that cancels the jobs after the grace period.</param>
+    public void RunWhenStarted(TimeSpan gracePeriod, Func<CancellationToken, CancellationToken, Task> run) =>
+        application.ApplicationStarted.Register(() =>
+        {
+            // Callbacks run in reverse order, so this one precedes those that the application registered earlier, which may block.
+            application.ApplicationStopping.Register(() =>
+            {
+                _abort.CancelAfter(gracePeriod);
+                _stop.Cancel();
+            });
+            if (!_stop.IsCancellationRequested)
+                _workers = Task.Run(() => run(_stop.Token, _abort.Token), CancellationToken.None);
+        });
+
+    /// <summary>Stops the workers, and returns whether they have ended within the timeout and before the cancellation.</summary>
+    public async Task<bool> StopAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        // A host that is stopped without a signal announces this too late. All workers must stop before the first is awaited.
+        application.StopApplication();
+        Task workers = _workers;
+        await workers.WaitAsync(timeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!workers.IsCompleted)
+            return false;
+        await workers.ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Cancels the jobs of a host that is disposed without being stopped, because their services are gone.</summary>
+    public void Dispose()
+    {
+        _stop.Cancel();
+        _abort.Cancel();
+    }
+}

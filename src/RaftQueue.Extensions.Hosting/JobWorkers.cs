@@ -55,7 +55,7 @@ internal sealed class JobWorkers(
             handlers.CheckPayloadTypes(client);
             if (handlers.MaxBatchSize > 1)
                 _ = QueueWorker.CreateOptions(handlers);
-            yield return new QueueWorker(client, handlers, services, failingQueues, logger);
+            yield return new QueueWorker(client, handlers, services, failingQueues, logger, application.ApplicationStopping);
         }
     }
 }

@@ -12,7 +12,8 @@ internal sealed class QueueWorker(
     JobHandlers handlers,
     IServiceProvider services,
     FailingQueues failingQueues,
-    ILogger logger
+    ILogger logger,
+    CancellationToken hostStopping
 )
 {
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(30);
@@ -34,6 +35,7 @@ internal sealed class QueueWorker(
                     OnError = LogError + options.OnError,
                     OnFinished = LogFinished + options.OnFinished,
                     OnLeaseRequest = TrackLeaseRequest,
+                    HostStopping = hostStopping,
                 };
                 logger.LogInformation(
                     "Processing queue {Queue} with concurrency {Concurrency}",

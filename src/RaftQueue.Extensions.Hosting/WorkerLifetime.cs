@@ -14,6 +14,7 @@ internal sealed class WorkerLifetime(IHostApplicationLifetime application) : IDi
     // Neither source is disposed, because a stop can still be in progress when the host is disposed.
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationTokenSource _abort = new();
+    private RegisteredWaitHandle? _stopSignal;
     private volatile Task _workers = Task.CompletedTask;
 
     /// <summary>Returns how long running jobs may continue within a host's shutdown timeout. Both can be infinite.</summary>
@@ -27,12 +28,24 @@ internal sealed class WorkerLifetime(IHostApplicationLifetime application) : IDi
     public void RunWhenStarted(TimeSpan gracePeriod, Func<CancellationToken, CancellationToken, Task> run) =>
         application.ApplicationStarted.Register(() =>
         {
-            // Callbacks run in reverse order, so this one precedes those that the application registered earlier, which may block.
-            application.ApplicationStopping.Register(() =>
+            int hasBegun = 0;
+            void BeginStop()
             {
-                _abort.CancelAfter(gracePeriod);
+                if (Interlocked.Exchange(ref hasBegun, 1) == 0)
+                    _abort.CancelAfter(gracePeriod);
                 _stop.Cancel();
-            });
+            }
+
+            // Applications delay their stop with callbacks that block, and would delay this one. The handle is set before them.
+            CancellationToken stopping = application.ApplicationStopping;
+            stopping.Register(BeginStop);
+            _stopSignal = ThreadPool.RegisterWaitForSingleObject(
+                stopping.WaitHandle,
+                (_, _) => BeginStop(),
+                state: null,
+                Timeout.Infinite,
+                executeOnlyOnce: true
+            );
             if (!_stop.IsCancellationRequested)
                 _workers = Task.Run(() => run(_stop.Token, _abort.Token), CancellationToken.None);
         });
@@ -53,6 +66,7 @@ internal sealed class WorkerLifetime(IHostApplicationLifetime application) : IDi
     /// <summary>Cancels the jobs of a host that is disposed without being stopped, because their services are gone.</summary>
     public void Dispose()
     {
+        _stopSignal?.Unregister(waitObject: null);
         _stop.Cancel();
         _abort.Cancel();
     }

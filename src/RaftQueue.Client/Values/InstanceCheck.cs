@@ -15,7 +15,12 @@ namespace RaftQueue.Client;
 /// </summary>
 internal sealed class InstanceCheck(JsonTypeInfo info)
 {
-    private const string Advice = "its value changes. Make it a public property with init, or exclude it with [JsonIgnore].";
+    private const string Advice =
+        "its value changes. Use a public property with init that is always written, a JsonConverter for the type, or "
+        + "[JsonIgnore] if the reader does not need it.";
+
+    /// <summary>How many references the comparison of a field follows. They can form cycles.</summary>
+    private const int MaxDepth = 4;
 
     // The members of the object that is being read back have already been checked.
     [ThreadStatic]
@@ -61,11 +66,21 @@ internal sealed class InstanceCheck(JsonTypeInfo info)
         TypeCheck.RequireWritable(info);
         if (info.Kind != JsonTypeInfoKind.Object || IsGenerated(info.Type))
             return new([], []);
-        return new(
-            [.. info.Properties.Where(property => property.Get is not null && !IsAlwaysRestored(property))],
-            [.. DataOf(info.Type).Where(field => Find(info, field) is not { } property || !IsAlwaysRestored(property))]
-        );
+        FieldInfo[] fields =
+        [
+            .. DataOf(info.Type)
+                .Where(field => Find(info, field) is not { } property || !IsAlwaysRestored(property) || IsSetByCode(property)),
+        ];
+
+        // If all fields are restored, so is whatever is computed from them. Native AOT may have removed the fields' metadata.
+        if (fields is [] && RuntimeFeature.IsDynamicCodeSupported)
+            return new([], []);
+        return new([.. info.Properties.Where(property => property.Get is not null && !IsAlwaysRestored(property))], fields);
     }
+
+    /// <summary>A constructor that the application wrote can transform its argument, and would do so again for the reader.</summary>
+    private bool IsSetByCode(JsonPropertyInfo property) =>
+        property is { Set: null, CustomConverter: null } && !IsOfRuntime(info.Type);
 
     /// <summary>A member that is omitted if it has its type's default value gets the value of its initializer instead.</summary>
     private bool IsAlwaysRestored(JsonPropertyInfo property) =>
@@ -85,9 +100,13 @@ internal sealed class InstanceCheck(JsonTypeInfo info)
             !AgreeOn(property.Name, written, ofCopy)
             && AgreeOn(property.Name, written, JsonSerializer.SerializeToElement(value, info))
         );
-        return changed is not null
-            ? NameOf(changed)
-            : members.Fields.Where(field => IsLost(field.GetValue(value), field.GetValue(copy))).Select(NameOf).FirstOrDefault();
+        if (changed is not null)
+            return NameOf(changed);
+        bool Differs(FieldInfo field) => IsLost(field.GetValue(value), field.GetValue(copy), MaxDepth);
+        if (!members.Fields.Any(Differs))
+            return null;
+        _ = copy.GetHashCode(); // An entity can cache its hash code, as serializing the copy has filled other caches.
+        return members.Fields.Where(Differs).Select(NameOf).FirstOrDefault();
     }
 
     private static bool AgreeOn(string name, JsonElement left, JsonElement right) =>
@@ -95,19 +114,30 @@ internal sealed class InstanceCheck(JsonTypeInfo info)
             ? right.TryGetProperty(name, out JsonElement ofRight) && JsonElement.DeepEquals(ofLeft, ofRight)
             : !right.TryGetProperty(name, out _);
 
-    /// <summary>Compares the values of a field. It does not follow references, which can lead to services and locks.</summary>
-    private static bool IsLost(object? original, object? copy) =>
+    /// <summary>Compares the values of a field. It does not look inside the runtime's objects, such as locks.</summary>
+    private bool IsLost(object? original, object? copy, int depth) =>
         (original, copy) switch
         {
+            _ when depth == 0 || ReferenceEquals(original, copy) => false,
             (_, JsonElement { ValueKind: not JsonValueKind.Undefined }) or (null, not string) => false,
             (_, null) => true,
             (null or string or bool or (ValueType and IFormattable), _) => !copy.Equals(original),
-            (ValueType, ValueType) => IsDefault(copy) && !IsDefault(original),
+            (ValueType, ValueType) when IsDefault(copy) => !IsDefault(original),
             (IList left, IList right) => left.Count != right.Count
-                || left.Cast<object>().Zip(right.Cast<object>(), IsLost).Contains(true),
+                || left.Cast<object>().Zip(right.Cast<object>()).Any(pair => IsLost(pair.First, pair.Second, depth - 1)),
+            (IDictionary left, IDictionary right) => left.Count != right.Count
+                || left.Keys.Cast<object>().Any(key => right.Contains(key) && IsLost(left[key], right[key], depth - 1)),
             (IEnumerable left, IEnumerable right) => left.Cast<object>().Count() != right.Cast<object>().Count(),
-            _ => false,
+            _ => original.GetType() == copy.GetType()
+                && !IsOfRuntime(copy.GetType())
+                && !HasConverter(copy.GetType())
+                && DataOf(copy.GetType()).Any(field => IsLost(field.GetValue(original), field.GetValue(copy), depth - 1)),
         };
+
+    private bool HasConverter(Type type) =>
+        type == typeof(JsonText)
+        || type.IsDefined(typeof(JsonConverterAttribute))
+        || info.Options.Converters.Any(converter => converter.CanConvert(type));
 
     [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "An instance of the type exists.")]
     private static bool IsDefault(object value) =>

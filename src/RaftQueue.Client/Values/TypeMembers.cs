@@ -21,7 +21,7 @@ internal static class TypeMembers
             ? []
             : type.GetFields(Declared)
                 .Where(field =>
-                    !field.FieldType.IsSubclassOf(typeof(Delegate)) && !IsIgnored(field) && !IsIgnored(PropertyOf(field))
+                    !field.FieldType.IsSubclassOf(typeof(Delegate)) && !IsIgnored(field) && !IsBehindIgnoredProperty(field)
                 )
                 .Concat(DataOf(type.BaseType));
 
@@ -58,6 +58,15 @@ internal static class TypeMembers
     public static bool IsGenerated(Type type) => type.Name.StartsWith('<');
 
     public static bool IsOfRuntime(Type type) => type.Namespace?.Split('.')[0] == "System";
+
+    /// <summary>By convention, <c>_events</c> holds the value of <c>Events</c>.</summary>
+    private static bool IsBehindIgnoredProperty(FieldInfo field) =>
+        field
+            .DeclaringType!.GetProperties(Declared)
+            .Any(property =>
+                IsIgnored(property)
+                && (field.IsPublic ? "" : NameOf(field).TrimStart('_')).Equals(property.Name, StringComparison.OrdinalIgnoreCase)
+            );
 
     private static bool IsIgnored(MemberInfo? member) =>
         member?.GetCustomAttribute<JsonIgnoreAttribute>() is { Condition: JsonIgnoreCondition.Always };

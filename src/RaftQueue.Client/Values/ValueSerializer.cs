@@ -11,6 +11,8 @@ namespace RaftQueue.Client;
 /// </summary>
 internal static class ValueSerializer
 {
+    private const string RejectionKey = "RaftQueue.RejectedValue";
+
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Options = [];
 
     // Equal options share their metadata only if they have the same resolver.
@@ -30,6 +32,23 @@ internal static class ValueSerializer
 
     /// <exception cref="NotSupportedException">The value would lose data. The message names the member.</exception>
     public static JsonText Write<T>(T value, JsonTypeInfo info)
+    {
+        try
+        {
+            return Serialize(value, info);
+        }
+        catch (NotSupportedException exception)
+        {
+            exception.Data[RejectionKey] = true;
+            throw;
+        }
+    }
+
+    /// <summary>Returns whether <see cref="Write"/> threw the exception. A retry would create the same value again.</summary>
+    public static bool IsRejection(Exception exception) =>
+        exception is NotSupportedException && exception.Data.Contains(RejectionKey);
+
+    private static JsonText Serialize<T>(T value, JsonTypeInfo info)
     {
         TypeCheck.RequireWritable(info);
         try

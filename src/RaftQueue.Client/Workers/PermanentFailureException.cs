@@ -11,5 +11,7 @@ public class PermanentFailureException(string message, Exception? innerException
     public JsonText? Details { get; init; }
 
     internal static bool IsPermanent(Exception exception) =>
-        exception is PermanentFailureException || StepException.FindIn(exception) is not null;
+        exception is PermanentFailureException
+        || ValueSerializer.IsRejection(exception)
+        || StepException.FindIn(exception) is not null;
 }

@@ -88,6 +88,9 @@ public sealed record WorkerOptions
     /// <summary>False if no application code runs in this process, so that a job cannot be the cause of a crash.</summary>
     internal bool SeparatesSuspects { get; init; } = true;
 
+    /// <summary>The host's own token, which a handler may observe instead of the one that it receives.</summary>
+    internal CancellationToken HostStopping { get; init; }
+
     internal bool HasConcurrency => _concurrency is not null;
 
     internal void RequireRoomFor(int batchSize)

@@ -58,6 +58,42 @@ public sealed class HostLifetimeTests
     }
 
     [Fact]
+    public async Task ACallbackThatBlocksTheStopDoesNotKeepTheWorkerLeasing()
+    {
+        using IHost host = await StartWithARunningJobAsync(shutdownTimeout: TimeSpan.FromMilliseconds(200));
+        IHostApplicationLifetime application = host.Services.GetRequiredService<IHostApplicationLifetime>();
+        Task released = Eventually.TrueAsync(() => _queue.Calls("release").Count == 1);
+        application.ApplicationStopping.Register(() => SpinWait.SpinUntil(() => released.IsCompleted));
+        await Task.Run(application.StopApplication);
+        await released;
+        Assert.Equal([1], _runs.Started);
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task AHandlerThatWrapsItsCancellationUsesNoAttempt()
+    {
+        _runs.Handle = cancellationToken =>
+            Task.Delay(Timeout.Infinite, cancellationToken)
+                .ContinueWith(_ => throw new IOException("The upload was aborted."), TaskScheduler.Default);
+        using IHost host = await StartWithARunningJobAsync(shutdownTimeout: TimeSpan.FromMilliseconds(200));
+        await host.StopAsync();
+        await AssertReleasedAsync();
+    }
+
+    [Fact]
+    public async Task AHandlerThatObservesTheApplicationsTokenUsesNoAttempt()
+    {
+        using IHost host = Build();
+        CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        _runs.Handle = _ => Task.Delay(Timeout.Infinite, stopping);
+        await host.StartAsync();
+        await Eventually.TrueAsync(() => !_runs.Started.IsEmpty);
+        await host.StopAsync();
+        await AssertReleasedAsync();
+    }
+
+    [Fact]
     public async Task AServiceThatStopsSlowlyDoesNotKeepAJobFromBeingReleased()
     {
         _neighbor.Phases[nameof(Neighbor.StopAsync)] = () => Eventually.TrueAsync(() => _queue.Calls("release").Count == 1);
@@ -103,6 +139,12 @@ public sealed class HostLifetimeTests
         await Eventually.TrueAsync(() => _runs.Tokens.Single().IsCancellationRequested);
     }
 
+    private async Task AssertReleasedAsync()
+    {
+        await Eventually.TrueAsync(() => _queue.Calls("release").Count + _queue.Calls("nack").Count > 0);
+        Assert.Empty(_queue.Calls("nack"));
+    }
+
     private async Task<IHost> StartWithARunningJobAsync(TimeSpan? shutdownTimeout = null)
     {
         IHost host = Build(services =>
@@ -130,6 +172,9 @@ public sealed class HostLifetimeTests
 
         public ConcurrentQueue<CancellationToken> Tokens { get; } = [];
 
+        /// <summary>Replaces the wait for the gate.</summary>
+        public Func<CancellationToken, Task>? Handle { get; set; }
+
         public TaskCompletionSource Gate { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
@@ -139,7 +184,7 @@ public sealed class HostLifetimeTests
         {
             runs.Tokens.Enqueue(cancellationToken);
             runs.Started.Enqueue(job);
-            return runs.Gate.Task.WaitAsync(cancellationToken);
+            return runs.Handle?.Invoke(cancellationToken) ?? runs.Gate.Task.WaitAsync(cancellationToken);
         }
     }
 

@@ -67,6 +67,57 @@ internal sealed record WithGeneratedId(string Name)
     public Guid Id { get; } = Guid.NewGuid();
 }
 
+internal sealed class Link(string url)
+{
+    public string Url { get; } = Uri.EscapeDataString(url);
+}
+
+internal sealed class WithPrivateState
+{
+    private readonly Dictionary<string, int> _stock = new() { ["pens"] = 0 };
+    private Customer _owner = new("");
+
+    public int Id { get; init; }
+
+    public WithPrivateState Rename(string name)
+    {
+        _owner = _owner with { FirstName = name };
+        return this;
+    }
+
+    public WithPrivateState Restock()
+    {
+        _stock["pens"]++;
+        return this;
+    }
+}
+
+/// <summary>An entity in the style of domain-driven design.</summary>
+internal sealed class Entity
+{
+    private readonly List<string> _domainEvents = [];
+    private int? _cachedHashCode;
+
+    public int Id { get; init; }
+
+    [JsonIgnore]
+    public IReadOnlyList<string> DomainEvents => _domainEvents;
+
+    public void Raise(string name) => _domainEvents.Add(name);
+
+    public override bool Equals(object? obj) => obj is Entity other && other.Id == Id;
+
+    public override int GetHashCode() => _cachedHashCode ??= Id ^ 31;
+}
+
+internal sealed record Counted(int Id)
+{
+    [JsonIgnore]
+    public int Reads { get; private set; }
+
+    public int Computed => Id + (++Reads * 0);
+}
+
 internal sealed record WithOmittedDefault
 {
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -24,6 +24,9 @@ public sealed class ValueTests : ResumingFixture
         ["read-only struct"] = ("Content", () => NewJob.Of(new ReadOnlyStruct<int>(1))),
         ["get-only list"] = ("Content", () => NewJob.Of(new WithGetOnlyList<int> { Content = { 1 } })),
         ["generated id"] = ("WithGeneratedId.Id", () => NewJob.Of(new WithGeneratedId("a"))),
+        ["transforming constructor"] = ("Link.Url", () => NewJob.Of(new Link("a b"))),
+        ["private record"] = ("_owner", () => NewJob.Of(new WithPrivateState().Rename("Ada"))),
+        ["private dictionary"] = ("_stock", () => NewJob.Of(new WithPrivateState().Restock())),
         ["omitted default"] = ("Notify", () => NewJob.Of(new WithOmittedDefault { Notify = false })),
         ["misnamed parameter"] = ("identifier", () => NewJob.Of(new WithMisnamedParameter(1))),
         ["list with a property"] = ("Total", () => Wrap(new Page { Total = 1 })),
@@ -68,6 +71,35 @@ public sealed class ValueTests : ResumingFixture
         Assert.Equal(2, Copy(new Tree(1, new Tree(2, null))).Next?.Value);
         Assert.Equal("1", Copy(KeyValuePair.Create<string, object>("a", 1)).Value.ToString());
         Assert.Equal("""{"ids":[1,2]}""", JsonText.From(new { Ids = Enumerable.Range(1, 2).Order() }).Text);
+    }
+
+    [Fact]
+    public void CachesAndIgnoredStateAreAccepted()
+    {
+        var entity = new Entity { Id = 7 };
+        entity.Raise("created");
+        Assert.Equal(entity, Copy(new HashSet<Entity> { entity }).Single());
+        Assert.Equal(3, Copy(new WithPrivateState { Id = 3 }).Id);
+        Assert.Equal(2, Copy(new ImmutableClass<JsonText>(JsonText.Parse(" [1,  2]"))).Content.To<int[]>()?[1]);
+    }
+
+    [Fact]
+    public void AnObjectWhoseDataIsAllRestoredIsWrittenOnce()
+    {
+        var counted = new Counted(1);
+        _ = JsonText.From(counted);
+        Assert.Equal(1, counted.Reads);
+    }
+
+    [Fact]
+    public async Task ARejectedResultDoesNotRepeatTheHandler()
+    {
+        await RunAsync(() =>
+        {
+            Context.Outcome = JobOutcome.Done(JsonText.From(WithPrivateSetter<int>.Of(1)));
+            return Task.CompletedTask;
+        });
+        AssertRejected("WithPrivateSetter.Content");
     }
 
     [Fact]

@@ -3,11 +3,13 @@
 import collections
 import dataclasses
 import enum
+import functools
 import http
 import math
 import os
 import random
 import tempfile
+import threading
 import unittest
 from datetime import date, datetime, time
 from decimal import Decimal
@@ -162,6 +164,24 @@ class WritePathTests(Case):
         for hint, value in [(Corner, Corner.ORIGIN), (set, {(1, 2)}), (dict[str, str], Form(a="last"))]:
             with self.subTest(hint):
                 self.assertRaisesRegex(TypeError, "member", task_of(hint).bind, value)
+
+    def test_an_attribute_that_is_not_a_field_must_arrive_too(self):
+        @dataclasses.dataclass
+        class Cart:
+            owner: str
+
+            def __post_init__(self):
+                self.items, self.lock = [], threading.Lock()
+
+            @functools.cached_property
+            def title(self):
+                return self.owner.title()
+
+        cart = Cart("ada")
+        self.assertEqual("Ada", cart.title)
+        task_of(Cart).bind(cart)
+        cart.items.append("pen")
+        self.assertRaisesRegex(TypeError, "items", task_of(Cart).bind, cart)
 
     async def test_a_rejected_outcome_does_not_repeat_the_handler(self):
         outcomes = [*LOSSY, raftqueue.Reschedule(0, payload=LOSSY[0])]

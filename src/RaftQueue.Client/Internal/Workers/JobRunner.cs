@@ -203,10 +203,8 @@ internal sealed partial class JobRunner(
                 outcome = await returned.FinishAsync(outcome, hasThrown: false).ConfigureAwait(false);
             return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
         }
-        catch (OperationCanceledException exception)
-            when (abortToken.IsCancellationRequested || exception is JobInterruptedException)
+        catch (Exception exception) when (IsCausedByShutdown(exception))
         {
-            // The interruption of one job also unwinds the other jobs of its batch.
             outcome = JobOutcome.Release();
         }
         catch (Exception exception)
@@ -222,6 +220,12 @@ internal sealed partial class JobRunner(
             outcome = await resumable.FinishAsync(outcome, hasThrown: true).ConfigureAwait(false);
         return await client.WithFollowUpsAsync(running, outcome).ConfigureAwait(false);
     }
+
+    private bool IsCausedByShutdown(Exception exception) =>
+        exception is JobInterruptedException // The interruption of one job also unwinds the other jobs of its batch.
+        || (exception is OperationCanceledException && options.HostStopping.IsCancellationRequested)
+        // Libraries wrap a cancellation in their own exceptions, so any error may be the result of the abort.
+        || (abortToken.IsCancellationRequested && !PermanentFailureException.IsPermanent(exception));
 
     private static object ItemOf(JobRun run) => OutcomeItems.Of(run.RunningJob, run.Outcome!);
 

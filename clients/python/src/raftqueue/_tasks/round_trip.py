@@ -1,15 +1,18 @@
 """Finds what a value loses in its JSON form."""
 
 import dataclasses
+import functools
 from collections.abc import Mapping
-from datetime import datetime, time
+from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any
+from uuid import UUID
 
 Difference = tuple[str, tuple[object, ...]]
 """A description, and the path from the outermost value to the one that differs."""
 
 _COLLECTIONS = (list, tuple, set, frozenset)
+_DATA = (str, bytes, int, float, Decimal, UUID, date, time, dict, *_COLLECTIONS)
 
 
 def is_model(value: object) -> bool:
@@ -52,10 +55,22 @@ def _members(value: Any) -> dict[str, Any] | None:
     if is_model(value):
         return {name: getattr(value, name, None) for name in type(value).model_fields} | dict(value.model_extra or {})
     if dataclasses.is_dataclass(value):
-        return {
-            field.name: getattr(value, field.name, None) for field in dataclasses.fields(value) if field.init or field.compare
-        }
+        fields = dataclasses.fields(value)
+        members = {field.name: getattr(value, field.name, None) for field in fields if field.init or field.compare}
+        return members | _other_attributes(value, {field.name for field in fields})
     return None
+
+
+def _other_attributes(value: Any, field_names: set[str]) -> dict[str, Any]:
+    """Returns the data that `__post_init__` or a method has added. Caches, and objects such as locks, are not data."""
+    cls: Any = type(value)
+    return {
+        name: attribute
+        for name, attribute in getattr(value, "__dict__", {}).items()
+        if name not in field_names
+        and isinstance(attribute, _DATA)
+        and not isinstance(getattr(cls, name, None), functools.cached_property)
+    }
 
 
 def _is_equal(sent: Any, received: Any) -> bool:

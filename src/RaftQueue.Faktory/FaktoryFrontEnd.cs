@@ -70,15 +70,16 @@ public sealed class FaktoryFrontEnd(
     internal void CountCommand() => Interlocked.Increment(ref _commands);
 
     /// <summary>
-    /// Acks, nacks or extends a lease. <paramref name="error"/> applies to a nack, and <paramref name="leaseMs"/> is the new
-    /// duration for an extend.
+    /// Acks, nacks or extends a lease. <paramref name="error"/> and <paramref name="isDead"/> apply to a nack, and
+    /// <paramref name="leaseMs"/> is the new duration for an extend.
     /// </summary>
     internal async Task<LeaseVerbResult> FinishAsync(
         Caller caller,
         LeaseVerb verb,
         LeaseToken token,
         byte[]? error = null,
-        long? leaseMs = null
+        long? leaseMs = null,
+        bool isDead = false
     )
     {
         byte[] text = Encoding.ASCII.GetBytes(token.ToString());
@@ -87,7 +88,15 @@ public sealed class FaktoryFrontEnd(
         LeaseVerbBatch MakeBatch()
         {
             var batch = new LeaseVerbBatch(verb, requests.Services.ShardCount, key: null);
-            batch.Add(text, new LeaseUpdate { Error = error, LeaseMs = leaseMs });
+            batch.Add(
+                text,
+                new LeaseUpdate
+                {
+                    Error = error,
+                    LeaseMs = leaseMs,
+                    Dead = isDead,
+                }
+            );
             return batch;
         }
     }

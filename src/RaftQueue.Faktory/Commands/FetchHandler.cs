@@ -21,6 +21,8 @@ internal static class FetchHandler
     /// </summary>
     private const int MaxBytes = 1;
 
+    private static ReadOnlySpan<byte> ExpiredError => "custom.expires_at has passed"u8;
+
     public static async Task<ReadOnlyMemory<byte>> FetchAsync(CommandContext context)
     {
         string[] names = context.Words();
@@ -31,9 +33,22 @@ internal static class FetchHandler
         if (queues.Length > JobLimits.MaxQueuesPerLease)
             throw new FaktoryException($"a worker can fetch from at most {JobLimits.MaxQueuesPerLease} queues");
         using IDisposable delivery = context.FrontEnd.Requests.Services.Leases.BeginDelivery(context.Caller);
+        long endMs = context.FrontEnd.Requests.UnixMs + WaitMs;
         LeaseOutcome outcome = await context.FrontEnd.Requests.LeaseAsync(context.Caller, Order, WaitMs, context.Aborted);
-        if (outcome.IsGrant)
-            return await DeliverAsync(context, outcome);
+        while (outcome.IsGrant)
+        {
+            FetchedJob job = Read(outcome);
+            if (job.ExpiresAtMs is not { } expiresAtMs || expiresAtMs > context.FrontEnd.Requests.UnixMs)
+                return await DeliverAsync(context, outcome, job);
+            // The job store expires only jobs that have never failed. If the nack is not applied, the lease expires and a later
+            // FETCH withholds the job again.
+            await context.FrontEnd.FinishAsync(context.Caller, LeaseVerb.Nack, job.Token, [.. ExpiredError], isDead: true);
+            long remainingMs = Math.Min(endMs - context.FrontEnd.Requests.UnixMs, WaitMs);
+            if (remainingMs <= 0)
+                return Reply.Null;
+            outcome = await context.FrontEnd.Requests.LeaseAsync(context.Caller, Order, remainingMs, context.Aborted);
+        }
+
         // During an outage, a waiting worker gets an empty response instead of an error.
         if (!RetryingRequests.IsTransientFailure(outcome.Leased))
             FaktoryException.ThrowIfFailed(outcome.Leased);
@@ -50,9 +65,8 @@ internal static class FetchHandler
             };
     }
 
-    private static async Task<ReadOnlyMemory<byte>> DeliverAsync(CommandContext context, LeaseOutcome leased)
+    private static async Task<ReadOnlyMemory<byte>> DeliverAsync(CommandContext context, LeaseOutcome leased, FetchedJob job)
     {
-        FetchedJob job = Read(leased);
         // The job's own lease duration (reserve_for) is only known now that it has been leased with the default. Faktory workers
         // never extend a lease, so apply that duration here.
         if (job.ReserveMs != Reservation.DefaultMs && !context.Aborted.IsCancellationRequested)

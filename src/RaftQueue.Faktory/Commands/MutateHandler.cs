@@ -64,17 +64,21 @@ internal static class MutateHandler
     /// <summary>Returns the job type to filter by, or an empty string for all types.</summary>
     private static string TypeOf(JsonElement mutation)
     {
-        if (!mutation.TryGetProperty("filter", out JsonElement filter) || filter.ValueKind != JsonValueKind.Object)
+        if (mutation.Optional("filter") is not { } filter)
             return "";
-        if (
-            filter.Text("regexp") is not (null or "" or "*")
-            || (
-                filter.TryGetProperty("jids", out JsonElement jids)
-                && jids.ValueKind == JsonValueKind.Array
-                && jids.GetArrayLength() > 0
-            )
-        )
+        if (filter.ValueKind != JsonValueKind.Object || !filter.EnumerateObject().All(IsSupported))
             throw new FaktoryException("RaftQueue can only filter by jobtype, not by jids or regexp");
-        return filter.Text("jobtype") ?? "";
+        return filter.OptionalText("jobtype") ?? "";
     }
+
+    /// <summary>Clients also send the conditions that they do not use, with a value that matches every job.</summary>
+    private static bool IsSupported(JsonProperty condition) =>
+        condition.Name == "jobtype"
+        || condition.Value.ValueKind switch
+        {
+            JsonValueKind.Null => true,
+            JsonValueKind.String => condition.Value.GetString() is "" or "*",
+            JsonValueKind.Array => condition.Value.GetArrayLength() == 0,
+            _ => false,
+        };
 }

@@ -17,6 +17,9 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
 
     public bool HasRetriesLeft { get; private init; }
 
+    /// <summary>The Unix time after which the job must not start.</summary>
+    public long? ExpiresAtMs { get; private init; }
+
     public static FetchedJob Read(ShardId shard, scoped in GrantView grant)
     {
         var id = new JobId(grant.Job.Sequence, shard, grant.Job.Slot);
@@ -25,6 +28,7 @@ internal sealed record FetchedJob(string Jid, LeaseToken Token, long ReserveMs, 
         return new FetchedJob(jid, new LeaseToken(id, grant.Fence), Reservation.OfMs(fields), Write(grant.Job, jid, fields))
         {
             HasRetriesLeft = grant.Job.Failures + 1 < grant.Job.MaxAttempts,
+            ExpiresAtMs = EnterpriseOptions.Of(fields).ExpiresAtMs,
         };
     }
 

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using RaftQueue.Faktory.Protocol;
@@ -33,6 +34,7 @@ internal sealed class PushedJob
     private readonly long? _runAtMs;
     private readonly int _priority;
     private readonly int _retries;
+    private readonly EnterpriseOptions _options;
 
     private PushedJob(JsonElement job, FaktoryLimits limits)
     {
@@ -48,19 +50,25 @@ internal sealed class PushedJob
         if (_arguments.Length > limits.ArgumentBytes)
             throw new FaktoryException($"the args have {_arguments.Length} bytes; the limit is {limits.ArgumentBytes}");
         _preservedFields = PreservedFields.Of(job);
-        Queue = QueueNames.Validate(job.Text("queue") is { Length: > 0 } queue ? queue : QueueNames.Default);
-        _runAtMs = ReadTime(job);
-        _priority = Number(job, "priority") is >= 1 and <= JobLimits.MaxPriority and var priority
-            ? (int)priority
-            : DefaultPriority;
-        _retries = (int)Math.Clamp(Number(job, "retry") ?? DefaultRetries, -1, MaxRetries);
-        if (Number(job, "reserve_for") > Reservation.MaxSeconds)
+        Queue = QueueNames.Validate(job.OptionalText("queue") ?? QueueNames.Default);
+        _runAtMs = job.OptionalTimeMs("at");
+        _priority = (long?)job.OptionalNumber("priority") switch
+        {
+            null or 0 => DefaultPriority,
+            >= 1 and <= JobLimits.MaxPriority and var priority => (int)priority,
+            _ => throw new FaktoryException($"priority must be from 1 to {JobLimits.MaxPriority}"),
+        };
+        _retries = (int)Math.Clamp(job.OptionalNumber("retry") ?? DefaultRetries, -1, MaxRetries);
+        _options = EnterpriseOptions.Read(job);
+        if (job.OptionalNumber("reserve_for") > Reservation.MaxSeconds)
             throw new FaktoryException("jobs cannot be reserved for more than one day");
     }
 
     public string Jid { get; }
 
     public byte[] Queue { get; }
+
+    public bool IsUnique => _options.UniqueForMs > 0;
 
     /// <summary>Validates and converts a job from PUSH or PUSHB.</summary>
     /// <exception cref="FaktoryException">The job is invalid.</exception>
@@ -70,7 +78,9 @@ internal sealed class PushedJob
             : throw new FaktoryException("a job must be a JSON object");
 
     /// <summary>Adds the equivalent RaftQueue job.</summary>
-    public void AddTo(ref EnqueueBuilder builder)
+    /// <param name="nowMs">The current Unix time.</param>
+    /// <param name="isKeyStale">Whether the job's usual unique key is held by a job whose <c>unique_for</c> has elapsed.</param>
+    public void AddTo(ref EnqueueBuilder builder, long nowMs, bool isKeyStale)
     {
         using var content = new PooledBuffer();
         int start = JobContent.Begin(content);
@@ -90,30 +100,25 @@ internal sealed class PushedJob
             Retry = Backoff,
             // In Faktory, a failed job with "retry": 0 is discarded, and one with "retry": -1 is retained as dead.
             KeepDeadMs = _retries == 0 ? 0 : null,
+            ExpireAfterMs = _options.ExpiresAtMs is { } expiresAtMs
+                ? Math.Clamp(expiresAtMs - Math.Max(_runAtMs ?? 0, nowMs), 0, JobLimits.MaxDurationMs)
+                : null,
+            UniqueKey = IsUnique ? UniqueKeyOf(isKeyStale ? nowMs / _options.UniqueForMs : null) : null,
+            UniqueUntil = _options.UniqueUntil,
+            OnConflict = ConflictChoice.Return,
         };
         builder.Add(job);
     }
 
     /// <summary>
-    /// Reads a numeric field as an integer, also accepting a form such as 5.0. Returns null if the field is missing or null.
+    /// Returns the key of the job's type and arguments. The job store cannot release a key both at an event and after a time, so
+    /// a job that finds a stale key takes one that includes the number of the current <c>unique_for</c> period instead.
     /// </summary>
-    private static long? Number(JsonElement job, string name)
+    private byte[] UniqueKeyOf(long? period)
     {
-        if (!job.TryGetProperty(name, out JsonElement value) || value.ValueKind == JsonValueKind.Null)
-            return null;
-        return
-            value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out double number) && Math.Abs(number) < long.MaxValue
-            ? (long)number
-            : throw new FaktoryException($"{name} must be a number");
-    }
-
-    private static long? ReadTime(JsonElement job)
-    {
-        if (job.Text("at") is not { Length: > 0 } text)
-            return null;
-        // Reject a timestamp without a UTC offset, because it is ambiguous.
-        return job.GetProperty("at").TryGetDateTime(out DateTime at) && at.Kind != DateTimeKind.Unspecified
-            ? Math.Clamp(new DateTimeOffset(at.ToUniversalTime()).ToUnixTimeMilliseconds(), 0, JobLimits.MaxTimeMs)
-            : throw new FaktoryException($"invalid timestamp for 'at': '{text}'");
+        string hash = Convert.ToHexStringLower(SHA256.HashData([.. Encoding.UTF8.GetBytes(_type), 0, .. _arguments]));
+        return Encoding.ASCII.GetBytes(
+            period is null ? $"faktory:{hash}" : FormattableString.Invariant($"faktory:{hash}:{period}")
+        );
     }
 }

@@ -75,6 +75,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         {
             if (!await requests.TryAdmitAsync(context.Caller, action.Policy, context.CallerGone))
                 throw new SqsException(SqsError.NoLeader);
+            Parameters.CheckRequest(action.Name, context.Fields);
             Action<ReplyWriter> reply = await action.RunAsync(context);
             outcome = context.IsDenied ? SqsError.AccessDenied("").Name : AuditService.Success;
             return reply;

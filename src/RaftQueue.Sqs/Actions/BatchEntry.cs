@@ -41,6 +41,7 @@ internal sealed class BatchEntry(string id, RequestFields fields)
                 );
             if (!ids.Add(entry.Id))
                 throw Refused("BatchEntryIdsNotDistinct", $"Id {entry.Id} repeated.");
+            Parameters.CheckEntry(action, entry.Fields);
         }
 
         return entries;

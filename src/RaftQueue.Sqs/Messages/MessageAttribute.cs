@@ -37,12 +37,14 @@ internal sealed record MessageAttribute(string DataType, string? Text, byte[]? B
                 $"The message attribute '{name}' has an invalid message attribute type, "
                     + $"the set of supported type prefixes is Binary, Number, and String."
             );
-        string? value = fields.Text(kind == "Binary" ? "BinaryValue" : "StringValue");
+        string valueField = kind == "Binary" ? "BinaryValue" : "StringValue";
+        string? value = fields.Text(valueField);
         if (value is null or "")
             throw Invalid(
                 $"The message attribute '{name}' must contain a non-empty message attribute value for message "
                     + $"attribute type '{type}'."
             );
+        fields.RejectUnknown(field => field == "DataType" || field == valueField);
         if (kind == "Number" && !IsNumber(value))
             throw Invalid($"The value of the message attribute '{name}' is not a number.");
         if (kind != "Binary")

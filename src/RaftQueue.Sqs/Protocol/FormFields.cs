@@ -22,6 +22,10 @@ internal sealed class FormFields : RequestFields
 
     private FormFields() { }
 
+    protected override IEnumerable<string> Names =>
+        _parts?.Where(static part => part.Value is { _parts: not null } or { _text.Length: > 0 }).Select(static part => part.Key)
+        ?? [];
+
     public static FormFields Parse(ReadOnlySpan<byte> form)
     {
         var root = new FormFields();
@@ -55,16 +59,19 @@ internal sealed class FormFields : RequestFields
     public override string? Text(string name) => _parts?.GetValueOrDefault(name)?._text;
 
     public override IReadOnlyList<string> Texts(string inJson, string inForm) =>
-        [.. Numbered(inForm).Select(static item => item._text ?? "")];
+        [
+            .. new[] { Text(inJson), Text(inForm) }.OfType<string>().Where(static unnumbered => unnumbered.Length > 0),
+            .. Numbered(inJson, inForm).Select(static item => item._text ?? ""),
+        ];
 
-    public override IReadOnlyList<RequestFields> Items(string inJson, string inForm) => Numbered(inForm);
+    public override IReadOnlyList<RequestFields> Items(string inJson, string inForm) => Numbered(inJson, inForm);
 
     public override IReadOnlyList<KeyValuePair<string, string>> Pairs(string inJson, string inForm) =>
-        [.. Numbered(inForm).Select(item => KeyValuePair.Create(NameOf(item, inForm), item.Text("Value") ?? ""))];
+        [.. Numbered(inJson, inForm).Select(item => KeyValuePair.Create(NameOf(item, inForm), item.Text("Value") ?? ""))];
 
     public override IReadOnlyList<KeyValuePair<string, RequestFields>> NamedItems(string inJson, string inForm) =>
         [
-            .. Numbered(inForm)
+            .. Numbered(inJson, inForm)
                 .Select(item =>
                     KeyValuePair.Create<string, RequestFields>(
                         NameOf(item, inForm),
@@ -75,6 +82,8 @@ internal sealed class FormFields : RequestFields
 
     private static string NameOf(FormFields item, string list) =>
         item.Text("Name") ?? item.Text("Key") ?? throw new SqsException(SqsError.Missing($"{list}.Name"));
+
+    private IReadOnlyList<FormFields> Numbered(string inJson, string inForm) => [.. Numbered(inForm), .. Numbered(inJson)];
 
     /// <summary>Returns the items of a list in a form-encoded request, ordered by the index in their field names.</summary>
     private IReadOnlyList<FormFields> Numbered(string list)

@@ -14,6 +14,16 @@ internal sealed class JsonFields : RequestFields
         _object = value;
     }
 
+    protected override IEnumerable<string> Names =>
+        _object
+            .EnumerateObject()
+            .Where(static member =>
+                member.Value.ValueKind == JsonValueKind.Array
+                    ? member.Value.GetArrayLength() > 0
+                    : member.Value.ValueKind != JsonValueKind.Null
+            )
+            .Select(static member => NameOf(member));
+
     /// <summary>Parses a request body. An empty body has no fields.</summary>
     public static JsonFields Parse(ReadOnlyMemory<byte> body)
     {
@@ -31,19 +41,35 @@ internal sealed class JsonFields : RequestFields
     public override string? Text(string name) => Find(name) is { } value ? TextOf(name, value) : null;
 
     public override IReadOnlyList<string> Texts(string inJson, string inForm) =>
-        [.. Array(inJson).Select(value => TextOf(inJson, value))];
+        [
+            .. Array(inJson)
+                .Concat(_object.EnumerateObject().Where(member => NameOf(member) == inForm).Select(static member => member.Value))
+                .Select(value => TextOf(inJson, value)),
+        ];
 
     public override IReadOnlyList<RequestFields> Items(string inJson, string inForm) =>
-        [.. Array(inJson).Select(static value => new JsonFields(value))];
+        [.. Array(inJson).Concat(Array(inForm)).Select(static value => new JsonFields(value))];
 
     public override IReadOnlyList<KeyValuePair<string, string>> Pairs(string inJson, string inForm) =>
-        [.. Members(inJson).Select(static member => KeyValuePair.Create(member.Key, TextOf(member.Key, member.Value)))];
+        [
+            .. Members(inJson)
+                .Concat(Members(inForm))
+                .Select(static member => KeyValuePair.Create(member.Key, TextOf(member.Key, member.Value))),
+        ];
 
     public override IReadOnlyList<KeyValuePair<string, RequestFields>> NamedItems(string inJson, string inForm) =>
         [
             .. Members(inJson)
+                .Concat(Members(inForm))
                 .Select(static member => KeyValuePair.Create<string, RequestFields>(member.Key, new JsonFields(member.Value))),
         ];
+
+    /// <summary>Returns a member's name, without the index of a form such as <c>AttributeName.1</c>.</summary>
+    private static string NameOf(JsonProperty member)
+    {
+        string name = Decoded("A parameter", () => member.Name);
+        return name.Split('.') is [var list, _] && list.EndsWith("AttributeName", StringComparison.Ordinal) ? list : name;
+    }
 
     private JsonElement? Find(string name)
     {

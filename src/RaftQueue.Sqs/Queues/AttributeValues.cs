@@ -19,6 +19,20 @@ internal static class AttributeValues
             _ => true,
         };
 
+    /// <summary>
+    /// Returns what to do instead if a valid, non-empty value requests an unsupported protection, or else null.
+    /// </summary>
+    public static string? AlternativeTo(string name, string value) =>
+        name switch
+        {
+            "Policy" => "Use access tokens instead.",
+            "RedriveAllowPolicy" when !AreEquivalent(name, value, """{"redrivePermission":"allowAll"}""") =>
+                "Use access tokens instead.",
+            "KmsMasterKeyId" => "Encrypt the nodes' disks instead.",
+            "SqsManagedSseEnabled" when AreEquivalent(name, value, "true") => "Set it to false, and encrypt the nodes' disks.",
+            _ => null,
+        };
+
     /// <summary>Returns whether two valid values mean the same. An empty value means that the attribute is not set.</summary>
     public static bool AreEquivalent(string name, string one, string other) =>
         one == other
@@ -33,7 +47,7 @@ internal static class AttributeValues
             _ => NumberOf(one) is { } number ? number == NumberOf(other) : one.Equals(other, StringComparison.OrdinalIgnoreCase),
         };
 
-    /// <summary>Returns an attribute's default in Amazon SQS, or an empty string if it has none.</summary>
+    /// <summary>Returns an attribute's default in Amazon SQS without encryption, or an empty string if it has none.</summary>
     public static string AmazonDefaultOf(string name) =>
         name switch
         {
@@ -42,8 +56,7 @@ internal static class AttributeValues
             "MessageRetentionPeriod" => "345600",
             "MaximumMessageSize" => "1048576",
             "KmsDataKeyReusePeriodSeconds" => "300",
-            "SqsManagedSseEnabled" => "true",
-            QueueAttributes.ContentBasedDeduplication => "false",
+            "SqsManagedSseEnabled" or QueueAttributes.ContentBasedDeduplication => "false",
             QueueAttributes.DeduplicationScope => "queue",
             "FifoThroughputLimit" => "perQueue",
             _ => "",

@@ -93,14 +93,7 @@ internal static class QueueAttributes
                         throw InvalidName(value);
                     break;
                 default:
-                    bool isStored =
-                        Stored.Contains(name, StringComparer.Ordinal)
-                        || (QueueState.IsFifoName(queue) && StoredForFifo.Contains(name, StringComparer.Ordinal));
-                    if (!isStored)
-                        throw UnknownName(name);
-                    if (!Protocol.MessageText.IsValid(value) || (value.Length > 0 && !AttributeValues.IsValid(name, value)))
-                        throw InvalidValue(name, value);
-                    patch.SetHeader(QueueState.AttributePrefix + name, value.Length == 0 ? null : value);
+                    Store(name, value, queue, patch);
                     break;
             }
         }
@@ -190,6 +183,20 @@ internal static class QueueAttributes
             ReceiveWait => queue.StoredAttribute(attribute) ?? "0",
             _ => queue.StoredAttribute(attribute),
         };
+
+    private static void Store(string name, string value, byte[] queue, SettingsPatch patch)
+    {
+        bool isStored =
+            Stored.Contains(name, StringComparer.Ordinal)
+            || (QueueState.IsFifoName(queue) && StoredForFifo.Contains(name, StringComparer.Ordinal));
+        if (!isStored)
+            throw UnknownName(name);
+        if (!Protocol.MessageText.IsValid(value) || (value.Length > 0 && !AttributeValues.IsValid(name, value)))
+            throw InvalidValue(name, value);
+        if (value.Length > 0 && AttributeValues.AlternativeTo(name, value) is { } alternative)
+            throw new SqsException(new SqsError(400, "InvalidAttributeValue", $"{name} is not supported. {alternative}"));
+        patch.SetHeader(QueueState.AttributePrefix + name, value.Length == 0 ? null : value);
+    }
 
     private static void SetRedrive(string value, byte[] queue, SettingsPatch patch)
     {

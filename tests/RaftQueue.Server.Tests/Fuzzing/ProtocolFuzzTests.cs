@@ -13,11 +13,11 @@ public sealed class ProtocolFuzzTests(FaktoryNode node) : IClassFixture<FaktoryN
         """;
 
     private const string Attributes = """
-        "Attributes":{"VisibilityTimeout":"30","DelaySeconds":"0","MessageRetentionPeriod":"600","MaximumMessageSize":"2048","ReceiveMessageWaitTimeSeconds":"0","Policy":"{}","RedrivePolicy":"{\"deadLetterTargetArn\":\"@arn-dead\",\"maxReceiveCount\":3}"}
+        "Attributes":{"VisibilityTimeout":"30","DelaySeconds":"0","MessageRetentionPeriod":"600","MaximumMessageSize":"2048","ReceiveMessageWaitTimeSeconds":"0","Policy":"","RedriveAllowPolicy":"{\"redrivePermission\":\"allowAll\"}","RedrivePolicy":"{\"deadLetterTargetArn\":\"@arn-dead\",\"maxReceiveCount\":3}"}
         """;
 
     private const string Job = """
-        {"jid":"@jid","jobtype":"t","queue":"@queue","args":[1],"priority":5,"retry":3,"reserve_for":600,"backtrace":5,"at":"2020-01-01T00:00:00Z","created_at":"2020-01-01T00:00:00Z","custom":{"a":1},"failure":{"retry_count":1}}
+        {"jid":"@jid","jobtype":"t","queue":"@queue","args":[1,"@jid"],"priority":5,"retry":3,"reserve_for":600,"backtrace":5,"at":"2020-01-01T00:00:00Z","created_at":"2020-01-01T00:00:00Z","custom":{"a":1,"unique_for":60,"unique_until":"start","expires_at":"2198-01-01T00:00:00Z"},"failure":{"retry_count":1}}
         """;
 
     [Theory]

@@ -134,7 +134,14 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
         JsonNode[] messages = [await _worker.NextAsync("my-batch"), await _admin.NextAsync(theirs)];
         Assert.Equal(Denied, await DeleteAsync("my-batch", messages[1]).ErrorAsync());
         var entries = messages.Select(
-            static (message, i) => new { ReceiptHandle = (string?)message["ReceiptHandle"], VisibilityTimeout = i == 0 ? 600 : 0 }
+            (message, i) =>
+                new
+                {
+                    ReceiptHandle = (string?)message["ReceiptHandle"],
+                    VisibilityTimeout = action == "DeleteMessageBatch" ? (int?)null
+                    : i == 0 ? 600
+                    : 0,
+                }
         );
         Reply reply = await _worker.CallAsync(action, new { QueueUrl = "my-batch", Entries = entries });
         Assert.True(reply.Status == 200, reply.Text);

@@ -67,7 +67,7 @@ public sealed class AdmissionTests : IAsyncLifetime
             (
                 await http.JsonAsync(
                     "ChangeMessageVisibility",
-                    $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[2]}}","VisibilityTimeout":60,"Long":"{{new string('x', 16 * 1024)}}"}"""
+                    $$"""{"QueueUrl":"begun","ReceiptHandle":"{{handles[2]}}","VisibilityTimeout":60{{new string(' ', 16 * 1024)}}}"""
                 )
             ).Status
         );

@@ -33,7 +33,7 @@ public sealed class QueueExistenceTests(TestNode node) : IClassFixture<TestNode>
     {
         string queue = $"shown-by-{action}";
         await _http.SendTextAsync(queue, "m");
-        Reply shown = await _http.CallAsync(action, new { QueueName = queue, QueueNamePrefix = queue });
+        Reply shown = await _http.CallAsync(action, Attribute(action == "ListQueues" ? "QueueNamePrefix" : "QueueName", queue));
         Assert.Contains(_http.AddressOf(queue), shown.Text, StringComparison.Ordinal);
         await _http.CallAsync("PurgeQueue", new { QueueUrl = queue });
         await Eventually.TrueAsync(async () => await _http.AttributeAsync(queue, "ApproximateNumberOfMessages") == "0");
@@ -49,7 +49,7 @@ public sealed class QueueExistenceTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("VisibilityTimeout", null, "600")]
     [InlineData("DelaySeconds", null, "5")]
     [InlineData("MessageRetentionPeriod", "60", "345600")]
-    [InlineData("Policy", """{"Id":"a"}""", """{"Id":"b"}""")]
+    [InlineData("MaximumMessageSize", "1024", "2048")]
     [InlineData("RedrivePolicy", null, """{"deadLetterTargetArn":"arn:aws:sqs:r:1:d","maxReceiveCount":1}""")]
     public async Task CreatingAQueueAgainWithAnotherValueFails(string name, string? first, string second)
     {
@@ -66,8 +66,9 @@ public sealed class QueueExistenceTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("VisibilityTimeout", null, "30")]
     [InlineData("MessageRetentionPeriod", null, "345600")]
     [InlineData("FifoQueue", null, "false")]
-    [InlineData("SqsManagedSseEnabled", "True", "true")]
-    [InlineData("Policy", """{"Id":"a"}""", """{ "Id": "a" }""")]
+    [InlineData("SqsManagedSseEnabled", "False", "false")]
+    [InlineData("SqsManagedSseEnabled", null, "false")]
+    [InlineData("RedriveAllowPolicy", """{"redrivePermission":"allowAll"}""", """{ "redrivePermission": "allowAll" }""")]
     [InlineData(
         "RedrivePolicy",
         """{"deadLetterTargetArn":"arn:aws:sqs:r:1:d","maxReceiveCount":1}""",

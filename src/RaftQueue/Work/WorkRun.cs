@@ -94,7 +94,7 @@ internal sealed class WorkRun(
                 $"{running.Job.Id} ",
                 word,
                 word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red,
-                error is null ? "" : ": " + Headline(error)
+                error is null ? "" : ": " + ErrorHeadline.Of(error)
             );
     }
 
@@ -176,18 +176,5 @@ internal sealed class WorkRun(
             int length = Math.Min(text.Length - 1, (int)((long)text.Length * MaxResultBytes / bytes));
             text = text[..(char.IsHighSurrogate(text[length - 1]) ? length - 1 : length)];
         }
-    }
-
-    /// <summary>
-    /// Returns the most informative line of an error: the line above a .NET, Java or JavaScript stack trace, or else the last
-    /// line.
-    /// </summary>
-    internal static string Headline(string text)
-    {
-        string[] lines = text.Trim().Split('\n');
-        int stack = Array.FindIndex(lines, line =>
-            line.StartsWith(' ') && line.TrimStart().StartsWith("at ", StringComparison.Ordinal)
-        );
-        return lines[stack > 0 ? stack - 1 : lines.Length - 1].Trim();
     }
 }

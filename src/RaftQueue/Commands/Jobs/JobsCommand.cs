@@ -207,6 +207,6 @@ internal sealed class JobsCommand
             && job is { State: JobState.Leased or JobState.Succeeded } or { Reason: "attempts" or "nacked" }
                 ? Durations.Approximate(duration)
                 : "",
-            WorkRun.Headline(job.Error ?? "")
+            ErrorHeadline.Of(job.Error ?? "")
         );
 }

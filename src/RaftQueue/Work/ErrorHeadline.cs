@@ -1,0 +1,45 @@
+using System.Text.RegularExpressions;
+
+namespace RaftQueue.Work;
+
+/// <summary>Finds the most informative line of an error, which can also be the end of a command's standard error.</summary>
+internal static partial class ErrorHeadline
+{
+    private const RegexOptions Options = RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
+    private const int MatchTimeoutMs = 10_000;
+
+    /// <summary>Returns the exception below a Python traceback or above another stack trace, or else the last line.</summary>
+    public static string Of(string text)
+    {
+        string[] lines = [.. text.Split('\n').Select(static line => line.TrimEnd()).Where(static line => line.Length > 0)];
+        int traceback = Array.LastIndexOf(lines, "Traceback (most recent call last):");
+        if (traceback >= 0)
+            return lines[(traceback + 1)..].FirstOrDefault(static line => !char.IsWhiteSpace(line[0]), lines[^1]).Trim();
+        int stack = Array.FindIndex(lines, StackFrame().IsMatch);
+        if (stack <= 0)
+            return lines.LastOrDefault("").Trim();
+        // A message can have several lines, and other output can precede it.
+        return lines[..stack].LastOrDefault(ExceptionStart().IsMatch, lines[stack - 1]).Trim();
+    }
+
+    [GeneratedRegex(
+        """
+            ^\s+at\s                                        # .NET, Java, JavaScript
+            | ^\s+from\s.+:\d+:in\s | ^\S+:\d+:in\s[`'][^']*'$  # Ruby
+            | ^\s+File\s".+",\sline\s\d+                    # Python
+            | ^goroutine\s\d+\s | ^in\s\S+\.go:\d+          # Go
+            | ^(PHP\s)?Stack\strace:$ | ^\#0\s              # PHP
+            | ^stack\sbacktrace:$ | ^note:\srun\swith\s     # Rust
+            """,
+        Options,
+        MatchTimeoutMs
+    )]
+    private static partial Regex StackFrame();
+
+    [GeneratedRegex(
+        @"^([\w.:\\]*(Error|Exception)\b | \w+((::|\.|\\)\w+)+:\s | panic:\s | Unhandled\sexception | (PHP\s)?Fatal\serror)",
+        Options,
+        MatchTimeoutMs
+    )]
+    private static partial Regex ExceptionStart();
+}

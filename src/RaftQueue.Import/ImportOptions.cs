@@ -1,7 +1,14 @@
+using RaftQueue.Client;
+
 namespace RaftQueue.Import;
 
 public sealed record ImportOptions
 {
+    /// <summary>
+    /// Returns the times after a given one at which the cluster would fire a cron schedule, or none if the schedule is invalid.
+    /// </summary>
+    public required Func<NewSchedule, DateTimeOffset, IEnumerable<DateTimeOffset>> Occurrences { get; init; }
+
     /// <summary>The queues to import. If empty, all queues are imported.</summary>
     public IReadOnlyCollection<string> Queues { get; init; } = [];
 

@@ -41,7 +41,7 @@ public sealed class Importer : IAsyncDisposable
     /// <summary>Connects to the Redis server of a queue system.</summary>
     /// <param name="source"><c>sidekiq</c>, <c>resque</c>, <c>celery</c>, <c>rq</c> or <c>bullmq</c>.</param>
     /// <param name="prefix">The key prefix or namespace that the application configures, or null for the default.</param>
-    /// <exception cref="IOException">Redis is unreachable, or authentication failed.</exception>
+    /// <exception cref="IOException">Authentication failed, or not every primary of Redis can be scanned.</exception>
     public static Task<Importer> ConnectAsync(string source, RedisAddress address, string? prefix = null)
     {
         ArgumentNullException.ThrowIfNull(address);

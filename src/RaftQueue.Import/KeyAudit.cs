@@ -31,6 +31,11 @@ internal sealed class KeyAudit(IDatabase redis, Source source, Func<string, bool
         var found = new List<UnreadData?>();
         foreach (string[] page in keys.Order(StringComparer.Ordinal).Chunk(PageEntries))
             found.AddRange(await Task.WhenAll(page.Select(DescribeAsync)).ConfigureAwait(false));
+        found.AddRange(
+            source
+                .Keys.Forbidden.Where(key => key.StartsWith(source.Prefix, StringComparison.Ordinal))
+                .Select(static key => new UnreadData(key, "data that this Redis user may not read"))
+        );
         return
         [
             .. found

@@ -19,17 +19,26 @@ internal sealed class KeyIndex
     /// <summary>Every accessible key, including those that cannot describe a queue.</summary>
     public Dictionary<string, RedisType> All { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The keys that SCAN lists, but that an ACL makes inaccessible.</summary>
+    public SortedSet<string> Forbidden { get; } = new(StringComparer.Ordinal);
+
+    /// <exception cref="IOException">The scan would not see every key.</exception>
     public static async Task<KeyIndex> ScanAsync(IDatabase redis)
     {
         var index = new KeyIndex();
-        foreach (IServer server in redis.Multiplexer.GetServers().Where(static one => one.IsConnected && !one.IsReplica))
+        foreach (IServer server in await RedisPrimaries.FindAsync(redis.Multiplexer).ConfigureAwait(false))
         {
             IAsyncEnumerable<RedisKey[]> pages = server.KeysAsync(redis.Database, pageSize: PageKeys).Chunk(PageKeys);
             await foreach (RedisKey[] page in pages.ConfigureAwait(false))
             {
-                RedisType[] types = await Task.WhenAll(page.Select(key => TypeAsync(redis, key))).ConfigureAwait(false);
+                RedisType?[] types = await Task.WhenAll(page.Select(key => TypeAsync(redis, key))).ConfigureAwait(false);
                 for (int i = 0; i < page.Length; i++)
-                    index.Add(page[i].ToString(), types[i]);
+                {
+                    if (types[i] is { } type)
+                        index.Add(page[i].ToString(), type);
+                    else
+                        index.Forbidden.Add(page[i].ToString());
+                }
             }
         }
 
@@ -58,7 +67,8 @@ internal sealed class KeyIndex
             .Where(key => type is null || _types[key] == type)
             .Select(key => key[prefix.Length..]);
 
-    private static async Task<RedisType> TypeAsync(IDatabase redis, RedisKey key)
+    /// <summary>Returns a key's type, or null if an ACL forbids access to the key.</summary>
+    private static async Task<RedisType?> TypeAsync(IDatabase redis, RedisKey key)
     {
         try
         {
@@ -69,7 +79,7 @@ internal sealed class KeyIndex
                 && exception.Message.Contains("to access", StringComparison.Ordinal)
             )
         {
-            return RedisType.None; // SCAN also lists the keys of other users, which an ACL makes inaccessible.
+            return null;
         }
     }
 }

@@ -16,6 +16,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
     private static readonly TimeSpan KeepDead = TimeSpan.FromDays(180); // Sidekiq retains dead jobs for the same time.
 
     private readonly SortedDictionary<string, QueueTally> _tallies = new(StringComparer.Ordinal);
+    private readonly ScheduleCheck _scheduleCheck = new(options.Occurrences);
 
     // The imported schedules, and whether each replaces the run that the source has stored in advance.
     private readonly Dictionary<(string Queue, string Id), bool> _schedules = [];
@@ -134,7 +135,7 @@ internal sealed class Mover(IDatabase redis, Source source, string sourceName, R
         tally.HasPriorities |= collection.HasPriorities;
         int movedBefore = moved.Count;
         var jobs = new List<SourceJob>();
-        foreach (SourceJob job in queue)
+        foreach (SourceJob job in queue.Select(_scheduleCheck.Apply))
         {
             if (job.SkipReason is not null)
                 Skip(tally, job, job.SkipReason);

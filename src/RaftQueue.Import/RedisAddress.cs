@@ -55,6 +55,9 @@ public sealed class RedisAddress
             Password = credentials.Length > 1 ? Uri.UnescapeDataString(credentials[1]) : null,
             ClientName = "raftqueue import",
             AllowAdmin = true, // Required for CLIENT LIST, which is used to detect BullMQ workers.
+            // The handshake must use no command that a Sentinel lacks, so that the import can recognize one.
+            CommandMap = CommandMap.Create(new HashSet<string>(StringComparer.Ordinal) { "ECHO" }, available: false),
+            TieBreaker = "",
             AsyncTimeout = (int)CommandTimeout.TotalMilliseconds,
             SyncTimeout = (int)CommandTimeout.TotalMilliseconds,
         };

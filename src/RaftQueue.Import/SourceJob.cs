@@ -26,6 +26,9 @@ internal sealed record SourceJob(Entry Entry, string Queue, string Id)
     /// <summary>For a schedule, the due time of the delayed run that the source has stored in advance.</summary>
     public DateTimeOffset? NextRunAt { get; init; }
 
+    /// <summary>For a schedule, the next occurrence that the source has computed, and the time from which it did so.</summary>
+    public (DateTimeOffset After, DateTimeOffset At) NextOccurrence { get; init; }
+
     /// <summary>For a schedule, whether the cluster fires that run itself, so that it must not become a job as well.</summary>
     public bool ReplacesNextRun { get; init; }
 
@@ -46,6 +49,10 @@ internal sealed record SourceJob(Entry Entry, string Queue, string Id)
 
     /// <summary>The Redis keys that belong only to this job, which are deleted when it is moved.</summary>
     public IReadOnlyList<string> Keys { get; init; } = [];
+
+    /// <summary>Returns the entry as one that stays in Redis, unless it already has a reason for that or is not a job.</summary>
+    public SourceJob Skip(string reason) =>
+        Job is null && Schedule is null ? this : this with { Job = null, Schedule = null, SkipReason = reason };
 
     /// <summary>Builds a unique key that identifies the same job in every import.</summary>
     public static UniqueOptions UniqueBy(params IEnumerable<string> parts)

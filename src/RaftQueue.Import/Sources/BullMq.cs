@@ -179,10 +179,11 @@ internal sealed class BullMq(IDatabase redis, KeyIndex keys, string prefix) : So
     {
         try
         {
-            IServer server = Redis.Multiplexer.GetServers().First(static one => one.IsConnected && !one.IsReplica);
+            IServer[] primaries = await RedisPrimaries.FindAsync(Redis.Multiplexer).ConfigureAwait(false);
             return
             [
-                .. (await server.ClientListAsync().ConfigureAwait(false))
+                .. (await Task.WhenAll(primaries.Select(static server => server.ClientListAsync())).ConfigureAwait(false))
+                    .SelectMany(static clients => clients)
                     .Where(client => client.Database == Redis.Database)
                     .Select(static client => client.Name ?? ""),
             ];

@@ -104,6 +104,11 @@ internal static class BullMqJob
                 return found with { SkipReason = PartOfFlow };
             if (CheckFields(job, JobFields) is { } reason)
                 return found with { SkipReason = reason };
+            bool hasProgress = TextOf(job, "progress") is not ("" or "0");
+            if (hasProgress && !isDead)
+                return found with { SkipReason = HasProgress };
+            if (hasProgress)
+                found.Dropped.Add("progress");
             if (TextOf(job, "stacktrace").Length > "[]".Length)
                 found.Dropped.Add("backtrace");
             string[] excluded = ["data", "name", "stacktrace", isDead ? "failedReason" : ""];
@@ -138,6 +143,7 @@ internal static class BullMqJob
             {
                 Keys = [KeyOf(collection, entry)],
                 NextRunAt = delayedScore is { } score ? DueTimeOf(score) : null,
+                NextOccurrence = (StartOf(definition, nextRun), DateTimeOffset.FromUnixTimeMilliseconds((long)entry.Score)),
             };
             // The repeatable jobs of earlier versions have no iteration count, and keep their data only in the next run.
             Dictionary<string, RedisValue> template = definition.ContainsKey("ic") ? definition : nextRun;
@@ -170,6 +176,13 @@ internal static class BullMqJob
                 },
             };
         });
+
+    /// <summary>Returns the time from which a scheduler computed its next run.</summary>
+    private static DateTimeOffset StartOf(Dictionary<string, RedisValue> definition, Dictionary<string, RedisValue> nextRun)
+    {
+        double storedMs = (double?)nextRun.GetValueOrDefault("timestamp") ?? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        return DateTimeOffset.UnixEpoch.AddMilliseconds(Math.Max(storedMs, (double)definition.GetValueOrDefault("startDate")));
+    }
 
     /// <summary>
     /// Spells out the ranges of the day fields if both are restricted. BullMQ then fires when either matches, whereas RaftQueue

@@ -19,6 +19,7 @@ internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : So
     private const string UnackedIndex = "unacked_index";
     private const string UnackedMessages = "unacked";
     private const int MaxAttempts = 1_000_000; // Effectively unlimited, because Celery limits retries itself.
+    private const int StatusBytes = 64; // A result begins with its status in every serialization format.
 
     private IReadOnlyList<CeleryBinding>? _bindings;
 
@@ -111,27 +112,9 @@ internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : So
         ];
     }
 
-    public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
-    {
-        if (collection.Queue is not null)
-            return [.. entries.Select(entry => Read(collection, entry, entry.Value.ToString()))];
-        IReadOnlyList<CeleryBinding> bindings = await BindingsAsync().ConfigureAwait(false);
-        RedisValue[] messages = await Redis
-            .HashGetAsync(Prefix + UnackedMessages, [.. entries.Select(static entry => entry.Value)])
+    public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries) =>
+        await Task.WhenAll((await ReadMessagesAsync(collection, entries).ConfigureAwait(false)).Select(SkipIfRevokedAsync))
             .ConfigureAwait(false);
-        return
-        [
-            .. entries.Select(
-                (entry, i) =>
-                    messages[i].IsNull
-                        ? new SourceJob(entry, SourceJob.UnknownQueue, entry.Value.ToString())
-                        {
-                            SkipReason = "is reserved, but has no data",
-                        }
-                        : Read(collection, entry, messages[i].ToString(), bindings)
-            ),
-        ];
-    }
 
     public override void Remove(ITransaction transaction, RedisCollection collection, SourceJob found)
     {
@@ -193,6 +176,47 @@ internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : So
                 },
             };
         });
+
+    private async Task<IReadOnlyList<SourceJob>> ReadMessagesAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
+    {
+        if (collection.Queue is not null)
+            return [.. entries.Select(entry => Read(collection, entry, entry.Value.ToString()))];
+        IReadOnlyList<CeleryBinding> bindings = await BindingsAsync().ConfigureAwait(false);
+        RedisValue[] messages = await Redis
+            .HashGetAsync(Prefix + UnackedMessages, [.. entries.Select(static entry => entry.Value)])
+            .ConfigureAwait(false);
+        return
+        [
+            .. entries.Select(
+                (entry, i) =>
+                    messages[i].IsNull
+                        ? new SourceJob(entry, SourceJob.UnknownQueue, entry.Value.ToString())
+                        {
+                            SkipReason = "is reserved, but has no data",
+                        }
+                        : Read(collection, entry, messages[i].ToString(), bindings)
+            ),
+        ];
+    }
+
+    /// <summary>
+    /// Workers keep revocations in memory, so the only trace in Redis is a result. The result backend has its own key prefix,
+    /// which is usually the broker's or none.
+    /// </summary>
+    private async Task<SourceJob> SkipIfRevokedAsync(SourceJob found)
+    {
+        foreach (string prefix in new[] { Prefix, "" }.Distinct(StringComparer.Ordinal))
+        {
+            string key = $"{prefix}celery-task-meta-{found.Id}";
+            if (Keys.All.GetValueOrDefault(key) != RedisType.String)
+                continue;
+            byte[]? start = await Redis.StringGetRangeAsync(key, 0, StatusBytes - 1).ConfigureAwait(false);
+            if (start.AsSpan().IndexOf("REVOKED"u8) >= 0)
+                return found.Skip(Cancelled);
+        }
+
+        return found;
+    }
 
     private async Task<UnreadData[]> FindUnindexedAsync()
     {

@@ -14,7 +14,7 @@ namespace RaftQueue.Import.Sources;
 /// </summary>
 internal sealed class Resque(IDatabase redis, KeyIndex keys, string prefix) : Source(redis, keys, prefix)
 {
-    public override string KnownKeys => @"queues|failed_queues|workers|workers:heartbeat|worker:.+:started|(stat|pause):.+";
+    public override string KnownKeys => @"queues|failed_queues|workers|workers:heartbeat|worker:.+:started|_kill|(stat|pause):.+";
 
     public override bool HasIds => false;
 
@@ -27,7 +27,8 @@ internal sealed class Resque(IDatabase redis, KeyIndex keys, string prefix) : So
     public override async Task<IReadOnlyList<SourceQueue>> FindQueuesAsync()
     {
         var queues = new List<SourceQueue>();
-        foreach (string queue in await MembersAsync("queues").ConfigureAwait(false))
+        IEnumerable<string> listed = await MembersAsync("queues").ConfigureAwait(false);
+        foreach (string queue in listed.Union(Keys.Under(Prefix + "queue:"), StringComparer.Ordinal))
         {
             string key = $"{Prefix}pause:queue:{queue}";
             if (await Redis.KeyExistsAsync([key, Prefix + "pause:all"]).ConfigureAwait(false) > 0)
@@ -63,8 +64,21 @@ internal sealed class Resque(IDatabase redis, KeyIndex keys, string prefix) : So
         return unread;
     }
 
-    public override Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries) =>
-        Task.FromResult<IReadOnlyList<SourceJob>>([.. entries.Select(entry => Read(collection, entry))]);
+    public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
+    {
+        // The resque-status extension lists the ids of killed jobs, and passes a job's id as its first argument.
+        var killed = (await MembersAsync("_kill").ConfigureAwait(false)).ToHashSet(StringComparer.Ordinal);
+        bool IsKilled(SourceJob found) =>
+            killed.Count > 0
+            && found.Job?.Payload is { } payload
+            && Parse(payload.Text) is { ValueKind: JsonValueKind.Array } arguments
+            && arguments.GetArrayLength() > 0
+            && killed.Contains(arguments[0].ToString());
+        return
+        [
+            .. entries.Select(entry => Read(collection, entry)).Select(found => IsKilled(found) ? found.Skip(Cancelled) : found),
+        ];
+    }
 
     public static SourceJob Read(RedisCollection collection, Entry entry) => TryRead(collection, entry, id: null, () =>
         {

@@ -29,7 +29,6 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
         "result_ttl",
         "stopped_callback_name",
         "success_callback_name",
-        "ttl",
     ];
 
     private static readonly string[] Fields =
@@ -59,6 +58,7 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
         "stopped_callback_timeout",
         "success_callback_timeout",
         "timeout",
+        "ttl",
         "worker_name",
     ];
 
@@ -143,7 +143,19 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
         string?[] errors = new string?[ids.Length];
         if (collection.Kind == JobKind.Dead)
             errors = await Task.WhenAll(ids.Select((id, i) => ErrorAsync(id, jobs[i]))).ConfigureAwait(false);
-        return [.. entries.Select((entry, i) => Read(collection, entry, jobs[i], dependents[i] > 0, errors[i], Prefix))];
+        // RQ implements a job's ttl as the expiry of its hash.
+        TimeSpan?[] lifetimes = await Task.WhenAll(ids.Select(id => Redis.KeyTimeToLiveAsync(Prefix + "job:" + id)))
+            .ConfigureAwait(false);
+        return
+        [
+            .. entries.Select(
+                (entry, i) =>
+                    WithDeadline(
+                        Read(collection, entry, jobs[i], dependents[i] > 0, errors[i], Prefix),
+                        NumberOf(jobs[i], "ttl") > 0 ? DateTimeOffset.UtcNow + lifetimes[i] : null
+                    )
+            ),
+        ];
     }
 
     /// <summary>Converts an RQ job.</summary>
@@ -175,12 +187,7 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
                 return found;
             }
 
-            bool waits = TextOf(job, "dependency_id").Length > 0 || TextOf(job, "dependency_ids").Length > "[]".Length;
-            if (waits || hasDependents)
-                return found with { SkipReason = PartOfFlow };
-            if (NumberOf(job, "repeats_left") > 0 && collection.Kind != JobKind.Dead)
-                return found with { SkipReason = "repeats a fixed number of times" };
-            if (CheckFields(job, Fields) is { } reason)
+            if (SkipReasonOf(collection, job, hasDependents) is { } reason)
                 return found with { SkipReason = reason };
             found.Dropped.AddRange(
                 InactiveFields.Where(name => TextOf(job, name).Length > 0).Select(static name => "the field " + name)
@@ -213,6 +220,20 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
                 },
             };
         });
+
+    private static string? SkipReasonOf(RedisCollection collection, Dictionary<string, RedisValue> job, bool hasDependents)
+    {
+        if (TextOf(job, "status") == "canceled")
+            return Cancelled;
+        if (hasDependents || TextOf(job, "dependency_id").Length > 0 || TextOf(job, "dependency_ids").Length > "[]".Length)
+            return PartOfFlow;
+        if (collection.Kind != JobKind.Dead && NumberOf(job, "repeats_left") > 0)
+            return "repeats a fixed number of times";
+        // A job saves its progress in meta, which is pickled, so the import cannot tell whether a run has changed it.
+        if (collection.Kind != JobKind.Dead && TextOf(job, "started_at").Length > 0 && TextOf(job, "meta").Length > 0)
+            return HasProgress;
+        return CheckFields(job, Fields);
+    }
 
     private static bool IsStarted(RedisCollection collection) =>
         collection.Next == ReadEnd.Lowest && collection.Key.EndsWith("wip:" + collection.Queue, StringComparison.Ordinal);

@@ -14,17 +14,7 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
     private const int DefaultRetries = 25;
 
     /// <summary>The options that only Sidekiq and its extensions act on. They remain visible in the job's header.</summary>
-    private static readonly string[] InactiveOptions =
-    [
-        "bid",
-        "dead",
-        "expires_at",
-        "expires_in",
-        "lock",
-        "retry_for",
-        "retry_queue",
-        "unique_for",
-    ];
+    private static readonly string[] InactiveOptions = ["dead", "lock", "retry_for", "retry_queue", "unique_for"];
 
     private static readonly string[] Fields =
     [
@@ -38,6 +28,8 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
         "error_backtrace",
         "error_class",
         "error_message",
+        "expires_at",
+        "expires_in",
         "failed_at",
         "jid",
         "queue",
@@ -48,7 +40,8 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
         "wrapped",
     ];
 
-    public override string KnownKeys => @"queues|processes|paused|stat:.+|[jh]\|.+|.+-\d+-\d+:\d+|[^:]+:\d+:[0-9a-f]+(-signals)?";
+    public override string KnownKeys =>
+        @"queues|processes|paused|stat:.+|it-.+|[jh]\|.+|.+-\d+-\d+:\d+|[^:]+:\d+:[0-9a-f]+(-signals)?";
 
     // The prefix "working:" belongs to sidekiq-reliable-fetch and is not a namespace.
     public override IEnumerable<string> FindPrefixes() =>
@@ -94,8 +87,19 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
             .. Unread("^batches$", "batches of Sidekiq Pro"),
         ]);
 
-    public override Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries) =>
-        Task.FromResult<IReadOnlyList<SourceJob>>([.. entries.Select(entry => Read(collection, entry))]);
+    public override async Task<IReadOnlyList<SourceJob>> ReadAsync(RedisCollection collection, IReadOnlyList<Entry> entries)
+    {
+        SourceJob[] jobs = [.. entries.Select(entry => Read(collection, entry))];
+        // An iterable job keeps its cursor and its cancellation in a hash, which Sidekiq reads whenever the job starts.
+        Dictionary<string, RedisValue>[] states = await HashesAsync(jobs.Select(job => $"{Prefix}it-{job.Id}"))
+            .ConfigureAwait(false);
+        return
+        [
+            .. jobs.Zip(states, static (job, state) =>
+                state.Count == 0 ? job : job.Skip(state.ContainsKey("cancelled") ? Cancelled : HasProgress)
+            ),
+        ];
+    }
 
     public static SourceJob Read(RedisCollection collection, Entry entry) => TryRead(collection, entry, id: null, () =>
         {
@@ -104,6 +108,17 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
             string id = job.GetProperty("jid").GetString()!;
             bool isDead = collection.Kind == JobKind.Dead;
             var found = new SourceJob(entry, queue, id) { Kind = collection.Kind };
+            // A batch can be cancelled, and its callbacks wait for this job.
+            if (TextOf(job, "bid") is not null)
+                return found with { SkipReason = "is part of a batch" };
+            if (job.TryGetProperty("encrypt", out JsonElement encrypt) && encrypt.ValueKind == JsonValueKind.True)
+                return found with { SkipReason = "has encrypted arguments" };
+            DateTimeOffset? deadline =
+                job.TryGetProperty("expires_at", out JsonElement at) && at.ValueKind != JsonValueKind.Null
+                    ? TimeOf(at.GetDouble())
+                    : null;
+            if (deadline is null && job.TryGetProperty("expires_in", out _))
+                found.Dropped.Add("the option expires_in");
             found.Dropped.AddRange(
                 InactiveOptions.Where(name => job.TryGetProperty(name, out _)).Select(static name => "the option " + name)
             );
@@ -114,7 +129,7 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
             );
             if (!isDead && AttemptsOf(job, isDead) > 1)
                 found.Dropped.Add("retry delays, which the job's class defines; the queue's retry settings apply");
-            return found with
+            found = found with
             {
                 Job = new NewJob
                 {
@@ -128,6 +143,7 @@ internal sealed class Sidekiq(IDatabase redis, KeyIndex keys, string prefix) : S
                     Unique = SourceJob.UniqueBy("sidekiq", queue, RailsId(job) ?? id),
                 },
             };
+            return WithDeadline(found, deadline);
         });
 
     /// <summary>Returns the remaining attempts. A dead job gets all its attempts back, in case it is retried manually.</summary>

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using RaftQueue.Client;
 using StackExchange.Redis;
@@ -10,6 +11,8 @@ internal static class SourceValues
     public const string NotUnderstood = "is not understood";
     public const string NoData = "has no data";
     public const string PartOfFlow = "is part of a flow";
+    public const string Cancelled = "was cancelled";
+    public const string HasProgress = "has saved progress, which the imported job would lose";
 
     private const int MaxPriority = 9;
     private const int MaxTypeCharacters = 128;
@@ -96,6 +99,31 @@ internal static class SourceValues
             Max = delay,
             Jitter = 0,
         };
+
+    /// <summary>Gives a job the time by which it must start. A job that cannot start by then is imported as dead.</summary>
+    public static SourceJob WithDeadline(SourceJob found, DateTimeOffset? deadline)
+    {
+        if (deadline is null || found is not { Kind: not JobKind.Dead, Job: { } job })
+            return found;
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        double remainingMs = (deadline.Value - (job.RunAt > now ? job.RunAt.Value : now)).TotalMilliseconds;
+        if (remainingMs < 1)
+            return found with
+            {
+                Kind = JobKind.Dead,
+                Job = job with
+                {
+                    State = JobState.Dead,
+                    RunAt = null,
+                    Error = $"The job's expiry time was {TextOf(deadline.Value)}.",
+                },
+            };
+        if (job.MaxAttempts > 1)
+            found.Dropped.Add("the expiry of retries; only the next attempt expires");
+        return found with { Job = job with { ExpireAfter = DelayOf(remainingMs) } };
+    }
+
+    public static string TextOf(DateTimeOffset time) => time.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z";
 
     public static DateTimeOffset TimeOf(double unixSeconds) => DateTimeOffset.UnixEpoch.AddSeconds(unixSeconds);
 

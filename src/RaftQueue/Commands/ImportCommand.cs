@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using RaftQueue.Client;
 using RaftQueue.Import;
 using RaftQueue.Output;
 using RaftQueue.Primitives;
+using RaftQueue.Runtime;
 
 namespace RaftQueue.Commands;
 
@@ -75,6 +77,7 @@ internal static class ImportCommand
         var progress = new ProgressLine(TimeSpan.FromSeconds(10));
         var options = new ImportOptions
         {
+            Occurrences = OccurrencesOf,
             Queues = parsed.GetValue(Queues) ?? [],
             Delete = parsed.GetValue(Delete),
             DryRun = parsed.GetValue(DryRun),
@@ -107,6 +110,19 @@ internal static class ImportCommand
         {
             progress.End();
         }
+    }
+
+    /// <summary>Evaluates a cron schedule with the server's code, so that a dry run needs no request to the cluster.</summary>
+    private static IEnumerable<DateTimeOffset> OccurrencesOf(NewSchedule schedule, DateTimeOffset after)
+    {
+        Jobs.DayMatch days = schedule.DayMatch == DayMatch.Both ? Jobs.DayMatch.Both : Jobs.DayMatch.Either;
+        if (
+            !Recurrence.TryFindZone(schedule.TimeZone, out TimeZoneInfo? zone)
+            || !Cron.TryParse(schedule.Cron!, days, zone, out Cron? cron, out _)
+        )
+            yield break;
+        for (long? time = cron.Next(after.ToUnixTimeMilliseconds()); time is { } next; time = cron.Next(next))
+            yield return DateTimeOffset.FromUnixTimeMilliseconds(next);
     }
 
     private static void WriteCounts(ImportReport report, bool json)

@@ -1,6 +1,6 @@
 """Writes Celery tasks to $REDIS_URL. "some" writes tasks of each kind, and "many N" writes N numbered tasks.
 
-"options" writes the cases of properties.sh. The Celery worker also loads this module.
+"options" writes the cases of properties.sh, and "revoked" that of state.sh. The Celery worker also loads this module.
 """
 
 import os
@@ -38,6 +38,11 @@ elif __name__ == "__main__" and sys.argv[1] == "options":
     with app.connection() as connection:
         routed(connection.default_channel).get()
         os._exit(0)  # A normal exit would return the reserved message to its queue.
+elif __name__ == "__main__" and sys.argv[1] == "revoked":
+    app.conf.result_backend = os.environ["REDIS_URL"]
+    send("first", "revocations")
+    send("revoked", "revocations", task_id="revoked-task")
+    app.backend.mark_as_revoked("revoked-task")
 elif __name__ == "__main__":
     for i in range(int(sys.argv[2])):
         send("many", "celery-many", args=[i])

@@ -1,6 +1,6 @@
 """Writes RQ jobs to $REDIS_URL. "some" writes jobs of each kind, and "many N" writes N numbered jobs.
 
-"killed" writes the cases of properties.sh. The RQ worker also loads this module.
+"killed" writes the cases of properties.sh, and "state" those of state.sh. The RQ worker also loads this module.
 """
 
 import datetime
@@ -43,6 +43,12 @@ if __name__ == "__main__":
             os._exit(1)
         os.wait()
         suspend(redis)
+    elif sys.argv[1] == "state":
+        queue = Queue("rq-state", connection=redis)
+        queue.enqueue("rq_jobs.first", meta={"tenant": "acme"})
+        queue.enqueue("rq_jobs.cancelled", job_id="cancelled").set_status("canceled")
+        resumed = queue.enqueue("rq_jobs.resumed", job_id="resumed", meta={"cursor": 7})
+        redis.hset(resumed.key, "started_at", "2026-12-23T01:02:03.000000Z")
     else:
         for i in range(int(sys.argv[2])):
             many.enqueue("rq_jobs.many", i)

@@ -2,7 +2,8 @@
 # Checks that `raftqueue import` moves the jobs of five other queues, written by their own libraries, into a three-node cluster:
 # every kind of job, in order and without duplicates. Then each library keeps writing while imports are killed with kill -9 and
 # restarted, after which every job must be in exactly one place. Debian does not package Resque, so the script writes its jobs.
-# properties.sh adds the checks for prefixes, schedules, queue settings and the report, and leftovers.sh those for unknown data.
+# properties.sh adds the checks for prefixes, schedules, queue settings and the report, leftovers.sh those for unknown data,
+# state.sh those for cancellation, progress and expiry, and servers.sh those for replicas, Sentinel, ACLs and Redis Cluster.
 #
 # Usage: run.sh [--jobs N].
 # Needs curl, node, npm and the Debian packages redis-server, ruby-sidekiq, python3-celery and python3-rq.
@@ -179,6 +180,15 @@ sidekiq_classes_run() { # uses the guide's adapter to run one job imported from 
   await 20 has_lines "$scratch/greeted" "Ada Grace"
 }
 
+iterable_jobs_have_ids() { # each job must process its own items, under the id that the client returned
+  local failing complete
+  export GREETED="$scratch/iterated"
+  { read -r failing && read -r complete; } < <(ruby -r "$scratch/raftqueue.rb" "$suite/sidekiq_jobs.rb" iterate)
+  start iterate ruby -r "$scratch/raftqueue.rb" -r "$suite/sidekiq_jobs.rb" -e 'RaftQueue.work("iterations")'
+  await 60 has_lines "$GREETED" "$(echo "$failing":{1..6} "${complete:-}":{1..9})" ||
+    { echo "        the items were $(paste -sd' ' "$GREETED")"; return 1; }
+}
+
 has_lines() { [ "$(paste -sd' ' "$1" 2>/dev/null)" = "$2" ]; } # has_lines FILE LINES
 
 for tool in curl node npm redis-server sidekiq "$python" "${python%/*}/rq"; do
@@ -214,9 +224,12 @@ for i in "${!sources[@]}"; do
 done
 
 check "Sidekiq job classes run on RaftQueue" sidekiq_classes_run
+check "the Sidekiq adapter gives each job its id" iterable_jobs_have_ids
 
 . tests/integration/import/properties.sh
 . tests/integration/import/leftovers.sh
+. tests/integration/import/state.sh
+. tests/integration/import/servers.sh
 
 imports=()
 for source in "${sources[@]}"; do

@@ -1,5 +1,5 @@
 // Writes BullMQ jobs to $REDIS_URL. "some" writes jobs of each kind, "many N" writes N numbered jobs, and "work" runs a worker.
-// "schedulers" and "settings" write the cases of properties.sh, and "doomed" those of leftovers.sh.
+// "schedulers" and "settings" write the cases of properties.sh, "doomed" those of leftovers.sh, and "progress" that of state.sh.
 const { FlowProducer, Queue, Worker } = require("bullmq");
 
 const [mode, count] = process.argv.slice(2);
@@ -77,7 +77,15 @@ async function doomed() {
   await Promise.all([flows.close(), queue.close()]);
 }
 
+async function progress() {
+  const queue = new Queue("progress", { connection });
+  await (await queue.add("first", {})).updateProgress(0);
+  await (await queue.add("resumed", {}, { jobId: "resumed" })).updateProgress({ cursor: 7 });
+  await queue.close();
+}
+
 if (mode === "some") some();
+else if (mode === "progress") progress();
 else if (mode === "doomed") doomed();
 else if (mode === "schedulers") schedulers();
 else if (mode === "settings") settings();

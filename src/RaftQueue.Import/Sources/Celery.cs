@@ -205,9 +205,9 @@ internal sealed class Celery(IDatabase redis, KeyIndex keys, string prefix) : So
     /// </summary>
     private async Task<SourceJob> SkipIfRevokedAsync(SourceJob found)
     {
-        foreach (string prefix in new[] { Prefix, "" }.Distinct(StringComparer.Ordinal))
+        foreach (string resultPrefix in new[] { Prefix, "" }.Distinct(StringComparer.Ordinal))
         {
-            string key = $"{prefix}celery-task-meta-{found.Id}";
+            string key = $"{resultPrefix}celery-task-meta-{found.Id}";
             if (Keys.All.GetValueOrDefault(key) != RedisType.String)
                 continue;
             byte[]? start = await Redis.StringGetRangeAsync(key, 0, StatusBytes - 1).ConfigureAwait(false);

@@ -229,7 +229,7 @@ internal sealed class Rq(IDatabase redis, KeyIndex keys, string prefix) : Source
             return PartOfFlow;
         if (collection.Kind != JobKind.Dead && NumberOf(job, "repeats_left") > 0)
             return "repeats a fixed number of times";
-        // A job saves its progress in meta, which is pickled, so the import cannot tell whether a run has changed it.
+        // A job saves its progress in meta, which is pickled, so the import cannot determine whether a run changed it.
         if (collection.Kind != JobKind.Dead && TextOf(job, "started_at").Length > 0 && TextOf(job, "meta").Length > 0)
             return HasProgress;
         return CheckFields(job, Fields);

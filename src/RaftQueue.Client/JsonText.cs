@@ -109,7 +109,7 @@ public readonly record struct JsonText
         );
     }
 
-    /// <summary>Rewrites the result of <see cref="FromPayloadForAnyClient"/> with the options that its handler will use.</summary>
+    /// <summary>Rewrites the result of <see cref="FromPayloadForAnyClient"/> with its handler's options.</summary>
     internal JsonText For(JsonSerializerOptions options) => _text is DefaultPayload payload ? payload.Rewrite(options) : this;
 
     /// <summary>Returns the serializer's metadata for a payload type.</summary>

@@ -78,7 +78,7 @@ internal sealed class InstanceCheck(JsonTypeInfo info)
         return new([.. info.Properties.Where(property => property.Get is not null && !IsAlwaysRestored(property))], fields);
     }
 
-    /// <summary>A constructor that the application wrote can transform its argument, and would do so again for the reader.</summary>
+    /// <summary>An application's constructor can transform its argument, and would do so again for the reader.</summary>
     private bool IsSetByCode(JsonPropertyInfo property) =>
         property is { Set: null, CustomConverter: null } && !IsOfRuntime(info.Type);
 

@@ -15,7 +15,7 @@ internal static class TypeMembers
     private const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    /// <summary>Returns the fields of a type and its base types, except for events and members with <c>[JsonIgnore]</c>.</summary>
+    /// <summary>Returns the fields of a type and its base types, except for events and ignored members.</summary>
     public static IEnumerable<FieldInfo> DataOf(Type? type) =>
         type is null
             ? []

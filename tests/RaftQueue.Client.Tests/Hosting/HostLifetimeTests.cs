@@ -5,7 +5,7 @@ using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Client.Tests;
 
-/// <summary>Tests that workers and schedules follow the start and the stop of an application with other hosted services.</summary>
+/// <summary>Tests that workers and schedules follow the start and the stop of an application.</summary>
 public sealed class HostLifetimeTests
 {
     /// <summary>How long a test gives the worker to make a mistake. A slow machine can only hide the mistake.</summary>

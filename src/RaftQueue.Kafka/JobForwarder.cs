@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Confluent.Kafka;
 using RaftQueue.Client;
@@ -6,35 +7,38 @@ using RaftQueue.Output;
 namespace RaftQueue.Kafka;
 
 /// <summary>
-/// A worker that publishes the jobs of a queue to a Kafka topic, and acks each job after Kafka has confirmed it. The cluster
-/// leases a group's next job only after that ack, which is what orders the records of a key. A job that dies would let its
-/// successors pass, so the forwarder never fails an attempt: it keeps the lease, or releases the job.
+/// Workers that publish the jobs of queues to Kafka topics, and ack each job after Kafka has confirmed it. The cluster leases a
+/// group's next job only after that ack, which is what orders the records of a key. A job that dies would let its successors
+/// pass, so the forwarder never fails an attempt: it keeps the lease, or releases the job.
 /// </summary>
 internal sealed class JobForwarder : IDisposable
 {
-    private const int MaxConcurrentJobs = 500;
-    private const double MinRetrySeconds = 5;
+    private const int MaxConcurrentJobsPerQueue = 500;
+    private const int DeliveryTimeoutMs = 10_000;
 
-    /// <summary>How long Kafka may take to confirm a record before it is reported as unavailable, or a stop gives up.</summary>
+    /// <summary>How long Kafka may take to confirm a record after a stop.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly KafkaClients _kafka;
-    private readonly string _topic;
     private readonly bool _drains;
     private readonly IProducer<string?, byte[]?> _producer;
     private readonly Outage _outage = new("Kafka");
     private readonly CancellationTokenSource _stop = new();
+    private readonly RetrySchedule _retries = new();
+
+    /// <summary>In a drain, the jobs that were released and have not been forwarded since, with the reason.</summary>
+    private readonly ConcurrentDictionary<string, Error> _undelivered = new(StringComparer.Ordinal);
     private volatile Error? _failure;
     private long _forwarded;
 
     /// <summary>Creates the producer.</summary>
-    /// <param name="drains">Whether to stop when no job is ready, and to fail instead of retrying a rejected record.</param>
+    /// <param name="drains">Whether to stop when no job is ready, and then to fail if Kafka has not taken a record.</param>
     /// <exception cref="InvalidOperationException">A setting is unknown or has an invalid value.</exception>
-    public JobForwarder(KafkaClients kafka, string topic, bool drains)
+    public JobForwarder(KafkaClients kafka, bool drains)
     {
-        (_kafka, _topic, _drains) = (kafka, topic, drains);
+        (_kafka, _drains) = (kafka, drains);
         // A key's next record is not leased until this one is confirmed, so lingering would only slow the key down.
-        _producer = kafka.CreateProducer(lingerMs: 0);
+        _producer = kafka.CreateProducer(lingerMs: 0, DeliveryTimeoutMs);
     }
 
     public void Dispose()
@@ -44,27 +48,26 @@ internal sealed class JobForwarder : IDisposable
     }
 
     /// <summary>Forwards jobs until a signal arrives. Jobs that Kafka has not confirmed by then are released.</summary>
+    /// <param name="topics">The topic of each queue.</param>
     /// <exception cref="RaftQueueException">The cluster rejects this client.</exception>
-    /// <exception cref="KafkaException">Kafka rejects this client or the topic.</exception>
-    public async Task RunAsync(RaftQueueClient client, string queue, CancellationToken stop, CancellationToken abort)
+    /// <exception cref="KafkaException">Kafka rejects this client or a topic, or a drain has left a job behind.</exception>
+    public async Task RunAsync(
+        RaftQueueClient client,
+        IReadOnlyDictionary<string, string> topics,
+        CancellationToken stop,
+        CancellationToken abort
+    )
     {
-        var options = new WorkerOptions
-        {
-            Queues = [queue],
-            Concurrency = MaxConcurrentJobs,
-            MaxPrefetch = 0,
-            StopWhenEmpty = _drains,
-            SeparatesSuspects = false,
-            OnError = error => Colored.WriteError($"{error.Code}: {error.Message}"),
-        };
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(abort);
         await using CancellationTokenRegistration stopping = _stop.Token.Register(() => giveUp.CancelAfter(Patience));
         await using CancellationTokenRegistration signaled = stop.Register(_stop.Cancel);
-        Colored.WriteError($"forwarding the queue {queue} to the topic {_topic}.");
-        await new Worker(client, options, ForwardAsync).RunAsync(_stop.Token, giveUp.Token);
+        await Task.WhenAll(topics.Select(route => RunWorkerAsync(client, route.Key, route.Value, giveUp.Token)));
         Colored.WriteError($"jobs forwarded: {Interlocked.Read(ref _forwarded)}");
-        if (_failure is { } failure)
-            throw new KafkaException(failure);
+        if ((_failure ?? _undelivered.Values.FirstOrDefault()) is not { } failure)
+            return;
+        // Otherwise, a drain that is repeated at once would find no ready job, and succeed.
+        await Task.Delay(_retries.UntilLast, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        throw new KafkaException(failure);
     }
 
     private static Message<string?, byte[]?> RecordOf(Job job)
@@ -100,45 +103,85 @@ internal sealed class JobForwarder : IDisposable
                 or ErrorCode.InvalidMsg
                 or ErrorCode.Local_QueueFull;
 
-    private async Task<JobOutcome> ForwardAsync(RunningJob running, CancellationToken cancellationToken)
+    /// <summary>Each queue has its own worker, so that a topic that does not respond cannot take the slots of the others.</summary>
+    private async Task RunWorkerAsync(RaftQueueClient client, string queue, string topic, CancellationToken abort)
     {
+        var options = new WorkerOptions
+        {
+            Queues = [queue],
+            Concurrency = MaxConcurrentJobsPerQueue,
+            MaxPrefetch = 0,
+            StopWhenEmpty = _drains,
+            SeparatesSuspects = false,
+            OnError = error => Colored.WriteError($"{error.Code}: {error.Message}"),
+        };
+        // A drain does not probe, because with a probe always in flight, it would never end.
+        var partitions = new TopicPartitions(_kafka, _producer, topic, probes: !_drains);
+        Colored.WriteError($"forwarding the queue {queue} to the topic {topic}.");
         try
         {
-            Task delivery = _producer.ProduceAsync(_topic, RecordOf(running.Job), cancellationToken);
+            await new Worker(client, options, (running, cancellationToken) => ForwardAsync(running.Job, partitions, cancellationToken))
+                .RunAsync(_stop.Token, abort);
+        }
+        catch
+        {
+            await _stop.CancelAsync();
+            throw;
+        }
+    }
+
+    private async Task<JobOutcome> ForwardAsync(Job job, TopicPartitions partitions, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            if (partitions.Admit(job.Group, out TopicPartition target) is { } unavailable)
+                return Postpone(job, partitions.Topic, new Error(ErrorCode.Local_MsgTimedOut, unavailable));
             try
             {
-                await delivery.WaitAsync(Patience, cancellationToken);
+                DeliveryResult<string?, byte[]?> stored = await _producer.ProduceAsync(target, RecordOf(job), cancellationToken);
+                partitions.OnConfirmed(stored.Partition);
+                break;
             }
-            catch (TimeoutException)
+            catch (ProduceException<string?, byte[]?> timeout) when (timeout.Error.Code == ErrorCode.Local_MsgTimedOut)
             {
-                _outage.Report(_kafka.LastError ?? "no response yet");
-                await delivery;
+                if (await partitions.OnTimedOutAsync(timeout.DeliveryResult.Partition) is { } reason)
+                    return Postpone(job, partitions.Topic, new Error(timeout.Error.Code, reason));
+                // No other job could use the slot either, so this one keeps its lease.
+                _outage.Report(_kafka.LastError ?? $"no response for the topic {partitions.Topic} yet");
             }
-        }
-        catch (KafkaException exception)
-        {
-            return await OnRejectedAsync(running.Job, _kafka.FatalError ?? exception.Error);
+            catch (KafkaException exception)
+            {
+                return await OnRejectedAsync(job, partitions.Topic, _kafka.FatalError ?? exception.Error);
+            }
         }
 
         _kafka.LastError = null;
         _outage.End();
+        _undelivered.TryRemove(job.Id, out _);
         Interlocked.Increment(ref _forwarded);
         return JobOutcome.Done();
     }
 
-    private async Task<JobOutcome> OnRejectedAsync(Job job, Error error)
+    private async Task<JobOutcome> OnRejectedAsync(Job job, string topic, Error error)
     {
-        string reason = $"Kafka rejected the record: {error.Reason}";
-        if (_drains || !ConcernsOneRecord(error))
+        var rejection = new Error(error.Code, $"Kafka rejected the record: {error.Reason}");
+        if (!ConcernsOneRecord(error))
         {
-            _failure ??= new Error(error.Code, $"topic {_topic}, job {job.Id}: {error.Reason}");
+            _failure ??= new Error(error.Code, $"topic {topic}, job {job.Id}: {error.Reason}");
             await _stop.CancelAsync();
-            return JobOutcome.Release(reason: reason);
+            return JobOutcome.Release(reason: rejection.Reason);
         }
 
         string waiting = job.Group is null ? "" : $" The later jobs of the group {job.Group} wait for it.";
         Colored.WriteError($"Kafka rejected job {job.Id}; retrying: {error.Reason}.{waiting}");
-        // A broker rejects a whole batch. The random delay separates the valid records of that batch from the invalid one.
-        return JobOutcome.Release(TimeSpan.FromSeconds(MinRetrySeconds * (1 + Random.Shared.NextDouble())), reason);
+        return Postpone(job, topic, rejection);
+    }
+
+    /// <summary>Frees the job's slot in the worker. The job stays first in its group.</summary>
+    private JobOutcome Postpone(Job job, string topic, Error error)
+    {
+        if (_drains)
+            _undelivered[job.Id] = new Error(error.Code, $"topic {topic}, job {job.Id}: {error.Reason}");
+        return JobOutcome.Release(_retries.NextDelay(), error.Reason);
     }
 }

@@ -7,6 +7,8 @@ namespace RaftQueue.Kafka;
 /// <param name="settings">Additional librdkafka settings, by name.</param>
 internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, string> settings)
 {
+    private static readonly TimeSpan MetadataTimeout = TimeSpan.FromSeconds(2);
+
     private volatile string? _lastError;
     private volatile Error? _fatalError;
 
@@ -20,10 +22,28 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
     /// <summary>The error that has stopped a client. Its pending records then fail without naming the cause.</summary>
     public Error? FatalError => _fatalError;
 
-    /// <summary>Creates a producer that confirms a record once all in-sync replicas have it, however long that takes.</summary>
+    /// <summary>The name of librdkafka's partitioner. The default assigns keys like Kafka's Java client.</summary>
+    public string Partitioner => settings.GetValueOrDefault("partitioner", "murmur2_random");
+
+    /// <summary>Returns the topic's partitions, or none if no broker responds or the topic does not exist. Blocks.</summary>
+    public static IReadOnlyList<PartitionMetadata> ReadPartitions(IClient client, string topic)
+    {
+        using IAdminClient admin = new DependentAdminClientBuilder(client.Handle).Build();
+        try
+        {
+            return admin.GetMetadata(topic, MetadataTimeout).Topics[0].Partitions;
+        }
+        catch (KafkaException exception) when (exception.Error.IsLocalError)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Creates a producer that confirms a record once all in-sync replicas have it.</summary>
     /// <param name="lingerMs">How long a record waits for others to share its request, unless the settings specify that.</param>
+    /// <param name="timeoutMs">When an unconfirmed record fails, unless the settings specify that. With 0, it never does.</param>
     /// <exception cref="InvalidOperationException">A setting is unknown or has an invalid value.</exception>
-    public IProducer<string?, byte[]?> CreateProducer(double? lingerMs = null)
+    public IProducer<string?, byte[]?> CreateProducer(double? lingerMs = null, int timeoutMs = 0)
     {
         var config = new ProducerConfig(CopySettings())
         {
@@ -31,11 +51,11 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
             // the rejected records could be mistaken for stored ones.
             EnableIdempotence = true,
             MaxInFlight = 1,
-            MessageTimeoutMs = 0, // no timeout, so that the producer waits for an unavailable broker
         };
         config.LingerMs ??= lingerMs;
-        // assigns keys to the same partitions as Kafka's Java client
-        config.Partitioner ??= Partitioner.Murmur2Random;
+        if (!settings.ContainsKey("delivery.timeout.ms")) // another name for the same setting
+            config.MessageTimeoutMs ??= timeoutMs;
+        config.Set("partitioner", Partitioner);
         // a job's payload and result may each be 1 MiB, or more if the cluster is configured for it
         config.MessageMaxBytes ??= 100_000_000;
         // keep batches small, because a broker rejects all records of a batch that exceeds its size limit

@@ -16,20 +16,21 @@ internal static class KafkaCommand
 
     private static readonly Argument<string> Address = new("TOPIC")
     {
-        Description = "The destination topic: kafka://HOST[:PORT][,HOST…]/TOPIC.",
+        Description = "The destination: kafka://HOST[:PORT][,HOST…]/TOPIC. With --forward, /TOPIC is optional.",
     };
 
-    private static readonly Option<string?> Forward = new("--forward")
+    private static readonly Option<string[]> Forward = new("--forward")
     {
         Description =
             "Instead of publishing finished jobs, lease the jobs of this queue and publish each with its group as the key "
-            + "and its payload as the value.",
-        HelpName = "QUEUE",
+            + "and its payload as the value. The topic defaults to that of the address, or else to the queue's name. "
+            + "May be repeated.",
+        HelpName = "QUEUE[=TOPIC]",
     };
 
     private static readonly Option<bool> Drain = new("--drain")
     {
-        Description = "With --forward, exit when no job is ready, and fail if Kafka rejects a record or a signal arrives.",
+        Description = "With --forward, exit when no job is ready, and fail if Kafka has not taken a record or a signal arrives.",
     };
 
     private static readonly Option<string[]> Queues = new("--queue")
@@ -58,7 +59,7 @@ internal static class KafkaCommand
     {
         var cluster = new ClientSettings();
         var root = new RootCommand(
-            "Publishes finished jobs, or forwards a queue, to a Kafka topic, at least once. Runs until Ctrl-C."
+            "Publishes finished jobs, or forwards queues, to Kafka, at least once. Runs until Ctrl-C."
         )
         {
             Address,
@@ -100,7 +101,7 @@ internal static class KafkaCommand
 
     private static async Task<int> RelayAsync(ClientSettings cluster, ParseResult parsed)
     {
-        string? forwarded = parsed.GetValue(Forward);
+        string[]? forwarded = parsed.GetValue(Forward) is [_, ..] routes ? routes : null;
         Option[] ofOtherMode = forwarded is null ? [Drain] : [Queues, Payload, Positions];
         if (Array.Find(ofOtherMode, option => parsed.GetResult(option) is { Implicit: false }) is { } misplaced)
             throw new UsageException($"{misplaced.Name} cannot be used {(forwarded is null ? "without" : "with")} --forward.");
@@ -120,19 +121,17 @@ internal static class KafkaCommand
         using var signals = new StopSignals();
         if (forwarded is not null)
         {
-            using JobForwarder forwarder = Open(parsed, address, kafka => new JobForwarder(
-                kafka,
-                address.Topic,
-                parsed.GetValue(Drain)
-            ));
-            await forwarder.RunAsync(client, forwarded, signals.Stop, signals.Abort);
+            Dictionary<string, string> topics = address.TopicsOf(forwarded);
+            using JobForwarder forwarder = Open(parsed, address, kafka => new JobForwarder(kafka, parsed.GetValue(Drain)));
+            await forwarder.RunAsync(client, topics, signals.Stop, signals.Abort);
             return parsed.GetValue(Drain) && signals.Stop.IsCancellationRequested
                 ? ExitCode.Fail("interrupted before the queue was drained.")
                 : ExitCode.Success;
         }
 
-        string positions = parsed.GetValue(Positions) ?? address.Topic + "-position";
-        using KafkaTopic topic = Open(parsed, address, kafka => new KafkaTopic(kafka, address.Topic, positions));
+        string name = address.Topic ?? throw new UsageException("without --forward, the address must end with /TOPIC.");
+        string positions = parsed.GetValue(Positions) ?? name + "-position";
+        using KafkaTopic topic = Open(parsed, address, kafka => new KafkaTopic(kafka, name, positions));
         try
         {
             await new FinishedJobRelay(client, topic, parsed.GetValue(Queues)!, parsed.GetValue(Payload)).RunAsync(signals.Stop);

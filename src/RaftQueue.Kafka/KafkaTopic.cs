@@ -140,7 +140,11 @@ internal sealed class KafkaTopic : IDisposable
         {
             if (_producer.Flush(OperationTimeout) == 0)
                 continue;
-            _outage.Report(_kafka.LastError ?? "no response yet");
+            _outage.Report(
+                KafkaClients.ReadPartitions(_producer, _topic).FirstOrDefault(partition => partition.Error.IsError) is { } failed
+                    ? $"partition {failed.PartitionId} of topic {_topic}: {failed.Error.Reason}"
+                    : _kafka.LastError ?? "no response yet"
+            );
             cancellationToken.ThrowIfCancellationRequested();
         }
 

@@ -13,10 +13,12 @@ public static class RaftQueueOutboxExtensions
     /// Call this method in <c>OnModelCreating</c>. The table is excluded from generated migrations; create it by passing the SQL
     /// from <see cref="OutboxSchema"/> to <c>migrationBuilder.Sql</c> in a migration.
     /// </summary>
-    public static ModelBuilder AddRaftQueueOutbox(this ModelBuilder model) =>
+    /// <param name="model">The context's model.</param>
+    /// <param name="schema">The schema of the <see cref="JobOutbox"/>, if it differs from the model's default schema.</param>
+    public static ModelBuilder AddRaftQueueOutbox(this ModelBuilder model, string? schema = null) =>
         model.Entity<OutboxJob>(job =>
         {
-            job.ToTable("raftqueue_outbox", table => table.ExcludeFromMigrations());
+            job.ToTable("raftqueue_outbox", schema, table => table.ExcludeFromMigrations());
             job.Property(row => row.Id).HasColumnName("id");
             job.Property(row => row.Queue).HasColumnName("queue");
             job.Property(row => row.Job).HasColumnName("job");
@@ -34,13 +36,14 @@ public static class RaftQueueOutboxExtensions
     /// such an id, call <c>SaveChanges</c> first and wrap both saves in a transaction.
     /// </param>
     /// <param name="options">Additional job options.</param>
+    /// <exception cref="InvalidOperationException">The model maps the table to another schema than the outbox has.</exception>
     public static async Task EnqueueAsync<T>(
         this JobOutbox outbox,
         DbContext db,
         string queue,
         T payload,
         NewJob? options = null
-    ) => db.Add(new OutboxJob { Queue = queue, Job = await outbox.ToTextAsync(queue, payload, options).ConfigureAwait(false) });
+    ) => Add(outbox, db, queue, await outbox.ToTextAsync(queue, payload, options).ConfigureAwait(false));
 
     /// <summary>
     /// Adds a job to the context's pending changes, for the queue that its type declares with <see cref="JobOptionsAttribute"/>.
@@ -56,5 +59,22 @@ public static class RaftQueueOutboxExtensions
     /// <inheritdoc cref="EnqueueAsync{T}(JobOutbox, DbContext, string, T, NewJob?)"/>
     [OverloadResolutionPriority(1)] // ensures that a NewJob is never treated as a payload
     public static async Task EnqueueAsync(this JobOutbox outbox, DbContext db, string queue, NewJob job) =>
-        db.Add(new OutboxJob { Queue = queue, Job = await outbox.ToTextAsync(queue, job).ConfigureAwait(false) });
+        Add(outbox, db, queue, await outbox.ToTextAsync(queue, job).ConfigureAwait(false));
+
+    private static void Add(JobOutbox outbox, DbContext db, string queue, string job)
+    {
+        if (db.Model.FindEntityType(typeof(OutboxJob)) is { } table && table.GetSchema() != outbox.Schema)
+        {
+            throw new InvalidOperationException(
+                $"{db.GetType().Name} maps the outbox table to {Describe(table.GetSchema())}, but the relay reads "
+                    + $"{Describe(outbox.Schema)}. Pass the schema that has the tables to services.AddRaftQueueOutbox, and also "
+                    + "to modelBuilder.AddRaftQueueOutbox unless it is the model's default schema."
+            );
+        }
+
+        db.Add(new OutboxJob { Queue = queue, Job = job });
+    }
+
+    private static string Describe(string? schema) =>
+        schema is null ? "the connection's default schema" : $"the schema \"{schema}\"";
 }

@@ -14,8 +14,14 @@ namespace RaftQueue.Outbox;
 /// A client for the cluster to which the relay forwards jobs. This class sends no requests with it, so the cluster may be
 /// unavailable.
 /// </param>
-public sealed class JobOutbox(RaftQueueClient client)
+/// <param name="schema">The database schema that contains the table, or null for the connection's default.</param>
+public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
 {
+    /// <summary>The table's name. With a schema, it is known after the first insert, because its quotes depend on the database.</summary>
+    private string? _table = schema is null ? SqlDialect.PostgreSql.Outbox : null;
+
+    internal string? Schema => schema;
+
     /// <summary>
     /// Enqueues a job with any object as its JSON payload. Example: <c>await outbox.EnqueueAsync(connection, transaction, "mail",
     /// new Mail("ada@example.org"))</c>. The job's <see cref="JobSettings.Type"/> is the name of the object's type, as with
@@ -71,7 +77,8 @@ public sealed class JobOutbox(RaftQueueClient client)
         string text = await ToTextAsync(queue, job).ConfigureAwait(false);
         await using DbCommand command = connection.CreateCommand();
         command.Transaction = transaction;
-        command.CommandText = "insert into raftqueue_outbox (queue, job) values (@queue, @job)";
+        _table ??= (await SqlDialect.DetectAsync(command, schema, cancellationToken).ConfigureAwait(false)).Outbox;
+        command.CommandText = $"insert into {_table} (queue, job) values (@queue, @job)";
         command.AddParameter("@queue", queue);
         command.AddParameter("@job", text);
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using RaftQueue.Client;
@@ -18,6 +19,7 @@ internal sealed class OutboxRow
     /// The maximum JSON depth when parsing a row. It is deliberately generous, because the cluster enforces the actual limit.
     /// </summary>
     private const int MaxDepth = 1000;
+    private const int MaxReasonChars = 1000;
 
     /// <summary>
     /// The deduplication window. A relay may be down for this long between enqueuing a job and deleting its row without creating
@@ -25,23 +27,26 @@ internal sealed class OutboxRow
     /// </summary>
     private static readonly TimeSpan DeduplicationWindow = TimeSpan.FromDays(7);
 
+    private string? _group;
+
     public OutboxRow(long id, string key, string queue, string job)
     {
         Id = id;
         JobKey = key;
         Queue = queue;
-        // The queue name becomes a URL path segment, and URL normalization would remove an empty, "." or ".." segment.
-        if (queue is "" or "." or "..")
+        if (!HasUsableQueue)
             RejectionReason = "The queue name is invalid because it cannot be used in a URL.";
         try
         {
-            Json = WithUnique(Encoding.UTF8.GetBytes(job));
+            Json = Prepare(Encoding.UTF8.GetBytes(job));
         }
-        // InvalidOperationException is thrown for a lone surrogate in a property name.
+        // InvalidOperationException is thrown for a lone surrogate in a property name or in the group.
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
             RejectionReason = $"The job is not a JSON object: {exception.Message}";
         }
+
+        GroupKey = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{queue}\n{_group}")), 0, 16);
     }
 
     public long Id { get; }
@@ -54,6 +59,14 @@ internal sealed class OutboxRow
 
     public string Queue { get; }
 
+    /// <summary>The queue name becomes a URL path segment, and URL normalization would remove these segments.</summary>
+    public bool HasUsableQueue => Queue is not ("" or "." or "..");
+
+    public bool HasGroup => _group is not null;
+
+    /// <summary>Identifies the row's group in its queue. A queue's rows without a group share one key.</summary>
+    public string GroupKey { get; }
+
     /// <summary>The job's JSON as it is sent to the cluster.</summary>
     public byte[] Json { get; } = [];
 
@@ -63,11 +76,46 @@ internal sealed class OutboxRow
     /// </summary>
     public bool HasOwnUnique { get; private set; }
 
+    /// <summary>The <c>hold</c> and <c>error</c> columns at the time of the read.</summary>
+    public (string? Hold, string? Error) Stored { get; init; }
+
     /// <summary>Whether the cluster has accepted the job.</summary>
     public bool IsEnqueued { get; set; }
 
-    /// <summary>Why the job was permanently rejected, or null if it has not been.</summary>
-    public string? RejectionReason { get; set; }
+    /// <summary>Why the job conflicts with the holder of its unique key, or null. Such a row holds no other rows.</summary>
+    public string? Conflict
+    {
+        get;
+        set => field = Storable(value);
+    }
+
+    /// <summary>Whether the row leaves the outbox.</summary>
+    public bool IsFinished => IsEnqueued || Conflict is not null;
+
+    /// <summary>Why the job cannot be enqueued as it is, or null.</summary>
+    public string? RejectionReason
+    {
+        get;
+        set => field = Storable(value);
+    }
+
+    /// <summary>
+    /// The key under which the row is held, or null if it may be sent. It is <see cref="GroupKey"/>, or <see cref="JobKey"/> for
+    /// a rejected row that belongs to no group.
+    /// </summary>
+    public string? Hold { get; private set; }
+
+    /// <summary>Holds this rejected row and, if it is in a group, the later rows of that group.</summary>
+    public void HoldAsRejected(bool isInGroup) => Hold = isInGroup ? GroupKey : JobKey;
+
+    /// <summary>Holds the row behind an earlier one. Only the first held row of a group has an error.</summary>
+    public void HoldBehindEarlierRow() => (Hold, RejectionReason) = (GroupKey, null);
+
+    /// <summary>A reason can quote the job. The database would refuse a long text, a NUL or a lone surrogate.</summary>
+    private static string? Storable(string? reason) =>
+        reason is null
+            ? null
+            : Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(reason[..Math.Min(reason.Length, MaxReasonChars)])).Replace('\0', ' ');
 
     /// <summary>
     /// Returns whether the JSON property at the reader's position names the job for other jobs in the same request (<c>ref</c>),
@@ -90,33 +138,78 @@ internal sealed class OutboxRow
     }
 
     /// <summary>
+    /// Reads the group or the headers, if the reader is at one of these properties, and adds the start and the end of each number
+    /// in them to <paramref name="quotes"/>.
+    /// </summary>
+    private void ReadStrings(Utf8JsonReader reader, List<int> quotes)
+    {
+        if (reader.ValueTextEquals("group"u8) && reader.Read())
+        {
+            if (reader.TokenType == JsonTokenType.String)
+                _group = reader.GetString();
+            else if (QuoteNumber(reader))
+                _group = Encoding.UTF8.GetString(reader.ValueSpan);
+        }
+        else if (reader.ValueTextEquals("headers"u8) && reader.Read() && reader.TokenType == JsonTokenType.StartObject)
+        {
+            while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName && reader.Read())
+            {
+                QuoteNumber(reader);
+                reader.Skip();
+            }
+        }
+
+        bool QuoteNumber(Utf8JsonReader value)
+        {
+            if (value.TokenType == JsonTokenType.Number)
+                quotes.AddRange((int)value.TokenStartIndex, (int)value.BytesConsumed);
+            return value.TokenType == JsonTokenType.Number;
+        }
+    }
+
+    /// <summary>
     /// Returns the job with a <c>unique</c> option added, so that the cluster deduplicates the row if it is sent twice. A job
-    /// that already has this option keeps its own.
+    /// that already has this option keeps its own. A number as the group or as a header value becomes a string, because that is
+    /// what SQL's JSON functions make of an id column.
     /// </summary>
     /// <exception cref="JsonException">The job is not a JSON object.</exception>
-    private byte[] WithUnique(byte[] job)
+    private byte[] Prepare(byte[] job)
     {
         var reader = new Utf8JsonReader(job, new JsonReaderOptions { MaxDepth = MaxDepth });
         reader.Read();
         if (reader.TokenType != JsonTokenType.StartObject)
             throw new JsonException("Found another JSON type.");
-        int start = (int)reader.BytesConsumed;
+        int copied = (int)reader.BytesConsumed;
         bool isEmpty = true;
+        var quotes = new List<int>();
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             isEmpty = false;
             HasOwnUnique |= reader.ValueTextEquals("unique"u8);
             if (UsesRefs(reader))
                 RejectionReason ??= RefsNotAllowed;
+            ReadStrings(reader, quotes);
             reader.Skip();
         }
 
         reader.Read(); // throws if there is trailing content
-        if (HasOwnUnique)
-            return job;
-        string key = JsonSerializer.Serialize(Key, ClientJson.Default.String);
-        double windowMs = DeduplicationWindow.TotalMilliseconds;
-        string unique = $$"""{"unique":{"key":{{key}},"until":"window","windowMs":{{windowMs}}}{{(isEmpty ? "" : ",")}}""";
-        return [.. Encoding.UTF8.GetBytes(unique), .. job.AsSpan(start)];
+        using var json = new MemoryStream(job.Length + 200);
+        json.Write("{"u8);
+        if (!HasOwnUnique)
+        {
+            string key = JsonSerializer.Serialize(Key, ClientJson.Default.String);
+            string unique = $$"""{"key":{{key}},"until":"window","windowMs":{{DeduplicationWindow.TotalMilliseconds}}}""";
+            json.Write(Encoding.UTF8.GetBytes($"\"unique\":{unique}{(isEmpty ? "" : ",")}"));
+        }
+
+        foreach (int position in quotes)
+        {
+            json.Write(job.AsSpan(copied..position));
+            json.Write("\""u8);
+            copied = position;
+        }
+
+        json.Write(job.AsSpan(copied));
+        return json.ToArray();
     }
 }

@@ -13,6 +13,7 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
 {
     private const int MaxRows = 500;
     private const int MaxChars = 2 << 20; // at most 6 MiB of UTF-8; the request limit is 8 MiB
+    private const string Columns = "id, concat(job_key), queue, job, hold, error";
 
     private int _rowLimit = MaxRows;
 
@@ -25,24 +26,71 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
     public async Task<TimeSpan?> GetLagAsync(CancellationToken cancellationToken)
     {
         await using DbCommand command = connection.CreateCommand(
-            $"select {dialect.RowAgeSeconds} from raftqueue_outbox order by id limit 1"
+            $"select {dialect.RowAgeSeconds} from {dialect.Outbox} order by id limit 1"
         );
         return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is { } seconds
             ? TimeSpan.FromSeconds(Convert.ToDouble(seconds, CultureInfo.InvariantCulture))
             : null;
     }
 
-    /// <summary>Reads the oldest rows, as many as fit in one request.</summary>
+    public async Task<bool> HasUnheldRowsAsync(CancellationToken cancellationToken)
+    {
+        await using DbCommand command = connection.CreateCommand(
+            $"select id from {dialect.OutboxByHold} where hold is null order by {dialect.HoldOrder} limit 1"
+        );
+        return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is not null;
+    }
+
+    /// <summary>Returns the first row of the next hold in the order of their keys, or null after the last hold.</summary>
+    public async Task<OutboxRow?> FindFirstHeldAsync(string afterHold, CancellationToken cancellationToken)
+    {
+        await using DbCommand command = connection.CreateCommand(
+            $"select {Columns} from {dialect.OutboxByHold} where hold > @hold order by hold, id limit 1"
+        );
+        command.AddParameter("@hold", afterHold);
+        await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        return await reader.ReadAsync(cancellationToken).ConfigureAwait(false) ? ToRow(reader, reader.GetString(3)) : null;
+    }
+
+    /// <summary>Reads the oldest rows that are not held, as many as fit in one request.</summary>
     /// <param name="excludedQueues">Queues to skip because they currently accept no jobs.</param>
     public async Task<IReadOnlyList<OutboxRow>> ReadAsync(
         IReadOnlyCollection<string> excludedQueues,
         CancellationToken cancellationToken
     )
     {
+        List<OutboxRow> rows = await ReadOldestAsync(excludedQueues, cancellationToken).ConfigureAwait(false);
+        long[] withoutKey = [.. rows.Where(row => row.JobKey == "").Select(row => row.Id)];
+        if (withoutKey.Length == 0)
+            return rows;
+
+        // MySQL 5.7 cannot generate a key on insert. It must be stored before the row is first sent.
+        await using DbCommand command = connection.CreateCommand(
+            $"update {dialect.Outbox} set job_key = uuid() where id in ({string.Join(',', withoutKey)}) and job_key is null"
+        );
+        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        rows = await ReadOldestAsync(excludedQueues, cancellationToken).ConfigureAwait(false);
+        OutboxRow[] withKey = [.. rows.TakeWhile(row => row.JobKey != "")];
+        HasMore |= withKey.Length < rows.Count;
+        return withKey;
+    }
+
+    private static OutboxRow ToRow(DbDataReader reader, string job) =>
+        new(reader.GetInt64(0), reader.IsDBNull(1) ? "" : reader.GetString(1), reader.GetString(2), job)
+        {
+            Stored = (reader.GetValue(4) as string, reader.GetValue(5) as string),
+        };
+
+    private async Task<List<OutboxRow>> ReadOldestAsync(
+        IReadOnlyCollection<string> excludedQueues,
+        CancellationToken cancellationToken
+    )
+    {
         await using DbCommand command = connection.CreateCommand();
-        string others = excludedQueues.Count == 0 ? "" : $"where queue not in ({command.AddParameters(excludedQueues)})";
+        string others = excludedQueues.Count == 0 ? "" : $"and queue not in ({command.AddParameters(excludedQueues)})";
         command.CommandText =
-            $"select id, concat(job_key), queue, job from raftqueue_outbox {others} order by id limit {_rowLimit}";
+            $"select {Columns} from {dialect.OutboxByHold} where hold is null {others} "
+            + $"order by {dialect.HoldOrder} limit {_rowLimit}";
         await using DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         var rows = new List<OutboxRow>();
         int chars = 0;
@@ -52,7 +100,7 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
             chars += job.Length;
             if (chars > MaxChars && rows.Count > 0)
                 break;
-            rows.Add(new OutboxRow(reader.GetInt64(0), reader.GetString(1), reader.GetString(2), job));
+            rows.Add(ToRow(reader, job));
         }
 
         HasMore = chars >= MaxChars || rows.Count == _rowLimit;
@@ -62,26 +110,26 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
         return rows;
     }
 
-    public async Task DeleteAsync(IReadOnlyCollection<OutboxRow> rows)
+    public async Task DeleteAsync(IReadOnlyCollection<OutboxRow> rows, CancellationToken cancellationToken)
     {
         if (rows.Count == 0)
             return;
         await using DbCommand command = connection.CreateCommand();
-        command.CommandText = $"delete from raftqueue_outbox where {Matching(rows, command)}";
-        await command.ExecuteNonQueryAsync().ConfigureAwait(false);
+        command.CommandText = $"delete from {dialect.Outbox} where {Matching(rows, command)}";
+        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Moves a row to the table of failed jobs, together with its <see cref="OutboxRow.RejectionReason"/>.</summary>
+    /// <summary>Moves a row to the table of failed jobs, together with its <see cref="OutboxRow.Conflict"/>.</summary>
     public async Task MoveToFailedAsync(OutboxRow row)
     {
         await using DbCommand command = connection.CreateCommand();
         string condition = Matching([row], command);
-        command.AddParameter("@reason", row.RejectionReason!);
+        command.AddParameter("@reason", row.Conflict!);
         command.CommandText = $"""
             begin;
-            insert into raftqueue_outbox_failed (job_key, queue, job, created_at, reason)
-              select job_key, queue, job, created_at, @reason from raftqueue_outbox where {condition};
-            delete from raftqueue_outbox where {condition};
+            insert into {dialect.Failed} (job_key, queue, job, created_at, reason)
+              select job_key, queue, job, created_at, @reason from {dialect.Outbox} where {condition};
+            delete from {dialect.Outbox} where {condition};
             commit
             """;
         try
@@ -101,7 +149,7 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
     /// Returns a condition that selects the rows. It lists exact ids, because a range scan makes MariaDB wait for transactions
     /// that have just written to the range. It also compares keys, because a truncation or a failover can assign an id again.
     /// </summary>
-    private static string Matching(IReadOnlyCollection<OutboxRow> rows, DbCommand command) =>
+    public static string Matching(IReadOnlyCollection<OutboxRow> rows, DbCommand command) =>
         $"id in ({string.Join(',', rows.Select(row => row.Id))}) "
         + $"and concat(job_key) in ({command.AddParameters(rows.Select(row => row.JobKey))})";
 }

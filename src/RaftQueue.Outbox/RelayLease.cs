@@ -12,6 +12,8 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
 {
     public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(2);
 
+    private const string OurRow = "id = 1 and holder = @holder";
+
     /// <summary>Serializes the use of the connection, because the lease is checked for several queues concurrently.</summary>
     private readonly SemaphoreSlim _gate = new(1);
     private long _renewedAt;
@@ -28,11 +30,11 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
     {
         _renewedAt = Stopwatch.GetTimestamp();
         string takeOver =
-            $"update raftqueue_outbox_lease set holder = @holder, expires_at = {Expiry} "
+            $"update {dialect.Lease} set holder = @holder, expires_at = {Expiry} "
             + $"where id = 1 and (holder = @holder or expires_at <= {dialect.Now})";
         // The schema does not insert the row, because schema dumps and test cleanups would omit or delete it.
         string create =
-            $"{dialect.InsertIfAbsent} into raftqueue_outbox_lease (id, holder, expires_at) "
+            $"{dialect.InsertIfAbsent} into {dialect.Lease} (id, holder, expires_at) "
             + $"values (1, @holder, {Expiry}) {dialect.OnConflict}";
         return await TryWriteAsync(takeOver, cancellationToken).ConfigureAwait(false)
             || await TryWriteAsync(create, cancellationToken).ConfigureAwait(false);
@@ -44,19 +46,18 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
     /// </summary>
     public async Task<bool> TryKeepAsync(CancellationToken cancellationToken)
     {
-        const string IsOurs = "id = 1 and holder = @holder";
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             if (Stopwatch.GetElapsedTime(_renewedAt) < RenewalInterval)
             {
-                await using DbCommand command = Command($"select 1 from raftqueue_outbox_lease where {IsOurs}");
+                await using DbCommand command = Command($"select 1 from {dialect.Lease} where {OurRow}");
                 return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is not null;
             }
 
             long previous = _renewedAt;
             _renewedAt = Stopwatch.GetTimestamp();
-            string renew = $"update raftqueue_outbox_lease set expires_at = {Expiry} where {IsOurs}";
+            string renew = $"update {dialect.Lease} set expires_at = {Expiry} where {OurRow}";
             bool isKept = await TryWriteAsync(renew, cancellationToken).ConfigureAwait(false);
             duration.Observe(Stopwatch.GetElapsedTime(previous), Environment.TickCount64);
             return isKept;
@@ -67,10 +68,17 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
         }
     }
 
+    /// <summary>Returns a condition for a statement that must have no effect once another relay has acquired the lease.</summary>
+    public string IsOurs(DbCommand command)
+    {
+        command.AddParameter("@holder", holder);
+        return $"exists (select 1 from {dialect.Lease} where {OurRow})";
+    }
+
     /// <summary>Expires the lease if this relay holds it, so that another relay can take over immediately.</summary>
     public Task ReleaseAsync(CancellationToken cancellationToken) =>
         TryWriteAsync(
-            $"update raftqueue_outbox_lease set expires_at = {dialect.Now} where id = 1 and holder = @holder",
+            $"update {dialect.Lease} set expires_at = {dialect.Now} where {OurRow}",
             cancellationToken
         );
 

@@ -8,9 +8,13 @@ namespace RaftQueue.Outbox;
 /// </summary>
 internal sealed class RelayLog(ILogger logger)
 {
+    public const string Database = "The database";
+    public const string Cluster = "The cluster";
+
+    public static readonly TimeSpan LagWarningThreshold = TimeSpan.FromSeconds(30);
+
     private const long RepeatIntervalMs = 60_000;
 
-    private static readonly TimeSpan LagWarningThreshold = TimeSpan.FromSeconds(30);
     private static readonly Meter Meter = new("RaftQueue.Outbox");
     private static readonly Gauge<double> LagGauge = Meter.CreateGauge<double>(
         "raftqueue.outbox.lag",
@@ -84,9 +88,21 @@ internal sealed class RelayLog(ILogger logger)
     {
         FailedRows.Add(1, new KeyValuePair<string, object?>("db.namespace", database));
         logger.LogError(
+            "Outbox row {Id} of queue {Queue} was rejected, and stays in the outbox {With} until it is corrected or deleted: {Reason}",
+            row.Id,
+            row.Queue,
+            row.Hold == row.GroupKey ? "with the later rows of its group" : "alone",
+            row.RejectionReason
+        );
+    }
+
+    public void RowConflicts(string database, OutboxRow row)
+    {
+        FailedRows.Add(1, new KeyValuePair<string, object?>("db.namespace", database));
+        logger.LogError(
             "A job for queue {Queue} was rejected and moved to raftqueue_outbox_failed: {Reason}",
             row.Queue,
-            row.RejectionReason
+            row.Conflict
         );
     }
 }

@@ -9,17 +9,17 @@ namespace RaftQueue.Outbox;
 /// </summary>
 internal sealed class RelayedDatabases
 {
-    private readonly ConcurrentDictionary<string, string?> _clientNames = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<(string Database, string? Schema), string?> _clientNames = new();
 
     /// <exception cref="InvalidOperationException">Another client already relays this database's outbox.</exception>
-    public void Claim(DbDataSource database, string? clientName)
+    public void Claim(DbDataSource database, string? schema, string? clientName)
     {
-        string? owner = _clientNames.GetOrAdd(database.ConnectionString, clientName);
+        string? owner = _clientNames.GetOrAdd((database.ConnectionString, schema), clientName);
         if (owner != clientName)
         {
             throw new InvalidOperationException(
                 $"The outboxes of {Describe(owner)} and {Describe(clientName)} use the same database, which can serve only one "
-                    + "cluster. Pass each call of AddRaftQueueOutbox its own database."
+                    + "cluster. Pass each call of AddRaftQueueOutbox its own database or schema."
             );
         }
     }

@@ -3,17 +3,21 @@ using RaftQueue.Client;
 
 namespace RaftQueue.Outbox;
 
-/// <summary>Enqueues outbox rows and identifies those that the cluster rejects permanently.</summary>
+/// <summary>Enqueues outbox rows and holds those that the cluster rejects, with the later rows of their groups.</summary>
 /// <param name="holdsLease">
 /// Called before every request. After another relay has taken over, the rows may have been enqueued so long ago that the cluster
 /// no longer deduplicates them.
 /// </param>
 internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLease)
 {
+    private const string UnknownDefaultGroup =
+        " The later rows without a group wait too, because the relay's token needs the read role to see whether the queue has "
+        + "a default group.";
+
     /// <summary>
     /// Enqueues the rows of one queue in order. Returns the error that stopped it early, such as a full queue or an unavailable
-    /// cluster, or null. Each row records its own outcome; a row with neither <see cref="OutboxRow.IsEnqueued"/> nor
-    /// <see cref="OutboxRow.RejectionReason"/> set must be sent again.
+    /// cluster, or null. Each row records its own outcome; a row with neither <see cref="OutboxRow.IsFinished"/> nor
+    /// <see cref="OutboxRow.Hold"/> set must be sent again.
     /// </summary>
     /// <param name="stop">Prevents further requests from starting.</param>
     /// <param name="abort">Cancels the wait for a response.</param>
@@ -23,16 +27,35 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
         CancellationToken abort
     )
     {
+        var hasDefaultGroup = new Lazy<Task<bool?>>(() => HasDefaultGroupAsync(rows[0], abort));
+        var heldGroups = new HashSet<string>(StringComparer.Ordinal);
+        int maxBatchSize = rows.Count;
         try
         {
-            for (int i = 0; i < rows.Count && !stop.IsCancellationRequested; )
+            // Outcomes are settled strictly in row order, so no row is sent before all earlier rows of its group are finished.
+            for (int i = 0; i < rows.Count; )
             {
-                // A row whose job sets its own `unique` option is deduplicated by an idempotency key instead. A retry must then
-                // be an identical request, so such a row is sent alone.
-                OutboxRow[] batch = rows[i].HasOwnUnique ? [rows[i]] : [.. rows.Skip(i).TakeWhile(row => !row.HasOwnUnique)];
-                if (!await SendAsync(batch, abort).ConfigureAwait(false))
-                    break;
-                i += batch.Length;
+                OutboxRow row = rows[i];
+                if (heldGroups.Contains(row.GroupKey) && !row.IsFinished)
+                    row.HoldBehindEarlierRow();
+                else if (row.RejectionReason is not null)
+                {
+                    bool? isInGroup = row.HasGroup ? true : await hasDefaultGroup.Value.ConfigureAwait(false);
+                    row.RejectionReason += isInGroup is null ? UnknownDefaultGroup : "";
+                    row.HoldAsRejected(isInGroup != false);
+                    heldGroups.Add(row.Hold!);
+                }
+                else if (!row.IsFinished)
+                {
+                    if (stop.IsCancellationRequested || !await holdsLease().ConfigureAwait(false))
+                        break;
+                    OutboxRow[] batch = NextBatch(rows.Skip(i), heldGroups, maxBatchSize);
+                    bool isDecided = await TrySendBatchAsync(batch, abort).ConfigureAwait(false);
+                    maxBatchSize = isDecided ? Math.Min(rows.Count, 2 * maxBatchSize) : batch.Length / 2;
+                    continue;
+                }
+
+                i++;
             }
 
             return null;
@@ -43,44 +66,59 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
         }
     }
 
-    /// <summary>Returns false if the lease was lost before all rows were sent.</summary>
-    private async Task<bool> SendAsync(OutboxRow[] rows, CancellationToken cancellationToken)
+    /// <summary>
+    /// Returns the rows for one request, up to the next rejected row. A row whose job sets its own <c>unique</c> option is
+    /// deduplicated by an idempotency key instead. A retry must then be an identical request, so such a row is sent alone.
+    /// </summary>
+    private static OutboxRow[] NextBatch(IEnumerable<OutboxRow> rows, HashSet<string> heldGroups, int maxSize)
     {
-        while (rows.Length > 0)
+        OutboxRow[] next = [.. rows.Where(row => !heldGroups.Contains(row.GroupKey)).Take(maxSize)];
+        return next[0].HasOwnUnique ? [next[0]] : [.. next.TakeWhile(row => !row.HasOwnUnique && row.RejectionReason is null)];
+    }
+
+    /// <summary>
+    /// Returns false if the batch must be split. Part of it may be accepted if it was too large for a request or for the queue's
+    /// free capacity, or if the error does not name the invalid row.
+    /// </summary>
+    private async Task<bool> TrySendBatchAsync(OutboxRow[] rows, CancellationToken cancellationToken)
+    {
+        try
         {
-            if (!await holdsLease().ConfigureAwait(false))
-                return false;
-            try
-            {
-                string? key = rows[0].HasOwnUnique ? rows[0].Key : null;
-                await client
-                    .EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancellationToken)
-                    .ConfigureAwait(false);
-                foreach (OutboxRow row in rows)
-                    row.IsEnqueued = true;
-                return true;
-            }
-            catch (RaftQueueException rejection)
-            {
-                if (await IsPermanentAsync(rejection, rows[0].Queue, cancellationToken).ConfigureAwait(false))
-                    MarkRejectedRows(rows, rejection);
-                else if (rejection.Status != 429 || rows.Length == 1)
-                    throw;
-                OutboxRow[] others = [.. rows.Where(row => row.RejectionReason is null)];
-                if (others.Length == rows.Length)
-                {
-                    // Split the batch, because part of it may be accepted if it was too large for a request or for the queue's
-                    // free capacity.
-                    if (!await SendAsync(rows[..(rows.Length / 2)], cancellationToken).ConfigureAwait(false))
-                        return false;
-                    others = rows[(rows.Length / 2)..];
-                }
-
-                rows = others;
-            }
+            string? key = rows[0].HasOwnUnique ? rows[0].Key : null;
+            await client.EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancellationToken).ConfigureAwait(false);
+            foreach (OutboxRow row in rows)
+                row.IsEnqueued = true;
+            return true;
         }
+        catch (RaftQueueException conflict) when (conflict.Code == "unique_conflict")
+        {
+            if (rows.Length == 1)
+                rows[0].Conflict = conflict.Message;
+            return rows.Length == 1;
+        }
+        catch (RaftQueueException rejection)
+        {
+            if (await IsPermanentAsync(rejection, rows[0].Queue, cancellationToken).ConfigureAwait(false))
+                MarkRejectedRows(rows, rejection);
+            else if (rejection.Status != 429 || rows.Length == 1)
+                throw;
+            return rows.Any(row => row.RejectionReason is not null);
+        }
+    }
 
-        return true;
+    /// <summary>Returns whether the queue puts its jobs without a group into one, or null if the token may not see that.</summary>
+    private async Task<bool?> HasDefaultGroupAsync(OutboxRow row, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return row.HasUsableQueue
+                && await client.GetQueueAsync(row.Queue, cancellationToken).ConfigureAwait(false)
+                    is { Settings.Defaults.Group: not null };
+        }
+        catch (RaftQueueException exception) when (exception.Code is "forbidden" or "invalid_request")
+        {
+            return exception.Code == "forbidden" ? null : false;
+        }
     }
 
     /// <summary>
@@ -90,7 +128,7 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
     private async Task<bool> IsPermanentAsync(RaftQueueException rejection, string queue, CancellationToken cancellationToken) =>
         rejection.Code switch
         {
-            "invalid_request" or "payload_too_large" or "job_not_found" or "unique_conflict" or "idempotency_conflict" => true,
+            "invalid_request" or "payload_too_large" or "job_not_found" or "idempotency_conflict" => true,
             "forbidden" => (await client.GetSessionAsync(cancellationToken).ConfigureAwait(false)).Allows(
                 TokenRole.Enqueue,
                 queue

@@ -21,7 +21,16 @@ internal static class RelayCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private static readonly Option<bool> Drain = new("--drain") { Description = "Stop when the outbox is empty." };
+    private static readonly Option<bool> Drain = new("--drain")
+    {
+        Description = "Stop when the outbox is empty. Fail if rejected rows remain, or if a signal arrives first.",
+    };
+
+    private static readonly Option<string?> Schema = new("--schema")
+    {
+        Description = "The database schema that contains the outbox tables. Default: that of the connection.",
+        HelpName = "NAME",
+    };
 
     private static readonly Option<string?> PrintSchema = new("--print-schema")
     {
@@ -36,6 +45,7 @@ internal static class RelayCommand
         {
             Database,
             Drain,
+            Schema,
             PrintSchema,
         };
         var settings = new ClientSettings();
@@ -46,9 +56,10 @@ internal static class RelayCommand
 
     private static async Task<int> RunAsync(ClientSettings settings, ParseResult parsed)
     {
+        string? schema = parsed.GetValue(Schema);
         if (parsed.GetValue(PrintSchema) is { } kind)
         {
-            Console.Out.WriteLine(kind == "postgres" ? OutboxSchema.PostgreSql : OutboxSchema.MySql);
+            Console.Out.WriteLine(kind == "postgres" ? OutboxSchema.PostgreSql(schema) : OutboxSchema.MySql(schema));
             return ExitCode.Success;
         }
 
@@ -61,8 +72,19 @@ internal static class RelayCommand
             ? null
             : Sdk.CreateMeterProviderBuilder().AddMeter("RaftQueue.Outbox").AddOtlpExporter().Build();
         using var signals = new StopSignals();
-        var relay = new OutboxRelay(database, client, new StandardErrorLogger());
-        await (parsed.GetValue(Drain) ? relay.DrainAsync(signals.Stop) : relay.RunAsync(signals.Stop));
-        return ExitCode.Success;
+        var relay = new OutboxRelay(database, client, new StandardErrorLogger(), schema);
+        try
+        {
+            await (parsed.GetValue(Drain) ? relay.DrainAsync(signals.Stop) : relay.RunAsync(signals.Stop)).WaitAsync(signals.Abort);
+            return ExitCode.Success;
+        }
+        catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
+        {
+            return ExitCode.Fail("interrupted; rows may remain in the outbox.");
+        }
+        catch (DbException exception)
+        {
+            return ExitCode.Fail($"the outbox tables cannot be used: {exception.Message.ReplaceLineEndings(" ")}");
+        }
     }
 }

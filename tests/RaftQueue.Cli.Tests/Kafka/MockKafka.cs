@@ -77,11 +77,46 @@ internal sealed class MockKafka : IDisposable
             push(Cluster(), request, count, errors);
     }
 
-    public unsafe void SetAvailable(bool isAvailable)
+    public void SetAvailable(bool isAvailable)
+    {
+        for (int broker = 1; broker <= BrokerCount; broker++)
+            SetAvailable(broker, isAvailable);
+    }
+
+    public unsafe void SetAvailable(int broker, bool isAvailable)
     {
         var set = (delegate* unmanaged<nint, int, ErrorCode>)Export($"rd_kafka_mock_broker_set_{(isAvailable ? "up" : "down")}");
-        for (int broker = 1; broker <= BrokerCount; broker++)
-            Assert.Equal(ErrorCode.NoError, set(Cluster(), broker));
+        Assert.Equal(ErrorCode.NoError, set(Cluster(), broker));
+    }
+
+    public unsafe void CreateTopic(string topic, int partitions)
+    {
+        var create = (delegate* unmanaged<nint, byte*, int, int, ErrorCode>)Export("rd_kafka_mock_topic_create");
+        fixed (byte* name = Encoding.UTF8.GetBytes(topic + '\0'))
+            Assert.Equal(ErrorCode.NoError, create(Cluster(), name, partitions, BrokerCount));
+    }
+
+    /// <summary>Makes a broker the leader of a partition. With -1, the partition has no leader.</summary>
+    public unsafe void SetLeader(string topic, int partition, int broker)
+    {
+        var set = (delegate* unmanaged<nint, byte*, int, int, ErrorCode>)Export("rd_kafka_mock_partition_set_leader");
+        fixed (byte* name = Encoding.UTF8.GetBytes(topic + '\0'))
+            Assert.Equal(ErrorCode.NoError, set(Cluster(), name, partition, broker));
+    }
+
+    /// <summary>Returns the partition to which librdkafka assigns each key in a new topic.</summary>
+    public async Task<int[]> PartitionsOfAsync(string[] keys, int partitions, string partitioner)
+    {
+        string topic = Guid.NewGuid().ToString();
+        CreateTopic(topic, partitions);
+        var config = new ProducerConfig { BootstrapServers = Brokers };
+        config.Set("partitioner", partitioner);
+        using IProducer<string, Null> producer = new ProducerBuilder<string, Null>(config).Build();
+        return await Task.WhenAll(
+            keys.Select(async key =>
+                (await producer.ProduceAsync(topic, new Message<string, Null> { Key = key })).Partition.Value
+            )
+        );
     }
 
     /// <summary>Confluent.Kafka does not wrap the mock API, and it loads one of several builds of librdkafka.</summary>

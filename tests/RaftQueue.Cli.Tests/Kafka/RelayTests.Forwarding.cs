@@ -116,13 +116,16 @@ public sealed partial class RelayTests
         using Relay forwarder = Start(name, "--forward", name, option);
         await forwarder.WaitForOutputAsync($"Kafka: topic {name}, job {jobs[0]}");
         Assert.Equal(1, await forwarder.ExitAsync());
-        Assert.Equal([JobState.Ready, JobState.Blocked], await StatesAsync(jobs));
+        await Run.UntilAsync("the job is ready", async () => await StatesAsync(jobs) is [JobState.Ready, JobState.Blocked]);
     }
 
     [Theory]
+    [InlineData("only one topic", "--forward=mail", "--forward=mail=other")]
+    [InlineData("no queue is forwarded to the topic mixed", "--forward=mail=other", "--drain")]
+    [InlineData("not a valid topic name", "--forward=mail=a:b", "--drain")]
     [InlineData("--payload cannot be used with --forward", "--forward=mail", "--payload")]
     [InlineData("--drain cannot be used without --forward", "--queue=mail", "--drain")]
-    public async Task AnOptionOfTheOtherModeIsAUsageError(string error, string mode, string option)
+    public async Task ConflictingOptionsAreAUsageError(string error, string mode, string option)
     {
         using Relay relay = Start("mixed", mode, option);
         await relay.WaitForOutputAsync(error);

@@ -31,13 +31,13 @@ internal sealed class OutboxChecker(DbDataSource database, RaftQueueClient clien
             isConsistent &= missing.Length + extra.Length + duplicates == 0 && isInOrder;
         }
 
-        long setAside = await CountAsync("select count(*) from raftqueue_outbox_failed where reason like 'priority: %'");
-        long left = await CountAsync("select count(*) from raftqueue_outbox");
+        long rejected = await CountAsync("select count(*) from raftqueue_outbox where error like 'priority: %'");
+        long left = await CountAsync("select count(*) from raftqueue_outbox") - rejected;
         Console.WriteLine(
-            $"{Writer.InvalidQueue}: {orders[Writer.InvalidQueue].Count()} orders, {setAside} jobs set aside; "
-                + $"{left} left in the outbox"
+            $"{Writer.InvalidQueue}: {orders[Writer.InvalidQueue].Count()} orders, {rejected} jobs rejected; "
+                + $"{left} other rows in the outbox"
         );
-        return isConsistent && setAside == orders[Writer.InvalidQueue].Count() && left == 0;
+        return isConsistent && rejected == orders[Writer.InvalidQueue].Count() && left == 0;
     }
 
     private async Task<ILookup<string, long>> ReadOrdersAsync()

@@ -8,6 +8,7 @@ using RaftQueue.Orders;
 
 // A sample shop that enqueues a job for each order. Usage:
 //   Orders write|relay|check|test-queue|measure CONNECTION-STRING SERVERS [STOP-FILE SEED, or ROWS]
+//   Orders health|start|stop|schema|tracing CONNECTION-STRING SERVERS
 // Uses PostgreSQL if the connection string starts with "Host=", and MariaDB otherwise.
 string connection = args[1];
 bool isPostgreSql = connection.StartsWith("Host=", StringComparison.Ordinal);
@@ -32,5 +33,6 @@ switch (args[0])
         await new Measurement(database, client).RunAsync(int.Parse(args[3]));
         return 0;
     default:
-        return 2;
+        await new HostedRelay(database, connection, servers, client).RunAsync(args[0]);
+        return 0;
 }

@@ -2,7 +2,7 @@ using Microsoft.EntityFrameworkCore;
 
 namespace RaftQueue.Orders;
 
-internal sealed class ShopContext(string connection) : DbContext
+internal class ShopContext(string connection) : DbContext
 {
     protected override void OnConfiguring(DbContextOptionsBuilder optionsBuilder) => optionsBuilder.UseNpgsql(connection);
 

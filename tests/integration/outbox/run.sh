@@ -12,6 +12,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
 . tests/scripts/databases.sh
+. tests/integration/outbox/held.sh
 . tests/integration/outbox/kafka.sh
 seconds=0
 seed=$RANDOM
@@ -121,7 +122,13 @@ valid_leases() { query_returns "$1" "select count(*) from raftqueue_outbox_lease
 
 lease_is_renewed() { age_lease 10 && await 20 valid_leases 1; }
 
-rows_are_locked() { query_returns 0 "select count(*) from (select id from raftqueue_outbox for update skip locked) free"; }
+rows_are_locked() { # MySQL 5.7 lacks "skip locked"
+  if [ "$kind" = postgres ]; then
+    query_returns 0 "select count(*) from (select id from raftqueue_outbox for update skip locked) free"
+  else
+    sql "$kind" "$dbport" "set innodb_lock_wait_timeout = 1; select id from raftqueue_outbox for update" 2>&1 | grep -q "Lock wait"
+  fi
+}
 
 full_queue_blocks_only_itself() {
   "$rq" queues set small --max-jobs 3 >"$scratch/output" && insert small 10 && insert other 2
@@ -133,6 +140,7 @@ full_queue_blocks_only_itself() {
 no_job_is_duplicated() {
   stop_process "$relay1"
   insert once 9
+  sql "$kind" "$dbport" "$assign_keys"
   sql "$kind" "$dbport" "begin; select id from raftqueue_outbox for update; select $sleep(60)" >"$scratch/output" 2>&1 &
   local holder=$!
   await 20 rows_are_locked
@@ -147,6 +155,7 @@ no_job_is_duplicated() {
 reused_id_is_not_deleted() {
   stop_process "$relay1"
   insert former 2
+  sql "$kind" "$dbport" "$assign_keys"
   {
     echo "begin; select id from raftqueue_outbox for update;"
     await 20 has_jobs former 2
@@ -205,11 +214,14 @@ for kind in $kinds; do
   if [ "$kind" = postgres ]; then
     sleep=pg_sleep
     now="now()"
+    assign_keys="do 'begin end'"
     url="postgres://shop:s3cret@127.0.0.1:$dbport/postgres"
     connection="Host=127.0.0.1;Port=$poolport;Username=shop;Database=postgres;No Reset On Close=true"
   else
     sleep="sleep"
     now="utc_timestamp(6)"
+    # On MySQL 5.7, the relay assigns the keys, which it cannot do while a check has locked the rows.
+    assign_keys="update raftqueue_outbox set job_key = uuid() where job_key is null"
     url="mysql://shop:s3cret@127.0.0.1:$dbport/test"
     connection="Server=127.0.0.1;Port=$dbport;User ID=shop;Password=s3cret;Database=test"
   fi
@@ -228,6 +240,7 @@ for kind in $kinds; do
     check "a relay leaves no state in a connection that it shares through PgBouncer" pooled_connection_is_unchanged
     check "the use case works as written" use_case_works
   fi
+  check_held_rows
   start_relay1
   start_forwarder 1
   start_forwarder 2
@@ -245,7 +258,7 @@ for kind in $kinds; do
   touch "$scratch/stop"
   check "orders are written throughout the faults" wait "$writer"
   writer=""
-  check "all rows are relayed" await 60 query_returns 0 "select count(*) from raftqueue_outbox"
+  check "all rows are relayed or rejected" await 60 query_returns 0 "select count(*) from raftqueue_outbox where error is null"
   "$shop" check "$connection" "$RAFTQUEUE_SERVER" | tee "$scratch/output"
   check "orders and jobs match exactly" test "${PIPESTATUS[0]}" -eq 0
   check "the topic has exactly the committed messages, first delivered in order per key" await 60 topic_matches_database
@@ -253,6 +266,7 @@ for kind in $kinds; do
   for pid in "$relay1" "$relay2"; do check "a relay stops on SIGTERM" stop_process "$pid"; done
   relay1="" relay2=""
   check "a stopped relay has released its lease" valid_leases 0
+  sql "$kind" "$dbport" "delete from raftqueue_outbox"
   age_lease -3600
   check "a relay with --drain exits when the outbox is empty, even on standby" capture timeout 60 "$rq" relay "$url" --drain
   age_lease 3600

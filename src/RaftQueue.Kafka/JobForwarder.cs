@@ -120,8 +120,9 @@ internal sealed class JobForwarder : IDisposable
         Colored.WriteError($"forwarding the queue {queue} to the topic {topic}.");
         try
         {
-            await new Worker(client, options, (running, cancellationToken) => ForwardAsync(running.Job, partitions, cancellationToken))
-                .RunAsync(_stop.Token, abort);
+            await new Worker(client, options, (running, cancellationToken) =>
+                ForwardAsync(running.Job, partitions, cancellationToken)
+            ).RunAsync(_stop.Token, abort);
         }
         catch
         {

@@ -12,7 +12,10 @@ internal sealed partial record KafkaAddress(string Brokers, string? Topic)
 
     public static KafkaAddress Parse(string text) =>
         AddressPattern().Match(text) is { Success: true } parts
-            ? new KafkaAddress(parts.Groups["brokers"].Value, parts.Groups["topic"] is { Success: true } topic ? topic.Value : null)
+            ? new KafkaAddress(
+                parts.Groups["brokers"].Value,
+                parts.Groups["topic"] is { Success: true } topic ? topic.Value : null
+            )
             : throw new UsageException(
                 "the address must be kafka://HOST[:PORT][,HOST…][/TOPIC]. "
                     + "Put other connection settings in the --kafka-settings file."

@@ -18,7 +18,9 @@ internal static class KeyPartitioner
         {
             "murmur2" or "murmur2_random" => Murmur2(bytes) & int.MaxValue,
             "consistent" or "consistent_random" => Crc32(bytes),
-            "fnv1a" or "fnv1a_random" => Math.Abs((long)(int)bytes.Aggregate(0x811c9dc5, (hash, next) => (hash ^ next) * 0x01000193)),
+            "fnv1a" or "fnv1a_random" => Math.Abs(
+                (long)(int)bytes.Aggregate(0x811c9dc5, (hash, next) => (hash ^ next) * 0x01000193)
+            ),
             _ => null,
         };
         return (int?)(hash % partitionCount);

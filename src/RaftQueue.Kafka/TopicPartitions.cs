@@ -54,8 +54,8 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
         if (partitions.FirstOrDefault(known => known.PartitionId == partition.Value) is not { } failed)
             return null;
         string name = $"Partition {partition.Value} of topic {topic}";
-        string why =
-            failed.Error.IsError ? failed.Error.Reason
+        string why = failed.Error.IsError
+            ? failed.Error.Reason
             : $"its leader, broker {failed.Leader}, has not confirmed a record, with {failed.InSyncReplicas.Length} of "
                 + $"{failed.Replicas.Length} replicas in sync{(lastError is null ? "" : $": {lastError}")}";
         lock (_lock)

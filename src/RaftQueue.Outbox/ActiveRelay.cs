@@ -45,18 +45,22 @@ internal sealed class ActiveRelay(
             // A first held row without an error waited for a row that is gone. It may also follow released rows that this poll
             // did not return, so it is released instead of being sent.
             _hasReleased = false;
-            await ReleaseAsync(visited.Where(row => row.Stored.Error is null).Select(row => row.Stored.Hold!)).ConfigureAwait(false);
+            await ReleaseAsync(visited.Where(row => row.Stored.Error is null).Select(row => row.Stored.Hold!))
+                .ConfigureAwait(false);
             OutboxRow[] rows = [.. polled.Concat(visited.Where(row => row.Stored.Error is not null)).OrderBy(row => row.Id)];
             bool isHealthy = await RelayAsync(rows).ConfigureAwait(false);
             log.Recovered(RelayLog.Database);
 
             if (retries && _retries.Finish(visited.FindAll(row => !IsForbidden(row.Queue))) && isAlmostDrained)
                 return _skippedQueues.Count == 0 ? true : throw _skippedQueues.Values.First().Error;
-            bool hasMore = isHealthy && (table.HasMore || _hasReleased || rows.Any(row => row is { IsFinished: true, Stored.Hold: not null }));
+            bool hasMore =
+                isHealthy
+                && (table.HasMore || _hasReleased || rows.Any(row => row is { IsFinished: true, Stored.Hold: not null }));
             if (isFinishing && (!isHealthy || (!hasMore && rows.All(IsHandled))))
                 return true;
             if (!hasMore)
-                await Task.Delay(isHealthy ? PollInterval : RetryDelay, run.Finish).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(isHealthy ? PollInterval : RetryDelay, run.Finish)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return false;

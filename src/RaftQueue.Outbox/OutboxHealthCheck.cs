@@ -21,7 +21,9 @@ internal sealed class OutboxHealthCheck(DbDataSource database, string? schema) :
         {
             await using DbConnection connection = await database.OpenConnectionAsync(cancellationToken).ConfigureAwait(false);
             SqlDialect dialect = await SqlDialect.DetectAsync(connection, schema, cancellationToken).ConfigureAwait(false);
-            await using DbCommand tables = connection.CreateCommand($"select 1 from {dialect.Failed}, {dialect.Lease} where 1 = 0");
+            await using DbCommand tables = connection.CreateCommand(
+                $"select 1 from {dialect.Failed}, {dialect.Lease} where 1 = 0"
+            );
             await tables.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false);
             if (await new HeldRows(connection, dialect).DescribeAsync(cancellationToken).ConfigureAwait(false) is { } problem)
                 return HealthCheckResult.Degraded(problem);

@@ -115,7 +115,9 @@ internal sealed class OutboxRow
     private static string? Storable(string? reason) =>
         reason is null
             ? null
-            : Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(reason[..Math.Min(reason.Length, MaxReasonChars)])).Replace('\0', ' ');
+            : Encoding
+                .UTF8.GetString(Encoding.UTF8.GetBytes(reason[..Math.Min(reason.Length, MaxReasonChars)]))
+                .Replace('\0', ' ');
 
     /// <summary>
     /// Returns whether the JSON property at the reader's position names the job for other jobs in the same request (<c>ref</c>),

@@ -44,19 +44,20 @@ public static class RaftQueueOutboxServiceCollectionExtensions
     {
         Registration[] earlier =
         [
-            .. services.Select(service => service.ServiceKey).OfType<Registration>().Where(other => other.ClientName == clientName),
+            .. services
+                .Select(service => service.ServiceKey)
+                .OfType<Registration>()
+                .Where(other => other.ClientName == clientName),
         ];
         if (earlier.Any(other => other.Schema != schema))
             throw new InvalidOperationException("A client has one JobOutbox, so all its outboxes must have the same schema.");
         var key = new Registration(clientName, schema, earlier.Length + 1);
         services.AddLogging();
-        services.TryAddKeyedSingleton(
-            clientName,
-            (provider, _) => new JobOutbox(ClientRegistry.Resolve(provider, clientName), schema)
+        services.TryAddKeyedSingleton(clientName, (provider, _) =>
+            new JobOutbox(ClientRegistry.Resolve(provider, clientName), schema)
         );
-        services.AddKeyedSingleton(
-            key,
-            (provider, _) => new OutboxHealthCheck(database?.Invoke(provider) ?? provider.GetRequiredService<DbDataSource>(), schema)
+        services.AddKeyedSingleton(key, (provider, _) =>
+            new OutboxHealthCheck(database?.Invoke(provider) ?? provider.GetRequiredService<DbDataSource>(), schema)
         );
         if (relay || database is not null)
             AddHealthCheck(services, key);

@@ -77,10 +77,7 @@ internal sealed class RelayLease(DbConnection connection, SqlDialect dialect, st
 
     /// <summary>Expires the lease if this relay holds it, so that another relay can take over immediately.</summary>
     public Task ReleaseAsync(CancellationToken cancellationToken) =>
-        TryWriteAsync(
-            $"update {dialect.Lease} set expires_at = {dialect.Now} where {OurRow}",
-            cancellationToken
-        );
+        TryWriteAsync($"update {dialect.Lease} set expires_at = {dialect.Now} where {OurRow}", cancellationToken);
 
     private async Task<bool> TryWriteAsync(string text, CancellationToken cancellationToken)
     {

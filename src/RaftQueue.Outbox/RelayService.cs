@@ -38,9 +38,13 @@ internal sealed class RelayService(OutboxRelay relay, IHostApplicationLifetime l
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
         await _finish.CancelAsync().ConfigureAwait(false);
-        await _relay.WaitAsync(OutboxRelay.ShutdownGracePeriod, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _relay
+            .WaitAsync(OutboxRelay.ShutdownGracePeriod, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _stop.CancelAsync().ConfigureAwait(false);
-        await _relay.WaitAsync(2 * OutboxRelay.ShutdownGracePeriod, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _relay
+            .WaitAsync(2 * OutboxRelay.ShutdownGracePeriod, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Ends the relay of a host that was not stopped. The sources stay usable, because it may still be running.</summary>

@@ -85,7 +85,9 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
         try
         {
             string? key = rows[0].HasOwnUnique ? rows[0].Key : null;
-            await client.EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancellationToken).ConfigureAwait(false);
+            await client
+                .EnqueueBatchAsync(rows[0].Queue, ToBatch(rows), rows.Length, key, cancellationToken)
+                .ConfigureAwait(false);
             foreach (OutboxRow row in rows)
                 row.IsEnqueued = true;
             return true;

@@ -46,11 +46,7 @@ internal sealed record SqlDialect(string Now, string RowAgeSeconds, string Inser
 
     private bool IsMySql => Quote == MySql.Quote;
 
-    public static async Task<SqlDialect> DetectAsync(
-        DbConnection connection,
-        string? schema,
-        CancellationToken cancellationToken
-    )
+    public static async Task<SqlDialect> DetectAsync(DbConnection connection, string? schema, CancellationToken cancellationToken)
     {
         await using DbCommand command = connection.CreateCommand();
         return await DetectAsync(command, schema, cancellationToken).ConfigureAwait(false);

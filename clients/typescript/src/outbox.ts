@@ -11,10 +11,13 @@ export interface OutboxConnection {
   query(text: string, values: string[]): PromiseLike<{ rows: unknown[] }>;
 }
 
-const INSERT = "insert into raftqueue_outbox (queue, job) values ($1, $2)";
+export interface JobOutboxOptions {
+  /** The case-sensitive schema that contains the table. By default, the search path decides. */
+  schema?: string;
+}
+
 const TRANSACTION_ID = "select pg_current_xact_id()::text as id";
-const INSERT_IN_TRANSACTION =
-  "insert into raftqueue_outbox (queue, job) select $1, $2 where pg_current_xact_id()::text = $3 returning 1";
+const IN_TRANSACTION = "select $1, $2 where pg_current_xact_id()::text = $3 returning 1";
 
 /**
  * Enqueues jobs within transactions of the application's PostgreSQL database. It writes them to the table `raftqueue_outbox`,
@@ -22,10 +25,13 @@ const INSERT_IN_TRANSACTION =
  */
 export class JobOutbox<Jobs extends object = AnyJobs> {
   readonly #pipeline: Pipeline;
+  readonly #insert: string;
 
   /** The client supplies the job types, schemas and middleware. It sends no requests, so the cluster may be unavailable. */
-  constructor(client: RaftQueue<Jobs>) {
+  constructor(client: RaftQueue<Jobs>, { schema }: JobOutboxOptions = {}) {
     this.#pipeline = internalsOf(client).pipeline;
+    const prefix = schema === undefined ? "" : `"${schema.replaceAll('"', '""')}".`;
+    this.#insert = `insert into ${prefix}raftqueue_outbox (queue, job)`;
   }
 
   /**
@@ -43,17 +49,17 @@ export class JobOutbox<Jobs extends object = AnyJobs> {
     let ready: NewJob | undefined;
     const preparing = this.#pipeline.prepare(queue, job as NewJob, { method: "outbox" }, (changed) => (ready = changed));
     // Nothing may be awaited before the first statement, because a concurrent failure can make the caller roll back meanwhile.
-    if (ready) return void (await Promise.all([preparing, insert(connection, queue, ready)]));
+    if (ready) return void (await Promise.all([preparing, this.#write(connection, queue, ready)]));
     const [prepared, transaction] = await Promise.all([preparing, transactionId(connection)]);
-    const { rows } = await connection.query(INSERT_IN_TRANSACTION, [queue, encodeRow(prepared), transaction]);
+    const { rows } = await connection.query(`${this.#insert} ${IN_TRANSACTION}`, [queue, encodeRow(prepared), transaction]);
     if (rows.length === 0) {
       throw new RaftQueueError("The job was not written, because its transaction ended first, or none had begun.");
     }
   }
-}
 
-async function insert(connection: OutboxConnection, queue: string, job: NewJob): Promise<void> {
-  await connection.query(INSERT, [queue, encodeRow(job)]);
+  async #write(connection: OutboxConnection, queue: string, job: NewJob): Promise<void> {
+    await connection.query(`${this.#insert} values ($1, $2)`, [queue, encodeRow(job)]);
+  }
 }
 
 async function transactionId(connection: OutboxConnection): Promise<string> {

@@ -75,7 +75,9 @@ internal static class RelayCommand
         var relay = new OutboxRelay(database, client, new StandardErrorLogger(), schema);
         try
         {
-            await (parsed.GetValue(Drain) ? relay.DrainAsync(signals.Stop) : relay.RunAsync(signals.Stop)).WaitAsync(signals.Abort);
+            await (parsed.GetValue(Drain) ? relay.DrainAsync(signals.Stop) : relay.RunAsync(signals.Stop)).WaitAsync(
+                signals.Abort
+            );
             return ExitCode.Success;
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)

@@ -19,6 +19,10 @@ public sealed class OutboxRowTests
         "{" + Unique + ""","payload":{"unique":1.0,"a":[{"unique":2}]}}"""
     )]
     [InlineData("""{"payload":"ä\u0000"}""", "{" + Unique + ""","payload":"ä\u0000"}""")]
+    [InlineData(
+        """{"headers":{"a":-1.50,"b":"2","c":[3]},"group":9007199254740993,"payload":{"group":4}}""",
+        "{" + Unique + ""","headers":{"a":"-1.50","b":"2","c":[3]},"group":"9007199254740993","payload":{"group":4}}"""
+    )]
     public void AJobGetsTheKeyOfItsRowAndKeepsItsText(string job, string sent)
     {
         var row = new OutboxRow(1, "7", "mail", job);
@@ -46,6 +50,21 @@ public sealed class OutboxRowTests
     [InlineData("""{"payload":1,}""")]
     [InlineData("""{"\ud800nique":1}""")]
     public void AnInvalidJobIsRejected(string job) => Assert.NotNull(new OutboxRow(1, "7", "mail", job).RejectionReason);
+
+    [Theory]
+    [InlineData("""{"group":7}""")]
+    [InlineData("""{"ref":"a","\u0067roup":"\u0037"}""")]
+    [InlineData("""{"group":"7","payload":""")]
+    public void TheGroupIsRecognizedInAnySpellingAndInAnInvalidJob(string job) =>
+        Assert.Equal(new OutboxRow(1, "1", "mail", """{"group":"7"}""").GroupKey, new OutboxRow(2, "2", "mail", job).GroupKey);
+
+    [Fact]
+    public void AReasonCanAlwaysBeStored()
+    {
+        var row = new OutboxRow(1, "7", "mail", "{}") { RejectionReason = "\0" + string.Concat(Enumerable.Repeat("🚀", 50_000)) };
+        Assert.InRange(new UTF8Encoding(false, throwOnInvalidBytes: true).GetByteCount(row.RejectionReason), 1, 65_535);
+        Assert.DoesNotContain('\0', row.RejectionReason);
+    }
 
     [Theory]
     [InlineData("")]

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 
 namespace RaftQueue.Outbox.Tests;
@@ -27,6 +28,25 @@ public sealed class RegistrationTests
         using IHost host = Build(secondDatabase, secondClient);
         Assert.Equal(2, host.Services.GetServices<IHostedService>().OfType<RelayService>().Count());
     }
+
+    [Theory]
+    [InlineData("finance", "raftqueue_finance_outbox")]
+    [InlineData(null, "raftqueue_outbox_2")]
+    public async Task EachOutboxHasAHealthCheck(string? secondClient, string secondName)
+    {
+        using IHost host = Build("Database=finance", secondClient);
+        HealthReport report = await host
+            .Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(check => check.Name is "raftqueue_outbox" || check.Name == secondName);
+        Assert.Equal([HealthStatus.Unhealthy, HealthStatus.Unhealthy], report.Entries.Values.Select(entry => entry.Status));
+    }
+
+    /// <summary>The client's <see cref="JobOutbox"/> could write to only one of them.</summary>
+    [Fact]
+    public void OneClientCannotHaveTwoSchemas() =>
+        Assert.Throws<InvalidOperationException>(() =>
+            new ServiceCollection().AddRaftQueueOutbox(schema: "shop").AddRaftQueueOutbox(relay: false)
+        );
 
     private static IHost Build(string secondDatabase, string? secondClient)
     {

@@ -7,13 +7,14 @@ namespace RaftQueue.Outbox.Tests;
 
 public sealed class RowSenderTests
 {
-    private readonly OutboxRow[] _rows =
+    private OutboxRow[] _rows =
     [
         .. Enumerable.Range(1, 10).Select(i => new OutboxRow(i, $"{i}", "mail", $$"""{"payload":{{i}}}""")),
     ];
 
     /// <summary>The permissions of the relay's token.</summary>
     private string _session = """{"roles":["enqueue"],"queues":["billing","ma*"]}""";
+    private bool _mayReadQueue = true;
 
     /// <summary>
     /// Errors such as a wrong cluster address or a missing token say nothing about the rows, so they must not cause rows to be
@@ -80,6 +81,51 @@ public sealed class RowSenderTests
         Assert.Equal(9, _rows.Count(row => row.IsEnqueued));
     }
 
+    /// <summary>Whichever rows are invalid, each group is enqueued in order up to its first invalid row, and no further.</summary>
+    [Fact]
+    public async Task ARejectedRowHoldsExactlyTheLaterRowsOfItsGroup()
+    {
+        for (int invalid = 0; invalid < 1 << 8; invalid++)
+        {
+            _rows =
+            [
+                .. Enumerable
+                    .Range(0, 8)
+                    .Select(i => new OutboxRow(
+                        i,
+                        $"{i}",
+                        "mail",
+                        $$"""{"payload":{{i}}{{(i % 3 == 0 ? "" : $",\"group\":{i % 3}")}}}"""
+                    )),
+            ];
+            var enqueued = new List<int>();
+            await SendAsync(jobs =>
+            {
+                if (jobs.Exists(IsInvalid))
+                    return (413, "payload_too_large");
+                enqueued.AddRange(jobs);
+                return (201, "");
+            });
+            Assert.Equal(Enumerable.Range(0, 8).Where(i => !IsInvalid(i) && !IsBehindInvalid(i)), enqueued);
+            Assert.All(_rows, row => Assert.NotEqual(row.IsEnqueued, row.Hold is not null));
+            Assert.All(_rows, row =>
+                Assert.Equal(!row.IsEnqueued && !IsBehindInvalid((int)row.Id), row.RejectionReason is not null)
+            );
+
+            bool IsInvalid(int i) => (invalid & (1 << i)) != 0;
+            bool IsBehindInvalid(int i) => i % 3 != 0 && i > 3 && (IsInvalid(i - 3) || IsBehindInvalid(i - 3));
+        }
+    }
+
+    [Fact]
+    public async Task RowsWithoutAGroupAreHeldIfTheQueueMayHaveADefaultGroup()
+    {
+        _mayReadQueue = false;
+        Assert.Null(await SendAsync(jobs => jobs.Contains(7) ? (413, "payload_too_large") : (201, "")));
+        Assert.Equal([7, 8, 9, 10], _rows.Where(row => row.Hold is not null).Select(row => row.Id));
+        Assert.Contains("read role", _rows[6].RejectionReason, StringComparison.Ordinal);
+    }
+
     /// <summary>The batch of ten rows is split into halves, and the lease is lost after the first half is enqueued.</summary>
     [Fact]
     public async Task NoRequestIsSentAfterTheLeaseIsLost()
@@ -126,7 +172,7 @@ public sealed class RowSenderTests
         Func<bool>? holdsLease = null
     )
     {
-        using var cluster = new FakeCluster(respond, _session);
+        using var cluster = new FakeCluster(respond, _session, _mayReadQueue);
         using var client = new RaftQueueClient(
             new RaftQueueClientOptions { Servers = [new Uri("http://cluster.test")], Handler = cluster }
         );
@@ -135,7 +181,8 @@ public sealed class RowSenderTests
     }
 
     /// <summary>Responds to each batch request with the result of a callback that receives the batch's payloads.</summary>
-    private sealed class FakeCluster(Func<List<int>, (int Status, string Code)> respond, string session) : HttpMessageHandler
+    private sealed class FakeCluster(Func<List<int>, (int Status, string Code)> respond, string session, bool mayReadQueue)
+        : HttpMessageHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request,
@@ -144,14 +191,19 @@ public sealed class RowSenderTests
         {
             if (request.RequestUri!.AbsolutePath == "/v1/session")
                 return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(session) };
+            if (request.Method == HttpMethod.Get)
+                return mayReadQueue ? Response(404, "queue_not_found") : Response(403, "forbidden");
             using JsonDocument batch = JsonDocument.Parse(await request.Content!.ReadAsStringAsync(cancellationToken));
             (int status, string code) = respond([
                 .. batch.RootElement.GetProperty("jobs").EnumerateArray().Select(job => job.GetProperty("payload").GetInt32()),
             ]);
-            return new HttpResponseMessage((HttpStatusCode)status)
+            return Response(status, code);
+        }
+
+        private static HttpResponseMessage Response(int status, string code) =>
+            new((HttpStatusCode)status)
             {
                 Content = new StringContent($$"""{"code":"{{code}}","detail":"why"}""", Encoding.UTF8, "application/json"),
             };
-        }
     }
 }

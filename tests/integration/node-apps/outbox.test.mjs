@@ -46,6 +46,14 @@ test("a job keeps its options, bytes and the headers of middleware, and needs no
   assert.deepEqual([job.payload, new Date(job.runAt), job.priority, job.headers], [payload, runAt, 5, { method: "outbox" }]);
 });
 
+test("a job is written to the outbox of a schema", async (t) => {
+  const [schema, queue] = ['My "Shop"', uniqueName()];
+  await pool.query(`create schema "My ""Shop"""; ${relay("--print-schema", "postgres", "--schema", schema)}`);
+  await new JobOutbox(client, { schema }).enqueue(await connect(t), queue, {});
+  relay(process.env.DATABASE_URL, "--drain", "--schema", schema);
+  assert.equal((await jobsIn(queue)).length, 1);
+});
+
 test("a job continues the trace in which it was written", async (t) => {
   new NodeTracerProvider().register();
   const outbox = new JobOutbox(new RaftQueue({ middleware: [openTelemetry()] }));

@@ -41,8 +41,8 @@ def database():
         connection.execute("create table orders (id int primary key)")
 
 
-def relayed(queue):
-    subprocess.run(["raftqueue", "relay", "--drain"], env={**os.environ, "RAFTQUEUE_DATABASE": URL}, check=True)
+def relayed(queue, *options):
+    subprocess.run(["raftqueue", "relay", "--drain", *options], env={**os.environ, "RAFTQUEUE_DATABASE": URL}, check=True)
     return list(raftqueue.Client().list_jobs(queue))
 
 
@@ -96,6 +96,15 @@ def test_a_task_is_enqueued_with_its_queue_and_options():
     with_psycopg(ship.bind(7), None, lambda: None, tags=["express"])
     [job] = relayed(ship.queue)
     assert (job.type, job.payload, job.priority, job.tags) == ("ship", {"order": 7}, 3, ["express"])
+
+
+def test_a_job_is_written_to_the_outbox_of_a_schema():
+    schema, queue = '100% "Shop"', uuid.uuid4().hex
+    with psycopg.connect(URL) as connection:
+        connection.execute('create schema "100% ""Shop"""')
+        connection.execute(subprocess.check_output(["raftqueue", "relay", "--print-schema", "postgres", "--schema", schema]))
+        JobOutbox(schema=schema).enqueue(connection, queue, 7)
+    assert [job.payload for job in relayed(queue, "--schema", schema)] == [7]
 
 
 def test_the_example_of_the_guide():

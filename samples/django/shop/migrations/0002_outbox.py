@@ -7,8 +7,11 @@ create table raftqueue_outbox (
   job_key uuid not null default gen_random_uuid(),
   queue text not null,
   job text not null check (job::json is not null),
-  created_at timestamptz not null default now()
+  created_at timestamptz not null default now(),
+  hold text,
+  error text
 );
+create index raftqueue_outbox_hold on raftqueue_outbox (hold, id);
 create table raftqueue_outbox_failed (
   job_key uuid primary key,
   queue text not null,

@@ -9,8 +9,6 @@ from .._middleware.middleware import Middleware, checked
 from .._options import JobOptions, encode
 from .._tasks.task_call import TaskCall, resolve
 
-_INSERT = "insert into raftqueue_outbox (queue, job) values (%s, %s)"
-
 
 class _Connection(Protocol):
     def cursor(self) -> AbstractContextManager[Any]: ...
@@ -25,10 +23,13 @@ class JobOutbox:
 
     Args:
         middleware: Runs around each insert, as a client's middleware does around an enqueue.
+        schema: The case-sensitive PostgreSQL schema that contains the table. By default, the search path decides.
     """
 
-    def __init__(self, *, middleware: Sequence[Middleware] = ()) -> None:
+    def __init__(self, *, middleware: Sequence[Middleware] = (), schema: str | None = None) -> None:
         self._middleware = checked(middleware)
+        prefix = "" if schema is None else '"' + schema.replace('"', '""').replace("%", "%%") + '".'
+        self._insert = f"insert into {prefix}raftqueue_outbox (queue, job) values (%s, %s)"
 
     def enqueue(
         self, connection: _Connection, queue: str | TaskCall[Any], payload: Any = None, **options: Unpack[JobOptions]
@@ -45,7 +46,7 @@ class JobOutbox:
             ValueError: The job has a `ref`, or a `#name` in `depends_on`. Nothing was written.
         """
         with self._row(queue, payload, options) as row, connection.cursor() as cursor:
-            cursor.execute(_INSERT, row)
+            cursor.execute(self._insert, row)
 
     async def enqueue_async(
         self, connection: _AsyncConnection, queue: str | TaskCall[Any], payload: Any = None, **options: Unpack[JobOptions]
@@ -53,7 +54,7 @@ class JobOutbox:
         """Like `enqueue`, for a `psycopg.AsyncConnection`."""
         with self._row(queue, payload, options) as row:
             async with connection.cursor() as cursor:
-                await cursor.execute(_INSERT, row)
+                await cursor.execute(self._insert, row)
 
     @contextmanager
     def _row(self, target: str | TaskCall[Any], payload: object, options: JobOptions) -> Iterator[tuple[str, str]]:

@@ -103,7 +103,7 @@ internal sealed class JobForwarder : IDisposable
                 or ErrorCode.InvalidMsg
                 or ErrorCode.Local_QueueFull;
 
-    /// <summary>Each queue has its own worker, so that a topic that does not respond cannot take the slots of the others.</summary>
+    /// <summary>Each queue has its own worker, so that an unavailable topic cannot take the slots of the others.</summary>
     private async Task RunWorkerAsync(RaftQueueClient client, string queue, string topic, CancellationToken abort)
     {
         var options = new WorkerOptions

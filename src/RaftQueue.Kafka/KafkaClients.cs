@@ -39,6 +39,12 @@ internal sealed class KafkaClients(string brokers, IReadOnlyDictionary<string, s
         }
     }
 
+    /// <summary>Returns the partition's error, or null. A broker may report a missing leader without an error code.</summary>
+    public static string? ErrorOf(PartitionMetadata partition) =>
+        partition.Leader < 0 ? ErrorCode.LeaderNotAvailable.GetReason()
+        : partition.Error.IsError ? partition.Error.Reason
+        : null;
+
     /// <summary>Creates a producer that confirms a record once all in-sync replicas have it.</summary>
     /// <param name="lingerMs">How long a record waits for others to share its request, unless the settings specify that.</param>
     /// <param name="timeoutMs">When an unconfirmed record fails, unless the settings specify that. With 0, it never does.</param>

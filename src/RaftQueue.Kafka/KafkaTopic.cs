@@ -140,11 +140,12 @@ internal sealed class KafkaTopic : IDisposable
         {
             if (_producer.Flush(OperationTimeout) == 0)
                 continue;
-            _outage.Report(
-                KafkaClients.ReadPartitions(_producer, _topic).FirstOrDefault(partition => partition.Error.IsError) is { } failed
-                    ? $"partition {failed.PartitionId} of topic {_topic}: {failed.Error.Reason}"
-                    : _kafka.LastError ?? "no response yet"
-            );
+            string? partitionError = KafkaClients
+                .ReadPartitions(_producer, _topic)
+                .Where(partition => KafkaClients.ErrorOf(partition) is not null)
+                .Select(partition => $"partition {partition.PartitionId} of topic {_topic}: {KafkaClients.ErrorOf(partition)}")
+                .FirstOrDefault();
+            _outage.Report(partitionError ?? _kafka.LastError ?? "no response yet");
             cancellationToken.ThrowIfCancellationRequested();
         }
 

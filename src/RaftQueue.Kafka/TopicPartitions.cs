@@ -46,7 +46,7 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
         }
     }
 
-    /// <summary>Marks the partition as unavailable and returns the reason, or null if the whole topic cannot be reached.</summary>
+    /// <summary>Marks the partition as unavailable and returns the reason, or null if the topic is unreachable.</summary>
     public async Task<string?> OnTimedOutAsync(Partition partition)
     {
         string? lastError = kafka.LastError;
@@ -54,9 +54,8 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
         if (partitions.FirstOrDefault(known => known.PartitionId == partition.Value) is not { } failed)
             return null;
         string name = $"Partition {partition.Value} of topic {topic}";
-        string why = failed.Error.IsError
-            ? failed.Error.Reason
-            : $"its leader, broker {failed.Leader}, has not confirmed a record, with {failed.InSyncReplicas.Length} of "
+        string why = KafkaClients.ErrorOf(failed)
+            ?? $"its leader, broker {failed.Leader}, has not confirmed a record, with {failed.InSyncReplicas.Length} of "
                 + $"{failed.Replicas.Length} replicas in sync{(lastError is null ? "" : $": {lastError}")}";
         lock (_lock)
         {

@@ -38,7 +38,7 @@ internal sealed class ActiveRelay(
         {
             bool isFinishing = run.Finish.IsCancellationRequested;
             IReadOnlyList<OutboxRow> polled = await PollAsync().ConfigureAwait(false);
-            bool isAlmostDrained = run.Drains && polled.Count == 0 && _skippedQueues.Keys.All(IsForbidden);
+            bool isAlmostDrained = run.Drains && polled.Count == 0 && !table.HasMore && _skippedQueues.Keys.All(IsForbidden);
             bool retries = isAlmostDrained || _retries.IsDue;
             List<OutboxRow> visited = retries ? await _retries.ReadAsync(run.Stop).ConfigureAwait(false) : [];
 
@@ -53,9 +53,8 @@ internal sealed class ActiveRelay(
 
             if (retries && _retries.Finish(visited.FindAll(row => !IsForbidden(row.Queue))) && isAlmostDrained)
                 return _skippedQueues.Count == 0 ? true : throw _skippedQueues.Values.First().Error;
-            bool hasMore =
-                isHealthy
-                && (table.HasMore || _hasReleased || rows.Any(row => row is { IsFinished: true, Stored.Hold: not null }));
+            bool hasCorrections = visited.Exists(row => row.IsFinished);
+            bool hasMore = isHealthy && (table.HasMore || _hasReleased || hasCorrections || isAlmostDrained);
             if (isFinishing && (!isHealthy || (!hasMore && rows.All(IsHandled))))
                 return true;
             if (!hasMore)
@@ -85,7 +84,7 @@ internal sealed class ActiveRelay(
         return await table.ReadAsync(_skippedQueues.Keys, run.Stop).ConfigureAwait(false);
     }
 
-    /// <summary>Sends the rows that are not behind a held row, and stores the outcomes. Returns false if the cluster fails.</summary>
+    /// <summary>Sends the rows that are not held, and stores the outcomes. Returns false if the cluster fails.</summary>
     private async Task<bool> RelayAsync(OutboxRow[] rows)
     {
         Dictionary<string, long> firstHeldIds = await held.FindFirstIdsAsync(rows, run.Stop).ConfigureAwait(false);

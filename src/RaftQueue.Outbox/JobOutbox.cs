@@ -17,7 +17,7 @@ namespace RaftQueue.Outbox;
 /// <param name="schema">The database schema that contains the table, or null for the connection's default.</param>
 public sealed class JobOutbox(RaftQueueClient client, string? schema = null)
 {
-    /// <summary>The table's name. With a schema, it is known after the first insert, because its quotes depend on the database.</summary>
+    /// <summary>The table's name. The quotes around a schema depend on the database, so the first insert sets it.</summary>
     private string? _table = schema is null ? SqlDialect.PostgreSql.Outbox : null;
 
     internal string? Schema => schema;

@@ -24,7 +24,7 @@ public sealed class OutboxRelay(DbDataSource database, RaftQueueClient client, I
     /// </summary>
     internal static readonly TimeSpan ShutdownGracePeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>How often a drain on standby sees only held rows before it fails. The active relay retries them meanwhile.</summary>
+    /// <summary>A drain on standby fails after this many checks, so that the active relay can retry held rows.</summary>
     private const int MaxStandbyChecks = 10;
 
     private readonly string _holder = $"{Environment.MachineName} {Environment.ProcessId} {Guid.NewGuid()}";

@@ -47,7 +47,7 @@ internal sealed class RelayService(OutboxRelay relay, IHostApplicationLifetime l
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Ends the relay of a host that was not stopped. The sources stay usable, because it may still be running.</summary>
+    /// <summary>Ends the relay of a host that was not stopped. It may still use the token sources.</summary>
     public void Dispose()
     {
         _stop.Cancel();

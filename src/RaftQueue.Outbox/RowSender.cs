@@ -108,7 +108,7 @@ internal sealed class RowSender(RaftQueueClient client, Func<Task<bool>> holdsLe
         }
     }
 
-    /// <summary>Returns whether the queue puts its jobs without a group into one, or null if the token may not see that.</summary>
+    /// <summary>Returns whether the queue has a default group, or null if the token may not see that.</summary>
     private async Task<bool?> HasDefaultGroupAsync(OutboxRow row, CancellationToken cancellationToken)
     {
         try

@@ -38,7 +38,7 @@ internal sealed record SqlDialect(string Now, string RowAgeSeconds, string Inser
 
     public string Lease => Qualified("raftqueue_outbox_lease");
 
-    /// <summary>The outbox in a query on the <c>hold</c> column. MySQL would otherwise prefer the order of the primary key.</summary>
+    /// <summary>The outbox in a query on the <c>hold</c> column. MySQL could otherwise scan the primary key.</summary>
     public string OutboxByHold => IsMySql ? $"{Outbox} force index (raftqueue_outbox_hold)" : Outbox;
 
     /// <summary>The order in which the <c>hold</c> index yields rows that have the same hold, without a sort.</summary>

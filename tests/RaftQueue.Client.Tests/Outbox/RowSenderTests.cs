@@ -81,7 +81,7 @@ public sealed class RowSenderTests
         Assert.Equal(9, _rows.Count(row => row.IsEnqueued));
     }
 
-    /// <summary>Whichever rows are invalid, each group is enqueued in order up to its first invalid row, and no further.</summary>
+    /// <summary>For any set of invalid rows, each group is enqueued in order up to its first invalid row.</summary>
     [Fact]
     public async Task ARejectedRowHoldsExactlyTheLaterRowsOfItsGroup()
     {

@@ -43,7 +43,9 @@ large_row_holds_its_group() {
 # The group has more rows than the relay reads at once, and a second rejected row among them.
 deleted_row_frees_its_group() {
   local i values=""
-  for i in $(seq 900); do values+=", ('long', '{\"group\":\"a\",\"payload\":$i,\"priority\":$((i == 1 || i == 700 ? 99 : 0))}')"; done
+  for i in $(seq 900); do
+    values+=", ('long', '{\"group\":\"a\",\"payload\":$i,\"priority\":$((i == 1 || i == 700 ? 99 : 0))}')"
+  done
   sql "$kind" "$dbport" "insert into raftqueue_outbox (queue, job) values ${values#, }"
   drain_fails priority && rows_left 900 || return 1
   sql "$kind" "$dbport" "delete from raftqueue_outbox where job like '%\"payload\":1,%'"
@@ -52,11 +54,24 @@ deleted_row_frees_its_group() {
   drains && has_payloads long "$({ seq 2 699 && seq 701 900; } | xargs)"
 }
 
+# On PostgreSQL, the large row also exceeds the size of a request. MySQL 5.7 limits a value to 4 MiB by default.
 row_without_group_holds_nothing() {
-  row loose "'{\"priority\":99}'" && row loose "'5'" && row loose "concat('{\"payload\":\"', repeat('x', 3000000), '\"}')"
+  local bytes=9000000
+  [ "$kind" = postgres ] || bytes=3000000
+  row loose "'{\"priority\":99}'" && row loose "'5'" && row loose "concat('{\"payload\":\"', repeat('x', $bytes), '\"}')"
   row loose "'{\"payload\":1}'"
   drain_fails "was rejected" && row loose "'{\"payload\":2}'" && drain_fails "was rejected" && has_payloads loose "1 2" &&
     rows_left 3
+}
+
+# Neither the queue's name nor the text of the error may stop the relay.
+odd_rows_are_rejected() {
+  local queue nul='\u0000'
+  [ "$kind" = postgres ] || nul="\\$nul"
+  for queue in "" .. a/b "a b" "%" "a?b"; do row "$queue" "'{}'"; done
+  row odd "'{\"$nul\":1}'" && row odd "'{\"group\":{}}'" && row odd "'{\"payload\":1}'"
+  drain_fails "was rejected" && has_payloads odd 1 &&
+    query_returns 8 "select count(*) from raftqueue_outbox where error is not null"
 }
 
 default_group_is_held() {
@@ -109,7 +124,7 @@ works_in_a_schema() {
   [ "$kind" = postgres ] || name=Sales
   sql "$kind" "$dbport" "create schema $name" &&
     { [ "$kind" = postgres ] || sql "$kind" "$dbport" "grant all on Sales.* to shop@localhost"; } &&
-    drain_fails raftqueue_outbox --schema Sales &&
+    drain_fails "tables cannot be used" --schema Sales &&
     sql "$kind" "$dbport" "$("$rq" relay --print-schema "$kind" --schema Sales)" &&
     sql "$kind" "$dbport" "insert into $name.raftqueue_outbox (queue, job) values ('sales', '{\"payload\":1}')" &&
     drains --schema Sales && has_payloads sales 1
@@ -131,6 +146,7 @@ check_held_rows() {
   check "a row of 1.1 MB holds only its group, across a takeover, until it is corrected" isolated large_row_holds_its_group
   check "deleting a rejected row frees its group, in order" isolated deleted_row_frees_its_group
   check "a rejected row without a group holds no other row" isolated row_without_group_holds_nothing
+  check "an invalid queue name or field is rejected like any other row" isolated odd_rows_are_rejected
   check "a rejected row holds its queue's default group" isolated default_group_is_held
   check "a unique conflict holds nothing" isolated unique_conflict_holds_nothing
   check "a number is accepted as a group and as a header value" isolated numbers_become_strings

@@ -126,7 +126,8 @@ rows_are_locked() { # MySQL 5.7 lacks "skip locked"
   if [ "$kind" = postgres ]; then
     query_returns 0 "select count(*) from (select id from raftqueue_outbox for update skip locked) free"
   else
-    sql "$kind" "$dbport" "set innodb_lock_wait_timeout = 1; select id from raftqueue_outbox for update" 2>&1 | grep -q "Lock wait"
+    sql "$kind" "$dbport" "set innodb_lock_wait_timeout = 1; select id from raftqueue_outbox for update" >"$scratch/locked" 2>&1
+    grep -q "Lock wait" "$scratch/locked"
   fi
 }
 

@@ -145,7 +145,7 @@ internal sealed class JobForwarder : IDisposable
             }
             catch (ProduceException<string?, byte[]?> timeout) when (timeout.Error.Code == ErrorCode.Local_MsgTimedOut)
             {
-                if (await partitions.OnTimedOutAsync(timeout.DeliveryResult.Partition) is { } reason)
+                if (await partitions.OnTimedOutAsync(job.Group, target) is { } reason)
                     return Postpone(job, partitions.Topic, new Error(timeout.Error.Code, reason));
                 // No other job could use the slot either, so this one keeps its lease.
                 _outage.Report(_kafka.LastError ?? $"no response for the topic {partitions.Topic} yet");

@@ -4,8 +4,8 @@ using System.Text;
 namespace RaftQueue.Kafka;
 
 /// <summary>
-/// Predicts the partition of a key, which librdkafka reveals only when the record has been delivered or has timed out. The
-/// prediction decides whether a record is sent now, never where it is stored.
+/// Predicts the partition of a key, which librdkafka reveals only for a record that was stored. The prediction decides
+/// whether a record is sent now, never where it is stored.
 /// </summary>
 internal static class KeyPartitioner
 {

@@ -11,10 +11,17 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
     private const int ProbeIntervalMs = 1000;
     private const int MetadataMaxAgeMs = 3000;
 
+    /// <summary>A probe delays its record, so a record that another partition could take is rarely used as one.</summary>
+    private const int AvoidableProbeIntervalMs = 60_000;
+
+    /// <summary>For this long after a timeout, records without a key name their partition, to find the one that fails.</summary>
+    private const int ChooseForMs = 60_000;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<int, Unavailable> _unavailable = [];
     private Task<IReadOnlyList<PartitionMetadata>>? _metadata;
     private long _metadataExpiresAtMs;
+    private long _choosesUntilMs;
     private int _count;
 
     public string Topic => topic;
@@ -26,14 +33,17 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
         target = new TopicPartition(topic, Partition.Any);
         lock (_lock)
         {
-            if (_unavailable.Count == 0)
+            if (_unavailable.Count == 0 && Environment.TickCount64 >= _choosesUntilMs)
                 return null;
-            if (key is not null && KeyPartitioner.PartitionOf(key, _count, kafka.Partitioner) is { } partition)
-                return Admits(partition) ? null : _unavailable[partition].Reason;
+            if (PartitionOf(key, _count) is { } partition)
+                return Admits(partition, ProbeIntervalMs) ? null : _unavailable[partition].Reason;
             int first = Random.Shared.Next(_count);
-            int chosen = Enumerable.Range(first, _count).Select(next => next % _count).FirstOrDefault(Admits, -1);
-            target = new TopicPartition(topic, chosen);
-            return chosen < 0 ? _unavailable[first].Reason : null;
+            int chosen = Enumerable
+                .Range(first, _count)
+                .Select(next => next % _count)
+                .FirstOrDefault(next => Admits(next, AvoidableProbeIntervalMs), -1);
+            target = new TopicPartition(topic, chosen < 0 ? first : chosen);
+            return chosen >= 0 || Admits(first, ProbeIntervalMs) ? null : _unavailable[first].Reason;
         }
     }
 
@@ -47,33 +57,41 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
     }
 
     /// <summary>Marks the partition as unavailable and returns the reason, or null if the topic is unreachable.</summary>
-    public async Task<string?> OnTimedOutAsync(Partition partition)
+    /// <param name="target">The record's target, because librdkafka does not report the partition of a timeout.</param>
+    public async Task<string?> OnTimedOutAsync(string? key, TopicPartition target)
     {
         string? lastError = kafka.LastError;
         IReadOnlyList<PartitionMetadata> partitions = await ReadMetadataAsync();
-        if (partitions.FirstOrDefault(known => known.PartitionId == partition.Value) is not { } failed)
+        if (partitions.Count == 0)
             return null;
-        string name = $"Partition {partition.Value} of topic {topic}";
+        lock (_lock)
+            (_count, _choosesUntilMs) = (partitions.Count, Environment.TickCount64 + ChooseForMs);
+        int partition = PartitionOf(key, partitions.Count) ?? target.Partition.Value;
+        if (partitions.FirstOrDefault(known => known.PartitionId == partition) is not { } failed)
+            return $"A partition of topic {topic} is not responding.";
+        string name = $"Partition {partition} of topic {topic}";
         string why = KafkaClients.ErrorOf(failed)
             ?? $"its leader, broker {failed.Leader}, has not confirmed a record, with {failed.InSyncReplicas.Length} of "
                 + $"{failed.Replicas.Length} replicas in sync{(lastError is null ? "" : $": {lastError}")}";
         lock (_lock)
         {
-            _count = partitions.Count;
             if (_unavailable.TryAdd(partition, new Unavailable(new Outage(name), $"{name} is not responding: {why}")))
                 _unavailable[partition].Outage.Report(why);
             return _unavailable[partition].Reason;
         }
     }
 
-    private bool Admits(int partition)
+    private int? PartitionOf(string? key, int count) =>
+        key is null ? null : KeyPartitioner.PartitionOf(key, count, kafka.Partitioner);
+
+    private bool Admits(int partition, int probeIntervalMs)
     {
         if (!_unavailable.TryGetValue(partition, out Unavailable? state))
             return true;
-        if (!probes || Environment.TickCount64 < state.ProbeAtMs)
+        // The interval grows, so that the probes of all partitions together leave most slots free.
+        if (!probes || Environment.TickCount64 - state.ProbedAtMs < probeIntervalMs * (1L + (_unavailable.Count / 10)))
             return false;
-        // The probes of all partitions together must leave most slots free.
-        state.ProbeAtMs = Environment.TickCount64 + (ProbeIntervalMs * (1 + (_unavailable.Count / 10)));
+        state.ProbedAtMs = Environment.TickCount64;
         return true;
     }
 
@@ -94,6 +112,6 @@ internal sealed class TopicPartitions(KafkaClients kafka, IClient producer, stri
 
     private sealed record Unavailable(Outage Outage, string Reason)
     {
-        public long ProbeAtMs { get; set; }
+        public long ProbedAtMs { get; set; } = Environment.TickCount64;
     }
 }

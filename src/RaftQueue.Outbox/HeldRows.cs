@@ -71,7 +71,10 @@ internal sealed class HeldRows(DbConnection connection, SqlDialect dialect)
         var ids = new List<long>();
         await using DbCommand command = connection.CreateCommand();
         command.AddParameter("@hold", hold);
-        command.CommandText = $"select id from {dialect.OutboxByHold} where hold = @hold order by id limit {MaxReleasedRows}";
+        // With an equality, PostgreSQL may scan the primary key, past the held rows of all other groups.
+        command.CommandText =
+            $"select id from {dialect.OutboxByHold} where hold between @hold and @hold "
+            + $"order by hold, id limit {MaxReleasedRows}";
         await using (DbDataReader reader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false))
         {
             while (await reader.ReadAsync(cancellationToken).ConfigureAwait(false))

@@ -36,11 +36,24 @@ public sealed partial class RelayTests
             _kafka.SetLeader("down", partition, partition == 4 ? 3 : 1);
         _kafka.SetAvailable(3, false);
         await EnqueueWithOneAttemptAsync("down", [.. stuck[..600], .. others[..100]]);
-        await _client.EnqueueBatchAsync("down", [.. Enumerable.Repeat(new NewJob(), 100)]);
         using Relay forwarder = Start("down", "--forward", "down", "--drain");
         await forwarder.WaitForOutputAsync("Partition 4 of topic down is not responding");
         Assert.Equal(1, await forwarder.ExitAsync());
-        await UntilSucceededAsync("down", 200);
+        await UntilSucceededAsync("down", 100);
+    }
+
+    [Fact]
+    public async Task JobsWithoutAGroupAvoidPartitionsWhoseLeaderIsDown()
+    {
+        _kafka.CreateTopic("keyless", 12);
+        for (int partition = 0; partition < 12; partition++)
+            _kafka.SetLeader("keyless", partition, partition == 0 ? 1 : 3);
+        _kafka.SetAvailable(3, false);
+        await _client.EnqueueBatchAsync("keyless", [.. Enumerable.Repeat(new NewJob(), 200)]);
+        using var scratch = new Scratch();
+        await File.WriteAllTextAsync(scratch.Path("settings"), "message.timeout.ms = 3000\n");
+        using Relay forwarder = Start("keyless", "--forward", "keyless", "--kafka-settings", scratch.Path("settings"));
+        await UntilSucceededAsync("keyless", 200);
     }
 
     [Fact]

@@ -100,7 +100,7 @@ rows_read() { # prints how many rows the database has read so far
   fi
 }
 
-# More than 16,000 rows are held. The first drains also let PostgreSQL mark old index entries as dead.
+# More than 16,000 rows are held.
 held_rows_are_not_read_again() {
   local before
   row rejected "'{\"priority\":99}'" && row many "'{\"group\":\"a\",\"priority\":99}'" && row many "'{\"group\":\"a\"}'"
@@ -111,7 +111,9 @@ held_rows_are_not_read_again() {
     sql "$kind" "$dbport" "insert into raftqueue_outbox (queue, job) select queue, job from raftqueue_outbox where queue = 'many'"
   done
   row many "'{\"group\":\"b\",\"payload\":1}'"
-  drain_fails priority && has_payloads many 1 && drain_fails priority || return 1
+  drain_fails priority && has_payloads many 1 || return 1
+  # Autovacuum does this within a minute. Until then, PostgreSQL plans for an empty table, and counts old row versions as read.
+  [ "$kind" != postgres ] || sql "$kind" "$dbport" "vacuum analyze raftqueue_outbox"
   before=$(rows_read)
   row many "'{\"group\":\"b\",\"payload\":2}'"
   drain_fails priority && has_payloads many "1 2" || return 1

@@ -88,7 +88,7 @@ internal sealed class RelayLog(ILogger logger)
     {
         FailedRows.Add(1, new KeyValuePair<string, object?>("db.namespace", database));
         logger.LogError(
-            "Outbox row {Id} of queue {Queue} was rejected, and stays in the outbox {With} until it is corrected or deleted: {Reason}",
+            "Outbox row {Id} of queue {Queue} was rejected, and is held {With} until it is corrected or deleted: {Reason}",
             row.Id,
             row.Queue,
             row.Hold == row.GroupKey ? "with the later rows of its group" : "alone",

@@ -41,6 +41,11 @@ internal sealed class ActiveRelay(
             bool isAlmostDrained = run.Drains && polled.Count == 0 && !table.HasMore && _skippedQueues.Keys.All(IsForbidden);
             bool retries = isAlmostDrained || _retries.IsDue;
             List<OutboxRow> visited = retries ? await _retries.ReadAsync(run.Stop).ConfigureAwait(false) : [];
+            if (visited.Exists(row => row.HasLeftItsHold))
+            {
+                await ReleaseMovedAsync(visited.Where(row => row.HasLeftItsHold)).ConfigureAwait(false);
+                continue;
+            }
 
             // A first held row without an error waited for a row that is gone. It may also follow released rows that this poll
             // did not return, so it is released instead of being sent.
@@ -113,6 +118,20 @@ internal sealed class ActiveRelay(
             )
             .ConfigureAwait(false);
         return isHealthy;
+    }
+
+    /// <summary>Returns whole holds to the polls, so that the next poll orders their rows within their new groups.</summary>
+    private async Task ReleaseMovedAsync(IEnumerable<OutboxRow> rows)
+    {
+        foreach (OutboxRow row in rows)
+        {
+            log.RowMoved(row);
+            bool hasMore = true;
+            while (hasMore && await lease.TryKeepAsync(run.Abort).ConfigureAwait(false))
+                hasMore = await held.ReleaseAsync(row.Stored.Hold!, lease, run.Stop).ConfigureAwait(false);
+        }
+
+        _retries.Restart();
     }
 
     private async Task ReleaseAsync(IEnumerable<string> holds)

@@ -66,7 +66,8 @@ internal sealed class HeldRows(DbConnection connection, SqlDialect dialect)
     /// <summary>
     /// Returns the first rows of a group to the polls. The others stay held, which keeps the statement short for any backlog.
     /// </summary>
-    public async Task ReleaseAsync(string hold, RelayLease lease, CancellationToken cancellationToken)
+    /// <returns>Whether rows of the group may still be held.</returns>
+    public async Task<bool> ReleaseAsync(string hold, RelayLease lease, CancellationToken cancellationToken)
     {
         var ids = new List<long>();
         await using DbCommand command = connection.CreateCommand();
@@ -82,11 +83,11 @@ internal sealed class HeldRows(DbConnection connection, SqlDialect dialect)
         }
 
         if (ids.Count == 0)
-            return;
+            return false;
         // If a former relay released rows between the active relay's poll and its FindFirstIdsAsync, they would be overtaken.
         command.CommandText =
             $"update {dialect.Outbox} set hold = null, error = null where id in ({string.Join(',', ids)}) "
             + $"and {lease.IsOurs(command)}";
-        await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        return await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false) == MaxReleasedRows;
     }
 }

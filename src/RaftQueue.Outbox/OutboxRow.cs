@@ -79,6 +79,9 @@ internal sealed class OutboxRow
     /// <summary>The <c>hold</c> and <c>error</c> columns at the time of the read.</summary>
     public (string? Hold, string? Error) Stored { get; init; }
 
+    /// <summary>Whether the row's queue or group was changed after it was held.</summary>
+    public bool HasLeftItsHold => Stored.Hold is { } hold && hold != GroupKey && hold != JobKey;
+
     /// <summary>Whether the cluster has accepted the job.</summary>
     public bool IsEnqueued { get; set; }
 

@@ -119,7 +119,10 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Moves a row to the table of failed jobs, together with its <see cref="OutboxRow.Conflict"/>.</summary>
+    /// <summary>
+    /// Moves a row to the table of failed jobs, together with its <see cref="OutboxRow.Conflict"/>. If the row was copied back
+    /// from that table, its earlier record stays.
+    /// </summary>
     public async Task MoveToFailedAsync(OutboxRow row)
     {
         await using DbCommand command = connection.CreateCommand();
@@ -127,8 +130,8 @@ internal sealed class OutboxTable(DbConnection connection, SqlDialect dialect)
         command.AddParameter("@reason", row.Conflict!);
         command.CommandText = $"""
             begin;
-            insert into {dialect.Failed} (job_key, queue, job, created_at, reason)
-              select job_key, queue, job, created_at, @reason from {dialect.Outbox} where {condition};
+            {dialect.InsertIfAbsent} into {dialect.Failed} (job_key, queue, job, created_at, reason)
+              select job_key, queue, job, created_at, @reason from {dialect.Outbox} where {condition} {dialect.OnConflict};
             delete from {dialect.Outbox} where {condition};
             commit
             """;

@@ -84,6 +84,13 @@ internal sealed class RelayLog(ILogger logger)
         _lagLoggedAt = Environment.TickCount64;
     }
 
+    public void RowMoved(OutboxRow row) =>
+        logger.LogWarning(
+            "The held outbox row {Id} now belongs to another group of queue {Queue}, whose later rows may already have been sent",
+            row.Id,
+            row.Queue
+        );
+
     public void RowRejected(string database, OutboxRow row)
     {
         FailedRows.Add(1, new KeyValuePair<string, object?>("db.namespace", database));

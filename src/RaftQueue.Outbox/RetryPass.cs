@@ -36,6 +36,9 @@ internal sealed class RetryPass(OutboxTable table)
         return rows;
     }
 
+    /// <summary>Abandons the rows that were read last, and begins a new pass.</summary>
+    public void Restart() => (_afterHold, _dueAtMs) = ("", 0);
+
     /// <summary>Schedules the next visits. Returns true if a whole pass has ended, and every row stays held as it was.</summary>
     public bool Finish(IReadOnlyList<OutboxRow> rows)
     {

@@ -86,6 +86,22 @@ unique_conflict_holds_nothing() {
     query_returns 1 "select count(*) from raftqueue_outbox_failed"
 }
 
+conflict_can_be_replayed() {
+  local job="'{\"unique\":{\"key\":\"k\",\"onConflict\":\"reject\"}}'"
+  row replayed "$job" && row replayed "$job" && drains &&
+    sql "$kind" "$dbport" "insert into raftqueue_outbox (job_key, queue, job)
+      select job_key, queue, job from raftqueue_outbox_failed" && drains && rows_left 0
+}
+
+# The group has more rows than the relay releases at once.
+moved_rows_stay_in_order() {
+  local i values=""
+  for i in $(seq 600); do values+=", ('my orders', '{\"group\":\"a\",\"payload\":$i}')"; done
+  sql "$kind" "$dbport" "insert into raftqueue_outbox (queue, job) values ${values#, }"
+  drain_fails "was rejected" && sql "$kind" "$dbport" "update raftqueue_outbox set queue = 'moved'" &&
+    row moved "'{\"group\":\"a\",\"payload\":601}'" && drains && has_payloads moved "$(seq 601 | xargs)"
+}
+
 numbers_become_strings() {
   row numbers "'{\"group\":42,\"headers\":{\"version\":7},\"payload\":1}'" && drains &&
     "$rq" jobs numbers --group 42 --json | grep -q '"version":"7"'
@@ -151,6 +167,8 @@ check_held_rows() {
   check "an invalid queue name or field is rejected like any other row" isolated odd_rows_are_rejected
   check "a rejected row holds its queue's default group" isolated default_group_is_held
   check "a unique conflict holds nothing" isolated unique_conflict_holds_nothing
+  check "a row that conflicts for the second time does not stop the relay" isolated conflict_can_be_replayed
+  check "held rows whose queue is corrected stay in order" isolated moved_rows_stay_in_order
   check "a number is accepted as a group and as a header value" isolated numbers_become_strings
   check "held rows neither delay other groups nor are read by each poll" isolated held_rows_are_not_read_again
   check "an interrupted drain fails" isolated interrupted_drain_fails

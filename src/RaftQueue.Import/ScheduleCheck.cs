@@ -27,7 +27,8 @@ internal sealed class ScheduleCheck(Func<NewSchedule, DateTimeOffset, IEnumerabl
         if (runs[0] != expected)
             return found.Skip(
                 $"is a schedule whose next run is at {SourceValues.TextOf(expected)}, "
-                    + $"but would be at {SourceValues.TextOf(runs[0])} in the cluster"
+                    + $"but would be at {SourceValues.TextOf(runs[0])} in the cluster; "
+                    + "create it manually, with the time zone of your workers"
             );
         bool isAmbiguous = OtherMeaningsOf(schedule)
             .Select(other => occurrences(other, after).Take(ComparedRuns).ToList())

@@ -161,7 +161,13 @@ internal static class BullMqJob
             );
             if (isBounded)
                 return found with { SkipReason = "is a schedule with a limit, an end date or a future start date" };
-            if (everyMs is not null)
+            DateTimeOffset next = DateTimeOffset.FromUnixTimeSeconds((long)entry.Score / 1000);
+            if (everyMs is { } intervalMs && CronOf(TimeSpan.FromMilliseconds(intervalMs), next) is { } equivalent)
+            {
+                (cron, timeZone, everyMs) = (equivalent, null, null);
+                found = found with { NextOccurrence = (next.AddMilliseconds(-1), next) };
+            }
+            else if (everyMs is not null)
                 found.Dropped.Add("the start of the schedule's interval, which restarts at the import");
             else if (timeZone is null)
                 found.Dropped.Add("the workers' local time zone; the schedule uses UTC");
@@ -197,6 +203,21 @@ internal static class BullMqJob
         fields[^1] = fields[^1].Replace('?', '*').Replace("*", "0-6", StringComparison.Ordinal);
         return string.Join(' ', fields);
     }
+
+    /// <summary>
+    /// Returns a pattern in UTC with the same runs as an interval of a week, or of whole hours that divide a day. Returns null
+    /// for other intervals. A schedule with an interval would count from the import, and so move a nightly job into the day.
+    /// </summary>
+    private static string? CronOf(TimeSpan interval, DateTimeOffset next) =>
+        interval.TotalHours switch
+        {
+            168 => FormattableString.Invariant($"{next.Second} {next.Minute} {next.Hour} * * {(int)next.DayOfWeek}"),
+            24 => FormattableString.Invariant($"{next.Second} {next.Minute} {next.Hour} * * *"),
+            1 or 2 or 3 or 4 or 6 or 8 or 12 => FormattableString.Invariant(
+                $"{next.Second} {next.Minute} {next.Hour % interval.Hours}-23/{interval.Hours} * * *"
+            ),
+            _ => null,
+        };
 
     /// <summary>Returns a run's numeric repeat options, some of which earlier versions omit from the definition.</summary>
     private static Dictionary<string, RedisValue> RepeatOptionsOf(Dictionary<string, RedisValue> run) =>

@@ -12,7 +12,7 @@ internal static class SourceValues
     public const string NoData = "has no data";
     public const string PartOfFlow = "is part of a flow";
     public const string Cancelled = "was cancelled";
-    public const string HasProgress = "has saved progress, which the imported job would lose";
+    public const string HasProgress = "has saved progress, which the imported job would lose; let an old worker finish it";
 
     private const int MaxPriority = 9;
     private const int MaxTypeCharacters = 128;

@@ -149,6 +149,20 @@ public sealed class BullMqTests
     }
 
     [Theory]
+    [InlineData(1, "30 46 0-23/1 * * *")]
+    [InlineData(6, "30 46 1-23/6 * * *")]
+    [InlineData(24, "30 46 13 * * *")]
+    [InlineData(168, "30 46 13 * * 5")]
+    public void AnIntervalOfHoursKeepsItsTimes(int hours, string cron)
+    {
+        var next = new DateTimeOffset(2027, 1, 1, 13, 46, 30, 700, TimeSpan.Zero);
+        var entry = new Entry("9f3c") { Score = next.ToUnixTimeMilliseconds() };
+        SourceJob found = BullMqJob.ReadScheduler(Schedulers, entry, new() { ["every"] = hours * 3_600_000 }, Job("{}"), null);
+        Assert.Equal((cron, null), (found.Schedule!.Cron, found.Schedule.Every));
+        Assert.Equal(next.AddMilliseconds(-700), found.NextOccurrence.Item2);
+    }
+
+    [Theory]
     [InlineData("limit")]
     [InlineData("endDate")]
     [InlineData("startDate")]

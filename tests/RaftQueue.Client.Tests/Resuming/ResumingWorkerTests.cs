@@ -245,16 +245,11 @@ public sealed class ResumingWorkerTests : IDisposable
         _queue = new FakeQueue("1", "2");
         using RaftQueueClient client = _queue.Servers.Client();
         var batch = new BatchHandlerOptions { MaxSize = 2, MaxWait = TestTimeout };
-        var worker = new Worker(
-            client,
-            new WorkerOptions { Queues = ["q"], MaxJobs = 2 },
-            batch,
-            async (runs, _) =>
-            {
-                await runs[0].WaitForEventAsync("w", "id");
-                return [JobOutcome.Done(), JobOutcome.Done()];
-            }
-        );
+        var worker = new Worker(client, new WorkerOptions { Queues = ["q"], MaxJobs = 2 }, batch, async (runs, _) =>
+        {
+            await runs[0].WaitForEventAsync("w", "id");
+            return [JobOutcome.Done(), JobOutcome.Done()];
+        });
         await worker.RunAsync(CancellationToken.None).WaitAsync(TestTimeout);
         Assert.Equal([false, true], _queue.Calls("release").Select(item => item.TryGetProperty("dependsOn", out _)).Order());
     }

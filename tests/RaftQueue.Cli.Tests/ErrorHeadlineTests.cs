@@ -36,7 +36,8 @@ public sealed class ErrorHeadlineTests
     )]
     // Python: chained exceptions, a message of several lines, and a Faktory worker.
     [InlineData(
-        "Traceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 1\n\nDuring handling:\n\nTraceback (most recent call last):\n  File \"a.py\", line 3\n    pay()\n",
+        "Traceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 1\n\nDuring handling:\n\n"
+            + "Traceback (most recent call last):\n  File \"a.py\", line 3\n    pay()\n",
         "Declined: no funds",
         ""
     )]

@@ -130,11 +130,14 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             FollowOutcomes(waiter, outcomes);
     }
 
+    private bool TryAwaitTurn(LeaseWaiter waiter) =>
+        _permits.TryAwaitTurn(waiter, Turns, NowMs, node.Clock.MonotonicMicroseconds);
+
     private void BeginWait(LeaseWaiter waiter)
     {
         waiter.IsYielding = false;
         _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
-        if (waiter.InFlight || _permits.TryAwaitTurn(waiter, Turns, NowMs) || TryPropose(waiter))
+        if (waiter.InFlight || TryAwaitTurn(waiter) || TryPropose(waiter))
             return;
         foreach (LinkedListNode<LeaseWaiter> listNode in waiter.QueueNodes)
             _reserving.Renew(this, QueueOf(listNode));
@@ -388,7 +391,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// <summary>Proposes a request again if it can get a job, and otherwise ends it if its wait has expired.</summary>
     public void Continue(LeaseWaiter waiter)
     {
-        if (_permits.TryAwaitTurn(waiter, Turns, NowMs) || TryPropose(waiter) || !waiter.IsDue)
+        if (TryAwaitTurn(waiter) || TryPropose(waiter) || !waiter.IsDue)
             return;
         waiter.IsDue = false;
         _byDeadline.Add(waiter, 0);

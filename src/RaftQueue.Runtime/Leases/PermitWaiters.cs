@@ -12,7 +12,7 @@ internal sealed class PermitWaiters(ShardApply apply)
 
     private readonly Dictionary<long, List<LeaseWaiter>> _byLimit = [];
     private readonly List<LeaseWaiter> _resuming = [];
-    private readonly List<(LeaseWaiter Waiter, byte[] Queue, long Limit, long UntilMs)> _turns = [];
+    private readonly List<(LeaseWaiter Waiter, byte[] Queue, long Limit, long UntilMicroseconds)> _turns = [];
     private long _checkedAt;
 
     /// <summary>Makes a request wait, unless no response is expected or the request has exceeded its wait by too much.</summary>
@@ -47,13 +47,16 @@ internal sealed class PermitWaiters(ShardApply apply)
         return false;
     }
 
-    /// <summary>Makes a request wait if one of its queues is about to get a turn.</summary>
-    public bool TryAwaitTurn(LeaseWaiter waiter, LimitTurns turns, long nowMs)
+    /// <summary>
+    /// Makes a request wait if one of its queues is about to get a turn. The wait is measured on the monotonic clock, because the
+    /// cluster time of a test queue stands still.
+    /// </summary>
+    public bool TryAwaitTurn(LeaseWaiter waiter, LimitTurns turns, long nowMs, long nowMicroseconds)
     {
         if (waiter.AwaitsPermits || turns.ReserveImminent(waiter, nowMs) is not { } turn)
             return false;
         waiter.AwaitsPermits = true;
-        _turns.Add((waiter, turn.Queue, turn.Limit, nowMs + LimitTurns.MaxWaitMs));
+        _turns.Add((waiter, turn.Queue, turn.Limit, nowMicroseconds + (LimitTurns.MaxWaitMs * 1000)));
         return true;
     }
 
@@ -85,9 +88,10 @@ internal sealed class PermitWaiters(ShardApply apply)
 
         for (int i = _turns.Count - 1; i >= 0; i--)
         {
-            if (leases.NowMs < _turns[i].UntilMs && apply.Store.Permits.WaitsOnlyFor(_turns[i].Queue, _turns[i].Limit))
+            (LeaseWaiter waiter, byte[] queue, long limit, long untilMicroseconds) = _turns[i];
+            if (nowMicroseconds < untilMicroseconds && apply.Store.Permits.WaitsOnlyFor(queue, limit))
                 continue;
-            _resuming.Add(_turns[i].Waiter);
+            _resuming.Add(waiter);
             _turns.RemoveAt(i);
         }
 

@@ -28,7 +28,7 @@ public sealed class ShardEquivalenceTests
         {
             if (Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } given)
             {
-                Compare([.. given.Split(',').Select(seed => int.Parse(seed, CultureInfo.InvariantCulture))]);
+                Compare(Parse(given));
                 return;
             }
 
@@ -37,6 +37,21 @@ public sealed class ShardEquivalenceTests
             Prop.ForAll(Arb.From(workloads, seeds => Shrink(seeds).TakeWhile(_ => shrinkRuns++ < MaxShrinkRuns)), Compare)
                 .Check(Config.QuickThrowOnFailure.WithMaxTest(TestRuns.Times(10)).WithQuietOnSuccess(true));
         });
+
+    /// <summary>The last request waits for its queue's turn at a limit, while the cluster time stands still.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public Task AWaitForATurnEndsAlthoughTheClockStandsStill()
+    {
+        const string Steps =
+            "130615,209090,338070,795351,14079,815892,76340,380952,440980,890192,533648,948031,74373,584486,803624,34067,690464,"
+            + "688093,728904,522606,346034,271895,40685,574149,491085,76899,143046,19367,897396,697012,362887,823311,957821,"
+            + "645482,346146,11615,576640,245191,286007,585233,231345";
+        return Task.Run(() => Compare(Parse(Steps)));
+    }
+
+    private static int[] Parse(string steps) =>
+        [.. steps.Split(',').Select(seed => int.Parse(seed, CultureInfo.InvariantCulture))];
 
     private static IEnumerable<int[]> Shrink(int[] seeds)
     {

@@ -2,16 +2,17 @@
 # Compares the TypeScript client with BullMQ and the Python client with Celery, and prints one table.
 # README.md describes the rows. Fails if a job is not completed, or if a target is missed.
 #
-#   tests/benchmarks/clients/compare.sh [--earlier COMMIT] [--quick | --seconds N] [--turns N] [--only REGEX]
+#   tests/benchmarks/clients/compare.sh [--earlier COMMIT] [--rabbitmq] [--quick | --seconds N] [--turns N] [--only REGEX]
 #
 #   --earlier COMMIT  also measures the server and the clients of this commit
+#   --rabbitmq        also measures three RabbitMQ nodes in the rows with documents
 #   --quick           runs 100 jobs per row and contender, and does not check the targets
 #   --seconds N       sets the length of a run (default: 1)
 #   --turns N         makes each round the median of N runs in turn, for a machine whose speed varies (default: 1)
 #   --only REGEX      runs only the rows whose title contains a match
 #
 # RAFTQUEUE_PUBLISHED and RAFTQUEUE_EARLIER_PUBLISHED may name directories with prebuilt servers. Needs gcc, node, npm and
-# micromamba, and installs BullMQ, Celery and Redis in out/benchmarks. Uses eight ports, starting at RAFTQUEUE_BENCHMARK_PORT, and
+# micromamba, and installs the peers in out/benchmarks. Uses 21 ports, starting at RAFTQUEUE_BENCHMARK_PORT, and
 # those 1000 higher.
 earlier=""
 options=()
@@ -19,13 +20,14 @@ while [ $# -gt 0 ]; do
   case "$1:${2:-}" in
     --earlier:?*) earlier="$2" && shift ;;
     --only:?* | --seconds:?* | --turns:?*) options+=("$1" "$2") && shift ;;
-    --quick:*) options+=("$1") ;;
+    --quick:* | --rabbitmq:*) options+=("$1") ;;
     *) sed -n '2,/^earlier=/s/^# \{0,1\}//p' "$0" >&2 && exit 2 ;;
   esac
   shift
 done
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
+. tests/benchmarks/rabbitmq.sh
 here=tests/benchmarks/clients
 port="${RAFTQUEUE_BENCHMARK_PORT:-26450}"
 packages=(python=3.13 redis-server=8.8.0 celery=5.6.3 kombu=5.6.2 redis-py=7.4.0 aiohttp=3.14.3 httpx=0.28.1)
@@ -73,6 +75,7 @@ start_server() { # start_server NAME READY-TEXT COMMAND…: the driver delays th
   truncate -s 8 "$scratch/$1.sync"
   LD_PRELOAD="$scratch/slowsync.so" SLOWSYNC_CONTROL="$scratch/$1.sync" "${@:3}" >"$scratch/$1.log" 2>&1 &
   pids+=($!)
+  echo $! >"$scratch/$1.pid"
   await 60 grep -qs "$2" "$scratch/$1.log" || abort "the server '$1' starts" "$scratch/$1.log"
 }
 
@@ -84,6 +87,14 @@ start_redis() { # start_redis APPENDFSYNC PORT
   mkdir "$scratch/redis-$1"
   start_server "$1" "Ready to accept" "$cache/conda/bin/redis-server" --bind 127.0.0.1 --port "$2" --dir "$scratch/redis-$1" \
     --save "" --appendonly yes --appendfsync "$1"
+}
+
+start_rabbitmq() {
+  local prefix="$PWD/out/benchmarks/rabbitmq-4.2.5"
+  [ -d "$prefix/lib/rabbitmq" ] || micromamba create -y -q -p "$prefix" --override-channels -c conda-forge rabbitmq-server=4.2.5 \
+    >"$log" 2>&1 || abort "RabbitMQ is installed" "$log"
+  PATH="$prefix/bin:$PATH" start_rabbitmq_cluster "$prefix/lib/rabbitmq/sbin" $((port + 10))
+  echo "RabbitMQ $rabbitmq_version"
 }
 
 measure() {
@@ -111,6 +122,7 @@ start_nodes current "$port"
 [ -z "$earlier" ] || start_nodes earlier $((port + 5))
 start_redis always $((port + 3))
 start_redis everysec $((port + 4))
+[[ " ${options[*]} " != *" --rabbitmq "* ]] || start_rabbitmq
 "$cache/conda/bin/redis-server" --version | cut -d' ' -f1-3
 check "every job completes, and the checked targets are met" measure
 finish

@@ -39,6 +39,12 @@ class Disk:
         assert self._control[self.DELAYED_CALLS] > 0, "The server's syncs bypass slowsync.c."
 
 
+def processes_of(scratch, name):
+    """Returns the ids of a server's process and of its children."""
+    pid = (scratch / f"{name}.pid").read_text().strip()
+    return [pid, *subprocess.run(["pgrep", "-P", pid], capture_output=True, text=True, check=False).stdout.split()]
+
+
 def job_of(load, number):
     job = {"type": "bench", "payload": payload_of(number)}
     if load.has_timeout:
@@ -51,8 +57,9 @@ def job_of(load, number):
 class Nodes:
     """The cluster, seen through its first node, which is kept a follower."""
 
-    def __init__(self, port, disk):
-        self.disk = disk
+    def __init__(self, port, scratch, name):
+        self.disk = Disk(scratch / f"{name}.sync")
+        self.pids = processes_of(scratch, name)
         self._port = port
         self.url = f"http://127.0.0.1:{port}"
 
@@ -92,8 +99,9 @@ class Nodes:
 class Redis:
     """A peer's program fills and verifies its own queue, because only its library knows the format."""
 
-    def __init__(self, port, disk):
-        self.disk = disk
+    def __init__(self, port, scratch, name):
+        self.disk = Disk(scratch / f"{name}.sync")
+        self.pids = processes_of(scratch, name)
         self.port = port
 
     def prepare(self, load, count):
@@ -102,6 +110,19 @@ class Redis:
     def conclude(self, load, count, queue):
         with redis.Redis("127.0.0.1", self.port) as connection:
             connection.flushall()
+
+
+class RabbitMq:
+    """The program declares, verifies and deletes its own queue."""
+
+    def __init__(self, scratch):
+        self.pids = [int(file.read_text()) for file in scratch.glob("rabbitmq?.pid")]
+
+    def prepare(self, load, count):
+        return f"bench{next(_queue_numbers)}"
+
+    def conclude(self, load, count, queue):
+        pass
 
 
 class Contender:
@@ -119,6 +140,8 @@ class Contender:
         )
         queue = self._server.prepare(load, count)
         command = {"workload": load.workload, "queue": queue, "count": count} | load.arguments
+        if load.payload_bytes:
+            command["server_pids"] = self._server.pids
         with self._server.disk.delayed() if load.is_cloud else contextlib.nullcontext():
             print(json.dumps(command), file=self._process.stdin, flush=True)
             has_answered = select.select([self._process.stdout], [], [], TIMEOUT_SECONDS)[0]

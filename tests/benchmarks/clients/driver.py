@@ -1,6 +1,7 @@
 """Measures the contenders in turn and prints the table. Use compare.sh, which builds the programs and starts the servers."""
 
 import argparse
+import math
 import re
 import signal
 import statistics
@@ -9,13 +10,15 @@ import time
 from collections import defaultdict
 from pathlib import Path
 
-from contenders import Disk, Nodes, Redis, clients, peers
-from rows import ALWAYS, BOTH, EARLIER, EVERYSEC, OURS, ROWS
+from contenders import Contender, Nodes, RabbitMq, Redis, clients, peers
+from rows import ALWAYS, BOTH, EARLIER, EVERYSEC, OURS, RABBITMQ, ROWS, TYPESCRIPT
 
 ROUNDS = 3
 MIN_COUNT = 100
 LATENCY_SAMPLES_PER_SECOND = 60
 PACED_BYTES = 72_000_000  # A node starts a log segment and a checkpoint every 64 MiB.
+DOCUMENT_BYTES = 4 * 64 * 2**20  # A shorter run would leave out the cost of checkpoints.
+MAX_DOCUMENTS = 15_000
 
 
 def await_idle_machine():
@@ -69,6 +72,8 @@ class Measurement:
     def add_turn(self, seconds):
         if self._load.workload == "paced":
             count = PACED_BYTES // self._load.payload_bytes
+        elif self._load.payload_bytes:
+            count = min(MAX_DOCUMENTS, DOCUMENT_BYTES // self._load.payload_bytes)
         elif self._load.workload == "latency":
             count = round(LATENCY_SAMPLES_PER_SECOND * seconds)
         else:
@@ -88,6 +93,8 @@ class Measurement:
             self._turns["jobs/s"].append(self._rate)
         if "cpuSeconds" in result:
             self._turns["client CPU, µs/job"].append(1e6 * result["cpuSeconds"] / count)
+        if "serverCpuSeconds" in result:
+            self._turns["servers' CPU, µs/job"].append(1e6 * result["serverCpuSeconds"] / count)
 
 
 def measure(row, columns, measurements, options):
@@ -115,7 +122,7 @@ def measure(row, columns, measurements, options):
 
 
 def ratios(cells, column, unit):
-    return [ours / theirs for ours, theirs in zip(cells[OURS][unit], cells[column][unit], strict=True)]
+    return [ours / theirs if theirs else math.inf for ours, theirs in zip(cells[OURS][unit], cells[column][unit], strict=True)]
 
 
 def format_cell(cells, column, unit):
@@ -165,6 +172,7 @@ def main():
     parser.add_argument("--scratch", type=Path, required=True)
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--earlier")
+    parser.add_argument("--rabbitmq", action="store_true")
     parser.add_argument("--only", default="")
     parser.add_argument("--turns", type=int, default=1)
     length = parser.add_mutually_exclusive_group()
@@ -183,11 +191,13 @@ def main():
         parser.error("--turns must be at least 1, and cannot be combined with --quick")
 
     scratch, port = options.scratch, options.port
-    columns = {OURS: clients(Nodes(port, Disk(scratch / "current.sync")), scratch / "current")}
+    columns = {OURS: clients(Nodes(port, scratch, "current"), scratch / "current")}
     if options.earlier:
-        columns[EARLIER] = clients(Nodes(port + 5, Disk(scratch / "earlier.sync")), scratch / "earlier")
-    columns[ALWAYS] = peers(Redis(port + 3, Disk(scratch / "always.sync")), scratch)
-    columns[EVERYSEC] = peers(Redis(port + 4, Disk(scratch / "everysec.sync")), scratch)
+        columns[EARLIER] = clients(Nodes(port + 5, scratch, "earlier"), scratch / "earlier")
+    columns[ALWAYS] = peers(Redis(port + 3, scratch, "always"), scratch)
+    columns[EVERYSEC] = peers(Redis(port + 4, scratch, "everysec"), scratch)
+    if options.rabbitmq:
+        columns[RABBITMQ] = {TYPESCRIPT: Contender(RabbitMq(scratch), ["node", scratch / "peers/rabbitmq.mjs", port + 10])}
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     started_at = time.monotonic()
     try:

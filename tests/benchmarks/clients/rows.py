@@ -4,7 +4,9 @@ from dataclasses import dataclass, replace
 
 OURS, EARLIER, ALWAYS, EVERYSEC = "RaftQueue", "Earlier", "Peer, `always`", "Peer, `everysec`"
 TYPESCRIPT, THREADS, ASYNCIO, DOTNET = "TypeScript", "Python threads", "Python asyncio", ".NET"
+RABBITMQ = "RabbitMQ"
 BOTH = (ALWAYS, EVERYSEC)
+DURABLE = (ALWAYS, RABBITMQ)
 
 # In this commit, a lease always took a log entry of its own. A required gain applies only to a comparison with it.
 BASELINE_COMMIT = "9bea212e"
@@ -106,6 +108,6 @@ ROWS = [
     Row(Load(TYPESCRIPT, "drain", 10, handler_ms=20), is_checked=False),
     Row(Load(THREADS, "drain", 10, handler_ms=20), is_checked=False),
     Row(Load(DOTNET, "drain", 10, handler_ms=20), peers=(), is_checked=False),
-    *(Row(Load(TYPESCRIPT, "enqueue", payload_bytes=size), is_checked=False) for size in (2_000, 20_000, 200_000)),
-    Row(Load(TYPESCRIPT, "paced", 10, payload_bytes=20_000, jobs_per_second=300), peers=(), is_checked=False),
+    *(Row(Load(TYPESCRIPT, "enqueue", payload_bytes=size), DURABLE, is_checked=False) for size in (2_000, 20_000, 200_000)),
+    Row(Load(TYPESCRIPT, "paced", 10, payload_bytes=20_000, jobs_per_second=300), DURABLE, is_checked=False),
 ]

@@ -26,6 +26,7 @@ done
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/databases.sh
+. tests/benchmarks/rabbitmq.sh
 port=25600      # RaftQueue uses this port and the next two
 peer_port=25700 # the peer's first port
 rabbitmq="${RABBITMQ_BIN:-/usr/lib/rabbitmq/bin}"
@@ -48,29 +49,8 @@ start_raftqueue() {
 # Each of the following functions starts a peer and sets $label and $address.
 
 start_rabbitmq() {
-  local log="$scratch/rabbitmq.log" common settings node step
-  # Busy waiting is disabled, because spinning schedulers would take the cores from the other nodes.
-  common=(HOME="$scratch" ERL_EPMD_PORT=$((peer_port + 10)) RABBITMQ_NODE_IP_ADDRESS=127.0.0.1
-    RABBITMQ_CONFIG_FILE="$scratch/none" RABBITMQ_ENABLED_PLUGINS_FILE="$scratch/plugins"
-    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="+sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}")
-  echo "[]." >"$scratch/plugins"
-  epmd -address 127.0.0.1 -port $((peer_port + 10)) >"$log" 2>&1 & # an epmd started by the nodes would outlive them
-  pids+=($!)
-  for node in 0 1 2; do
-    settings=("${common[@]}" RABBITMQ_NODENAME="compare$node@localhost" RABBITMQ_NODE_PORT=$((peer_port + node))
-      RABBITMQ_DIST_PORT=$((peer_port + 1000 + node)) RABBITMQ_MNESIA_BASE="$scratch/rabbitmq$node"
-      RABBITMQ_LOG_BASE="$scratch/rabbitmq$node" RABBITMQ_PID_FILE="$scratch/rabbitmq$node.pid")
-    env "${settings[@]}" "$rabbitmq/rabbitmq-server" >>"$log" 2>&1 &
-    pids+=($!)
-    env "${settings[@]}" "$rabbitmq/rabbitmqctl" wait "$scratch/rabbitmq$node.pid" --timeout 120 >>"$log" 2>&1 ||
-      abort "RabbitMQ's node $node starts" "$log"
-    [ "$node" -gt 0 ] || continue
-    for step in stop_app "join_cluster compare0@localhost" start_app; do
-      # shellcheck disable=SC2086 # split into arguments on purpose
-      env "${settings[@]}" "$rabbitmq/rabbitmqctl" $step >>"$log" 2>&1 || abort "RabbitMQ's node $node joins" "$log"
-    done
-  done
-  label="RabbitMQ $(env "${settings[@]}" "$rabbitmq/rabbitmqctl" version), three nodes"
+  start_rabbitmq_cluster "$rabbitmq" "$peer_port"
+  label="RabbitMQ $rabbitmq_version, three nodes"
   address="amqp://guest:guest@127.0.0.1:$peer_port"
 }
 

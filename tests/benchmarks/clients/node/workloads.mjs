@@ -1,9 +1,35 @@
 // The workloads that RaftQueue's TypeScript client and BullMQ share. ../README.md describes the commands.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
-export const payloadOf = (number, bytes = 100) => ({ number, text: "x".repeat(bytes) });
+const documents = new Map();
+
+/** Returns the lines of an order, which take about this many bytes as JSON. */
+function documentOf(bytes) {
+  if (!documents.has(bytes)) {
+    const lineOf = (index) => ({
+      sku: `SKU-${100_000 + index * 37}`,
+      description: `Article ${index}: an adjustable desk lamp of brushed steel, with a textile cable and a dimmer`,
+      quantity: 1 + (index % 9),
+      price: 10.25 + (index % 80),
+      isGift: index % 3 === 0,
+      tags: ["home", "lighting"],
+    });
+    const length = Math.round(bytes / JSON.stringify(lineOf(100)).length);
+    documents.set(bytes, Array.from({ length }, (_, index) => lineOf(index)));
+  }
+  return documents.get(bytes);
+}
+
+export const payloadOf = (number, bytes) => (bytes ? { number, lines: documentOf(bytes) } : { number, text: "x".repeat(100) });
+
+/** Returns the user and system time of the processes and of their finished children, which Linux reports in hundredths. */
+const cpuSecondsOf = (pids) =>
+  pids
+    .flatMap((pid) => readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1].split(" ").slice(11, 15))
+    .reduce((sum, ticks) => sum + ticks / 100, 0);
 
 async function drain(system, { queue, count, concurrency, limit, workers = 1, handler_ms: handlerMs }) {
   await system.fill?.(queue, count, limit);
@@ -70,12 +96,15 @@ async function paced(system, { queue, count, concurrency, payload_bytes: payload
 
 /**
  * `system.work` starts a worker, and returns a function that stops it and resolves to the time at which all outcomes were
- * confirmed. `fill` and `verify` are omitted if the driver does their work.
+ * confirmed. `prepare`, `fill` and `verify` are omitted if the driver does their work.
  */
 export async function serve(system) {
   for await (const line of createInterface({ input: process.stdin })) {
     const command = JSON.parse(line);
+    await system.prepare?.(command);
+    const before = command.server_pids && cpuSecondsOf(command.server_pids);
     const result = await { drain, enqueue, latency, paced }[command.workload](system, command);
+    if (command.server_pids) result.serverCpuSeconds = cpuSecondsOf(command.server_pids) - before;
     await system.verify?.(command);
     console.log(JSON.stringify(result));
   }

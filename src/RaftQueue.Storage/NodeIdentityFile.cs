@@ -21,10 +21,10 @@ public static class NodeIdentityFile
     /// The directory format. Change it whenever a new version can no longer read some file of a directory created by an earlier
     /// version.
     /// </summary>
-    private const string Format = "raftqueue-directory-12";
+    private const string Format = "raftqueue-directory-13";
 
     /// <summary>The logs of these formats would be replayed by other rules than those that first applied them.</summary>
-    private static readonly string[] PrereleaseFormats = ["raftqueue-directory-10", "raftqueue-directory-11"];
+    private static readonly string[] PrereleaseFormats = ["raftqueue-directory-10", "raftqueue-directory-11", "raftqueue-directory-12"];
 
     public static bool Exists(IDisk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, Name)) || disk.FileExists(Path.Combine(directory, CopyName));

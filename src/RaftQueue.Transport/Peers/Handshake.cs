@@ -52,6 +52,9 @@ public sealed record Handshake : IControlMessage<Handshake>
 
     public string PeerAddress { get; init; } = "";
 
+    /// <summary>Gets whether the sender hashes its state as release 1.0 does. Earlier prereleases omit the field.</summary>
+    public bool HasFinalHashes { get; init; } = true;
+
     /// <summary>
     /// Returns null if the two handshakes are compatible. Otherwise describes the first difference from the viewpoint of
     /// <paramref name="mine"/>, such as "Shards is 1 here and 4 on node 2".
@@ -68,16 +71,18 @@ public sealed record Handshake : IControlMessage<Handshake>
     }
 
     /// <summary>
-    /// Returns why a peer that supports cluster version 1 is rejected, or null for any other peer. Such a peer may also report
+    /// Returns why an earlier prerelease is rejected, or null for any other peer. Such a prerelease may also report cluster
     /// version 2, but applies it by different rules.
     /// </summary>
     internal static string? RejectPrerelease(Handshake theirs) =>
-        theirs.MinClusterVersion > 1
+        theirs.HasFinalHashes
             ? null
             : $"node {theirs.Node} runs an incompatible prerelease ({theirs.DescribeRelease()}), whose cluster cannot be "
                 + "upgraded. Keep all its nodes on that prerelease, and start a new cluster with the newer release";
 
     static int IControlMessage<Handshake>.FieldCount => 15;
+
+    static int IControlMessage<Handshake>.OptionalFieldCount => 1;
 
     static Handshake IControlMessage<Handshake>.ReadFields(ref MessagePackReader reader) =>
         new()
@@ -97,7 +102,11 @@ public sealed record Handshake : IControlMessage<Handshake>
             HttpAddress = reader.ReadText(),
             PeerAddress = reader.ReadText(),
             Process = reader.ReadUInt64(),
+            HasFinalHashes = false,
         };
+
+    static Handshake IControlMessage<Handshake>.ReadOptionalField(Handshake message, int position, ref MessagePackReader reader) =>
+        message with { HasFinalHashes = reader.ReadBoolean() };
 
     void IControlMessage<Handshake>.WriteFields(ref MessagePackWriter writer)
     {
@@ -116,6 +125,7 @@ public sealed record Handshake : IControlMessage<Handshake>
         writer.Write(HttpAddress);
         writer.Write(PeerAddress);
         writer.Write(Process);
+        writer.Write(HasFinalHashes);
     }
 
     public bool IsValid() => Node.Value > 0 && Target.Value >= 0;

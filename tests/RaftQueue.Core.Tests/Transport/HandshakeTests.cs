@@ -40,10 +40,10 @@ public sealed class HandshakeTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task APrereleaseIsRejectedAndReceivesTheReason(byte maxVersion)
+    public async Task APrereleaseIsRejectedAndReceivesTheReason(byte minVersion)
     {
         await using var current = new TestNode(1);
-        await using var old = new TestNode(2, mine => mine with { MinClusterVersion = 1, MaxClusterVersion = maxVersion });
+        await using var old = new TestNode(2, mine => mine with { MinClusterVersion = minVersion, HasFinalHashes = false });
         current.Start();
         old.Start(current);
         foreach (TestNode node in new[] { current, old })

@@ -311,7 +311,7 @@ public sealed class BackupTests
         }
 
         byte[] prerelease = Rewritten(backup, (kind, payload) =>
-            (kind, kind == BackupBlock.Kinds.Head ? [payload[0], 4, .. payload[2..]] : payload)
+            (kind, kind == BackupBlock.Kinds.Head ? [payload[0], 5, .. payload[2..]] : payload)
         );
         Exception rejection = Assert.Throws<UnsupportedFormatException>(() => new BackupFile(new MemoryStream(prerelease), "x"));
         Assert.StartsWith("'x' was written by an incompatible prerelease", rejection.Message, StringComparison.Ordinal);

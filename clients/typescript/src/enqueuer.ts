@@ -5,6 +5,7 @@ import { isRejection, type Transport } from "./transport.js";
 import type { EnqueueOptions } from "./types/client.js";
 import type { EnqueuedJob, JobOptions } from "./types/jobs.js";
 import type { EnqueueContext } from "./types/middleware.js";
+import { checkValue } from "./values.js";
 import { encodeJob, segment } from "./wire.js";
 
 /** How long the server waits by default for room in a full queue that has `onFull: "wait"`. */
@@ -115,7 +116,7 @@ export function requireJob(job: UntypedJob): void {
 
 function serialize(job: UntypedJob): string {
   requireJob(job);
-  return JSON.stringify(encodeJob(job));
+  return JSON.stringify(encodeJob(job, checkValue));
 }
 
 function batchOf(items: string[]): string {

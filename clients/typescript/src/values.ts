@@ -3,12 +3,37 @@
 const BUILT_INS = /^(Map|Set|WeakMap|WeakSet|Error|DOMException|RegExp|Promise|String)$/;
 const USES_PRIVATE_FIELD = /\bthis\.#[\w$]+(?![\w$(])/;
 const LONE_SURROGATE = /\p{Surrogate}/u;
+const MAX_PLAIN_DEPTH = 64;
 const MAY_HAVE_LONG_INTEGER = /[:,[\s-]\d{16}/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Copies a value as JSON would. Throws a `TypeError` with the member's path, which begins with `name`, if data would be lost. */
 export function copyValue(value: unknown, name: string): unknown {
   return new Copier(false).copy(value, name, false);
+}
+
+/** Like `copyValue`, for a value that is serialized immediately. Plain data is returned as it is, which is much cheaper. */
+export function checkValue(value: unknown, name: string): unknown {
+  return isPlainData(value, MAX_PLAIN_DEPTH) ? value : copyValue(value, name);
+}
+
+/** Returns false if in doubt. The depth limit ends the search in a circular reference. */
+function isPlainData(value: any, depth: number): boolean {
+  if (typeof value === "string") return isWellFormed(value);
+  if (typeof value === "number") return Number.isFinite(value);
+  if (typeof value === "boolean" || value === null || value === undefined) return true;
+  if (typeof value !== "object" || depth === 0 || value.toJSON !== undefined) return false;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) if (!isPlainData(value[i], depth - 1)) return false;
+    return true;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const name in value) if (!isWellFormed(name) || !isPlainData(value[name], depth - 1)) return false;
+  return true;
+}
+
+function isWellFormed(text: string & { isWellFormed?(): boolean }): boolean {
+  return text.isWellFormed ? text.isWellFormed() : !LONE_SURROGATE.test(text);
 }
 
 /** Like `copyValue`, but also accepts what handlers return incidentally: methods, a `Response`, and errors. */

@@ -4,10 +4,10 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Checks a job's options and payload, and converts a binary payload to the form that the HTTP API expects. */
-export function encodeJob<T extends { payload?: unknown }>(job: T): object {
+export function encodeJob<T extends { payload?: unknown }>(job: T, check = copyValue): object {
   requireFinite({ ...job, payload: undefined });
   if (job.payload instanceof ArrayBuffer) throw new TypeError("A binary payload must be a Uint8Array, not an ArrayBuffer.");
-  if (!(job.payload instanceof Uint8Array)) return { ...job, payload: copyValue(job.payload, "payload") };
+  if (!(job.payload instanceof Uint8Array)) return { ...job, payload: check(job.payload, "payload") };
   let binary = "";
   for (let start = 0; start < job.payload.length; start += 8192) {
     binary += String.fromCharCode(...job.payload.subarray(start, start + 8192));

@@ -37,6 +37,7 @@ class Load:
             self.workers and f"{self.workers} workers",
             self.workload == "drain" and f"concurrency {self.concurrency}",
             self.workload == "enqueue" and "awaited enqueues",
+            self.workload == "enqueue" and self.concurrency and f"{self.concurrency} callers",
             self.is_latency and "enqueue to start",
             self.has_timeout and "jobs with a timeout",
             self.groups and ("ordered by one group" if self.groups == 1 else f"{self.groups:,} groups"),
@@ -109,5 +110,6 @@ ROWS = [
     Row(Load(THREADS, "drain", 10, handler_ms=20), is_checked=False),
     Row(Load(DOTNET, "drain", 10, handler_ms=20), peers=(), is_checked=False),
     *(Row(Load(TYPESCRIPT, "enqueue", payload_bytes=size), DURABLE, is_checked=False) for size in (2_000, 20_000, 200_000)),
+    *(Row(Load(TYPESCRIPT, "enqueue", 16, payload_bytes=size), DURABLE, is_checked=False) for size in (2_000, 20_000, 200_000)),
     Row(Load(TYPESCRIPT, "paced", 10, payload_bytes=20_000, jobs_per_second=300), DURABLE, is_checked=False),
 ]

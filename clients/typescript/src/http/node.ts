@@ -7,6 +7,8 @@ import { GrowingTimeout } from "./failover.js";
 /** Shorter than the idle timeouts of common servers and proxies, so that a request rarely meets a connection that is closing. */
 const IDLE_TIMEOUT_MS = 4_000;
 
+const MAX_JOINED_LENGTH = 32_768;
+
 interface Endpoint {
   send(options: RequestOptions): ClientRequest;
   agent: Agent;
@@ -84,7 +86,8 @@ function exchange({ send, agent, hostname, url, connectTimeout }: Endpoint, requ
     }
     outgoing.on("error", (error) => fail(error, isConnected && !failedToConnect(error)));
     outgoing.on("response", (incoming) => read(incoming, settle, fail));
-    outgoing.end(body);
+    // Node.js joins a string with the headers, which saves a small request a write but copies a large one several times.
+    outgoing.end(body && body.length > MAX_JOINED_LENGTH ? Buffer.from(body) : body);
     cleanups.push(after(request.timeoutMs, timeOut));
     if (request.watch) cleanups.push(request.watch.start(timeOut));
     if (signal) cleanups.push(onAbort(signal, () => fail(signal.reason)));

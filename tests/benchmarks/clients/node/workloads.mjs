@@ -50,9 +50,13 @@ async function drain(system, { queue, count, concurrency, limit, workers = 1, ha
   return { seconds: (confirmedAt - startedAt) / 1000 };
 }
 
-async function enqueue(system, { queue, count, payload_bytes: payloadBytes }) {
+async function enqueue(system, { queue, count, concurrency = 1, payload_bytes: payloadBytes }) {
   const [startedAt, before] = [performance.now(), process.cpuUsage()];
-  for (let number = 0; number < count; number++) await system.enqueue(queue, payloadOf(number, payloadBytes));
+  let number = 0;
+  const call = async () => {
+    while (number < count) await system.enqueue(queue, payloadOf(number++, payloadBytes));
+  };
+  await Promise.all(Array.from({ length: concurrency }, call));
   const { user, system: kernel } = process.cpuUsage(before);
   return { seconds: (performance.now() - startedAt) / 1000, cpuSeconds: (user + kernel) / 1e6 };
 }

@@ -27,7 +27,9 @@ public static class BodyParsing
         }
         catch (JsonException exception)
         {
-            return Problem.Invalid("", $"The body is not valid JSON: {MessageOf(exception)}");
+            // Only a reader that has seen the whole body reports the error's true position.
+            JsonException located = (format == BodyFormat.Json ? FindError(body, RequestLimits.MaxBodyDepth) : null) ?? exception;
+            return Problem.Invalid("", $"The body is not valid JSON: {MessageOf(located)}");
         }
         catch (MalformedBodyException exception)
         {
@@ -39,16 +41,24 @@ public static class BodyParsing
     /// <summary>Returns why the text is not a single JSON value, or null if it is one.</summary>
     public static string? SyntaxError(ReadOnlySpan<byte> json)
     {
-        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = RequestLimits.MaxDepth });
+        if (JsonScanner.SkipContainer(json, 0, RequestLimits.MaxDepth) == json.Length)
+            return null;
+        return FindError(json, RequestLimits.MaxDepth) is { } error ? $"must be JSON text: {MessageOf(error)}" : null;
+    }
+
+    private static JsonException? FindError(ReadOnlySpan<byte> json, int maxDepth)
+    {
+        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = maxDepth });
         try
         {
             reader.Read();
             reader.Skip();
-            return reader.Read() ? "must be a single JSON value" : null;
+            reader.Read(); // throws if anything follows the value
+            return null;
         }
         catch (JsonException exception)
         {
-            return $"must be JSON text: {MessageOf(exception)}";
+            return exception;
         }
     }
 

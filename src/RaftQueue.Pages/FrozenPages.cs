@@ -48,7 +48,7 @@ public sealed class FrozenPages
     public int AllocatedPages { get; }
 
     /// <summary>The number of changed pages that are not in the file yet.</summary>
-    internal int PagesToWrite
+    public int PagesToWrite
     {
         get
         {

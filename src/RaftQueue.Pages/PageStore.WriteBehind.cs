@@ -42,17 +42,21 @@ public sealed unsafe partial class PageStore
 
     /// <summary>
     /// Writes the next batch of pages to be evicted, and returns true if more are waiting. Any thread may call this, but only one
-    /// at a time. A full disk is tolerated; any other write or fsync failure throws, and the process must stop.
+    /// at a time. A full disk is tolerated; any other write or fsync failure throws, and the process must stop. While the
+    /// store is still growing, this prepares its next chunk of memory instead.
     /// </summary>
     public bool WriteNextBatch()
     {
         lock (_writeBehindGate)
         {
+            if (_disposed)
+                return false;
+            _pool.PrepareChunk();
             WriteBehindBatch? batch;
             bool more;
             lock (_queueGate)
             {
-                if (_disposed || !_writeQueue.TryDequeue(out batch))
+                if (!_writeQueue.TryDequeue(out batch))
                     return false;
                 more = _writeQueue.Count > 0;
             }
@@ -86,6 +90,7 @@ public sealed unsafe partial class PageStore
             return;
         int reserve = Math.Clamp(_limit / ReserveShare, MinReserveFrames, MaxReserveFrames);
         _writeBehindThreshold = _limit - reserve;
+        _pool.PrepareChunksAhead(_writeBehindThreshold, _wakeWriter);
         _batchPages = Math.Clamp(reserve / BatchesPerReserve, 1, MaxBatch);
         if (_idleBatches.Count + _inFlight.Count > 0)
             return;
@@ -113,12 +118,7 @@ public sealed unsafe partial class PageStore
             if (!_file!.Slots.TryTake(_slots, use, batch.Count - batch.AssignedCount, out uint first, out int count))
                 return;
             int begin = batch.AssignedCount;
-            for (uint i = 0; i < count; i++)
-            {
-                ReadOnlySpan<byte> page = batch.Copy(batch.AssignedCount);
-                batch.Locations[batch.AssignedCount++] = new TableEntry(first + i, Crc32C.Compute(page), PageHash.OfPage(page));
-            }
-
+            batch.AssignSlots(first, count);
             batch.IsFlushed = _file.Slots.TryWrite(first, batch.Bytes.AsSpan(begin * PageSize, count * PageSize));
         }
     }

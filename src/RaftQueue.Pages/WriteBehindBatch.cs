@@ -1,3 +1,5 @@
+using RaftQueue.Primitives;
+
 namespace RaftQueue.Pages;
 
 /// <summary>
@@ -52,4 +54,14 @@ internal sealed class WriteBehindBatch(int tag, int pages)
     public volatile bool IsWritten;
 
     public Span<byte> Copy(int index) => Bytes.AsSpan(index * PageStore.PageSize, PageStore.PageSize);
+
+    /// <summary>Assigns adjacent slots of the file to the next pages, and computes their checksums.</summary>
+    public void AssignSlots(uint first, int count)
+    {
+        for (uint i = 0; i < count; i++)
+        {
+            ReadOnlySpan<byte> page = Copy(AssignedCount);
+            Locations[AssignedCount++] = new TableEntry(first + i, Crc32C.Compute(page), PageHash.OfPage(page));
+        }
+    }
 }

@@ -24,7 +24,12 @@ public static class NodeIdentityFile
     private const string Format = "raftqueue-directory-13";
 
     /// <summary>The logs of these formats would be replayed by other rules than those that first applied them.</summary>
-    private static readonly string[] PrereleaseFormats = ["raftqueue-directory-10", "raftqueue-directory-11", "raftqueue-directory-12"];
+    private static readonly string[] PrereleaseFormats =
+    [
+        "raftqueue-directory-10",
+        "raftqueue-directory-11",
+        "raftqueue-directory-12",
+    ];
 
     public static bool Exists(IDisk disk, string directory) =>
         disk.FileExists(Path.Combine(directory, Name)) || disk.FileExists(Path.Combine(directory, CopyName));

@@ -82,6 +82,8 @@ public sealed class CountingDisk(FakeDisk disk) : IDisk
 
         public void WriteGatherAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts) => file.WriteGatherAt(offset, parts);
 
+        public void WriteDirectAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts) => file.WriteDirectAt(offset, parts);
+
         public void DataSync() => file.DataSync();
 
         public void Allocate(long length) => file.Allocate(length);

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using RaftQueue.Primitives;
 
@@ -8,7 +7,7 @@ namespace RaftQueue.TestKit;
 /// An in-memory disk that tracks which data is synced. Every modifying call is a numbered operation at which a crash or an error
 /// can be injected. The class is thread-safe (one lock), and deterministic for a given seed if used from one thread.
 /// </summary>
-public sealed class FakeDisk(ulong seed = 1) : IDisk
+public sealed partial class FakeDisk(ulong seed = 1) : IDisk
 {
     private const int InputOutputError = 5;
     private const int NoEntry = 2;
@@ -52,6 +51,9 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
 
     /// <summary>Gets the number of operations that failed because of an injected error or a broken device.</summary>
     public long Errors { get; private set; }
+
+    /// <summary>Gets the number of writes that bypassed the page cache.</summary>
+    public long DirectWrites { get; private set; }
 
     /// <summary>Gets the number of failed reads.</summary>
     public long ReadErrors { get; private set; }
@@ -451,149 +453,4 @@ public sealed class FakeDisk(ulong seed = 1) : IDisk
     }
 
     private sealed record PlannedError(DiskOperation Kind, long Number, int Errno);
-
-    private sealed class FakeFile(FakeDisk disk, string path, FakeInode inode, int generation) : IDiskFile
-    {
-        public long Length
-        {
-            get
-            {
-                lock (disk._gate)
-                {
-                    return inode.Length;
-                }
-            }
-        }
-
-        public int ReadAt(long offset, Span<byte> buffer)
-        {
-            lock (disk._gate)
-            {
-                CheckAlive();
-                if (!disk.IsBeingInspected)
-                    disk.ThrowPlanned(DiskOperation.Read, ++disk._counts[(int)DiskOperation.Read], path, null);
-                disk.OnRead?.Invoke();
-                return inode.Read(offset, buffer);
-            }
-        }
-
-        /// <summary>
-        /// Simulates a non-blocking read from the OS page cache: every second call succeeds, even if the device is broken. All
-        /// calls fail if <see cref="HasNothingInMemory"/> is set.
-        /// </summary>
-        public bool TryReadNow(long offset, Span<byte> buffer)
-        {
-            lock (disk._gate)
-            {
-                CheckAlive();
-                bool isInMemory = !disk.HasNothingInMemory && ++disk._readsNow % 2 == 0;
-                return isInMemory && inode.Read(offset, buffer) == buffer.Length;
-            }
-        }
-
-        public void WriteAt(long offset, ReadOnlySpan<byte> data)
-        {
-            lock (disk._gate)
-            {
-                CheckAlive();
-                disk.OnWrite?.Invoke(path, offset);
-                BeginWrite(offset, data);
-                inode.Write(offset, data);
-            }
-        }
-
-        public void WriteGatherAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts)
-        {
-            byte[] all = ArrayPool<byte>.Shared.Rent(parts.Sum(part => part.Length));
-            try
-            {
-                int at = 0;
-                foreach (ReadOnlyMemory<byte> part in parts)
-                {
-                    part.Span.CopyTo(all.AsSpan(at));
-                    at += part.Length;
-                }
-
-                WriteAt(offset, all.AsSpan(0, at));
-            }
-            finally
-            {
-                ArrayPool<byte>.Shared.Return(all);
-            }
-        }
-
-        public void DataSync()
-        {
-            disk.BeforeSync?.Invoke();
-            lock (disk._gate)
-            {
-                CheckAlive();
-                disk.Begin(DiskOperation.DataSync, path, inode);
-                inode.Sync();
-            }
-        }
-
-        public void Allocate(long length)
-        {
-            lock (disk._gate)
-            {
-                CheckAlive();
-                disk.Begin(DiskOperation.Allocate, path);
-                CheckSpace(length);
-                inode.Extend(length);
-                inode.Sync();
-            }
-        }
-
-        public void SetLength(long length)
-        {
-            lock (disk._gate)
-            {
-                CheckAlive();
-                disk.Begin(DiskOperation.SetLength, path);
-                inode.SetLength(length);
-            }
-        }
-
-        public void Advise(DiskAdvice advice, long offset, long length)
-        {
-            // The fake disk has no page cache to advise.
-        }
-
-        public void Dispose()
-        {
-            // There is nothing to release, because the disk owns the content.
-        }
-
-        private void BeginWrite(long offset, ReadOnlySpan<byte> data)
-        {
-            try
-            {
-                disk.Begin(DiskOperation.Write, path);
-            }
-            catch (SimulatedCrashException) when (disk.Operations == disk.CrashAtOperation)
-            {
-                // A process can die in the middle of a write, so any prefix of the data may have been written.
-                inode.Write(offset, data[..(int)disk._random.NextBelow(data.Length + 1)]);
-                throw;
-            }
-
-            disk.Digest += SplitMix64.Mix(((ulong)offset << 32) ^ Crc32C.Compute(data));
-            CheckSpace(offset + data.Length);
-        }
-
-        private void CheckSpace(long length)
-        {
-            if (disk.CapacityBytes is not { } capacity || length <= inode.AllocatedBytes)
-                return;
-            if (disk.SumOfFiles() + length - inode.AllocatedBytes > capacity)
-                throw new DiskException("write", path, NoSpace);
-        }
-
-        private void CheckAlive()
-        {
-            if (generation != disk._generation)
-                throw new SimulatedCrashException($"{path} was opened by a process that died");
-        }
-    }
 }

@@ -1,9 +1,10 @@
-/* LD_PRELOAD shim that delays syncs and reads. It shares the file SLOWDISK_CONTROL with QueueNode.cs, which sets the delays and
-   reads the counters while the process runs. */
+/* LD_PRELOAD shim that delays syncs, direct writes and reads. It shares the file SLOWDISK_CONTROL with QueueNode.cs, which sets
+   the delays and reads the counters while the process runs. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -48,6 +49,13 @@ int fsync(int descriptor)
 {
     delay(&control->sync_ms);
     return REAL(fsync)(descriptor);
+}
+
+/* A direct write waits for the disk, so it is the call that hangs. On a slow disk, the sync's delay covers both calls. */
+ssize_t pwrite(int descriptor, const void *data, size_t count, off_t offset)
+{
+    if (control->sync_ms == INT_MAX && fcntl(descriptor, F_GETFL) & O_DIRECT) delay(&control->sync_ms);
+    return REAL(pwrite)(descriptor, data, count, offset);
 }
 
 ssize_t pread64(int descriptor, void *buffer, size_t count, off64_t offset)

@@ -210,4 +210,7 @@ internal sealed class Progress(MemberInfo member, LogIndex next)
         _inflight.Clear();
         InflightBytes = 0;
     }
+
+    public PeerProgress Describe(bool isLearner) =>
+        new(Id, Incarnation, Match, Next, State, LastHeardMs, isLearner, InflightBytes, IsLogStalled || IsUnfit);
 }

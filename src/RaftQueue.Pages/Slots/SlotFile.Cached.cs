@@ -1,4 +1,3 @@
-using System.Numerics;
 using RaftQueue.Primitives;
 
 namespace RaftQueue.Pages;
@@ -33,7 +32,7 @@ internal sealed partial class SlotFile
             {
                 ulong free = _cached.WordAt(_dropCursor) & ~Busy.WordAt(_dropCursor);
                 _cached.RemoveFromWord(_dropCursor, free);
-                AddRuns(_dropCursor << 6, free);
+                SlotMap.AddRuns(_runs, _dropCursor << 6, free);
             }
 
             if (_dropCursor >= words)
@@ -43,20 +42,5 @@ internal sealed partial class SlotFile
         foreach ((uint first, uint count) in _runs)
             _file.Advise(DiskAdvice.NotReadAgain, (long)first * PageStore.PageSize, (long)count * PageStore.PageSize);
         return _dropCursor != 0;
-    }
-
-    private void AddRuns(uint first, ulong slots)
-    {
-        while (slots != 0)
-        {
-            int skip = BitOperations.TrailingZeroCount(slots);
-            int count = BitOperations.TrailingZeroCount(~(slots >> skip));
-            uint begin = first + (uint)skip;
-            if (_runs.Count > 0 && _runs[^1] is var last && last.First + last.Count == begin)
-                _runs[^1] = (last.First, last.Count + (uint)count);
-            else
-                _runs.Add((begin, (uint)count));
-            slots = skip + count >= 64 ? 0 : slots & (ulong.MaxValue << (skip + count));
-        }
     }
 }

@@ -101,8 +101,12 @@ internal sealed partial class SlotFile(CheckpointFile owner, IDiskFile file, Che
     /// </remarks>
     public bool TryTake(StoreSlots? store, SlotUse use, int maxSlots, out uint first, out int count)
     {
-        if (use != SlotUse.Checkpoint)
+        if (use != SlotUse.Checkpoint && !_evicts)
+        {
             _evicts = true;
+            _file.Advise(DiskAdvice.CachePagesSeparately, 0, 0);
+        }
+
         if (_evicts && TryTakeRun(store, use, maxSlots, out first, out count))
             return true;
         while (true)

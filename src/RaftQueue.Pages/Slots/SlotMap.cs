@@ -204,4 +204,20 @@ internal sealed class SlotMap
             Array.Resize(ref _blocks, Math.Max((int)block + 1, _blocks.Length * 3 / 2));
         return _blocks[block] ??= new ulong[BlockWords];
     }
+
+    /// <summary>Appends the runs of adjacent slots in one word of a map, whose lowest bit is <paramref name="first"/>.</summary>
+    public static void AddRuns(List<(uint First, uint Count)> runs, uint first, ulong slots)
+    {
+        while (slots != 0)
+        {
+            int skip = BitOperations.TrailingZeroCount(slots);
+            int count = BitOperations.TrailingZeroCount(~(slots >> skip));
+            uint begin = first + (uint)skip;
+            if (runs.Count > 0 && runs[^1] is var last && last.First + last.Count == begin)
+                runs[^1] = (last.First, last.Count + (uint)count);
+            else
+                runs.Add((begin, (uint)count));
+            slots = skip + count >= 64 ? 0 : slots & (ulong.MaxValue << (skip + count));
+        }
+    }
 }

@@ -11,4 +11,9 @@ public enum DiskAdvice
 
     /// <summary>The range will not be read before it is overwritten, so the page cache may drop it.</summary>
     NotReadAgain,
+
+    /// <summary>
+    /// The file may outgrow the page cache, which should then be able to keep single hot pages. This makes later writes slower.
+    /// </summary>
+    CachePagesSeparately,
 }

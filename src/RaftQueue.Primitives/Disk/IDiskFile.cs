@@ -3,6 +3,9 @@ namespace RaftQueue.Primitives;
 /// <summary>An open file. Different threads may read and write at different offsets concurrently.</summary>
 public interface IDiskFile : IDisposable
 {
+    /// <summary>The alignment that <see cref="WriteDirectAt"/> requires. It is a multiple of the common sector sizes.</summary>
+    const int DirectBlockBytes = 4096;
+
     /// <summary>The size of the file in bytes.</summary>
     long Length { get; }
 
@@ -24,6 +27,14 @@ public interface IDiskFile : IDisposable
 
     /// <summary>Writes the parts consecutively, using as few system calls as possible.</summary>
     void WriteGatherAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts);
+
+    /// <summary>
+    /// Like <see cref="WriteGatherAt"/>, but bypasses the page cache if the system supports direct I/O. That costs less CPU time,
+    /// but waits for the disk, as will the first read of the data. The offset and the total length must be multiples of
+    /// <see cref="DirectBlockBytes"/>. The write is still not durable until <see cref="DataSync"/> returns, and after a failure,
+    /// any of its sectors may have been written. No other write to the file may run concurrently.
+    /// </summary>
+    void WriteDirectAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts);
 
     /// <summary>
     /// Calls fdatasync, which returns only when all earlier writes are on stable storage. If it throws, the state of those writes

@@ -22,6 +22,8 @@ public sealed class LatchedFile(IDiskFile file, string path) : IDiskFile
 
     public void WriteGatherAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts) => file.WriteGatherAt(offset, parts);
 
+    public void WriteDirectAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts) => file.WriteDirectAt(offset, parts);
+
     public void DataSync()
     {
         lock (_syncing)

@@ -5,7 +5,8 @@ namespace RaftQueue.Runtime;
 
 /// <summary>
 /// Writes out the pages of all shards that will be evicted next, so that the apply loop does not wait for the disk. Batches are
-/// written one at a time in arrival order. Any thread may post to the inbox.
+/// written one at a time in arrival order. While a state still fits in memory, this loop prepares the memory for its next pages
+/// instead. Any thread may post to the inbox.
 /// </summary>
 internal sealed class EvictionLoop : ILoopBody
 {

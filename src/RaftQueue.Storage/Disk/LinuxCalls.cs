@@ -15,12 +15,22 @@ internal static partial class LinuxCalls
 
     public const int Interrupted = 4;
     public const int WouldBlock = 11;
+    public const int InvalidArgument = 22;
     public const int NotSupported = 95;
 
     public const int OpenReadOnly = 0;
     public const int OpenReadWrite = 2;
     public const int OpenCreate = 0x40;
     public const int OpenCloseOnExec = 0x80000;
+
+    /// <summary>Gets O_DIRECT, whose value depends on the architecture, or null on an architecture that is not listed.</summary>
+    public static int? OpenDirect =>
+        RuntimeInformation.ProcessArchitecture switch
+        {
+            Architecture.X64 => 0x4000,
+            Architecture.Arm64 => 0x10000,
+            _ => null,
+        };
 
     public const int AdviceRandom = 1;
     public const int AdviceWillNeed = 3;
@@ -61,6 +71,9 @@ internal static partial class LinuxCalls
 
     [LibraryImport(Libc, EntryPoint = "preadv2", SetLastError = true)]
     public static unsafe partial nint ReadVectorAt(SafeFileHandle file, IoVector* vectors, int count, long offset, int flags);
+
+    [LibraryImport(Libc, EntryPoint = "pwrite", SetLastError = true)]
+    public static partial nint WriteAt(SafeFileHandle file, ReadOnlySpan<byte> data, nint count, long offset);
 
     [LibraryImport(Libc, EntryPoint = "posix_fallocate")]
     public static partial int Allocate(SafeFileHandle file, long offset, long length);

@@ -7,7 +7,7 @@ namespace RaftQueue.Storage;
 /// The write side of the log. It turns operations into batches, tracks how much of each shard is written and synced, and recycles
 /// segments. Used only by the WAL loop, except for <see cref="DurableIndex"/> and <see cref="PinnedBy"/>, which are thread-safe.
 /// </summary>
-internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs, long segmentBytes)
+internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs, WalOptions options)
 {
     private readonly SegmentStore _segments = log.Store;
     private readonly BatchBuilder _builder = new(logs.Length);
@@ -31,14 +31,17 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     // covers the two marks that recovery writes.
     private readonly long _markReserve = Math.Max(
         4 * WalFormat.RoundUp(BatchHeader.SizeOf(logs.Length, 1)),
-        segmentBytes / 32 / WalFormat.BlockBytes * WalFormat.BlockBytes
+        options.SegmentBytes / 32 / WalFormat.BlockBytes * WalFormat.BlockBytes
     );
 
     private WalPosition _end = log.End;
     private byte[]? _segmentHeader;
 
     /// <summary>Gets the size of the largest entry that fits in an empty segment.</summary>
-    public long LargestEntry => segmentBytes - SegmentHeader.Size - _markReserve - _builder.SpaceFor(0) - WalFormat.BlockBytes;
+    public long LargestEntry =>
+        options.SegmentBytes - SegmentHeader.Size - _markReserve - _builder.SpaceFor(0) - WalFormat.BlockBytes;
+
+    public LogActivity Activity { get; } = new();
 
     public bool HasPending => _pending.Count > 0;
 
@@ -300,7 +303,13 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private void Write()
     {
         IReadOnlyList<ReadOnlyMemory<byte>> parts = _builder.Finish(_end, SyncedTo, _segmentHeader, out WalPosition end);
-        _segments.Newest.File.WriteGatherAt(_segmentHeader is null ? _end.Offset : 0, parts);
+        int start = _segmentHeader is null ? _end.Offset : 0;
+        // A direct write waits for the disk, which quorum-memory must not do before it reports the entries.
+        if (options.SyncBeforeReply)
+            _segments.Newest.File.WriteDirectAt(start, parts);
+        else
+            _segments.Newest.File.WriteGatherAt(start, parts);
+        Activity.Record(end.Offset - start, clock.MonotonicMicroseconds);
         int dataStart = _end.Offset + _builder.HeaderBytes;
         foreach ((LogEntry entry, int offset) in _builder.Entries)
         {

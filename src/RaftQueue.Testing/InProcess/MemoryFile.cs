@@ -48,6 +48,8 @@ internal sealed class MemoryFile : IDiskFile
         }
     }
 
+    public void WriteDirectAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts) => WriteGatherAt(offset, parts);
+
     public void WriteGatherAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts)
     {
         foreach (ReadOnlyMemory<byte> part in parts)

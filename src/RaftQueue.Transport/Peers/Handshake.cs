@@ -105,8 +105,11 @@ public sealed record Handshake : IControlMessage<Handshake>
             HasFinalHashes = false,
         };
 
-    static Handshake IControlMessage<Handshake>.ReadOptionalField(Handshake message, int position, ref MessagePackReader reader) =>
-        message with { HasFinalHashes = reader.ReadBoolean() };
+    static Handshake IControlMessage<Handshake>.ReadOptionalField(
+        Handshake message,
+        int position,
+        ref MessagePackReader reader
+    ) => message with { HasFinalHashes = reader.ReadBoolean() };
 
     void IControlMessage<Handshake>.WriteFields(ref MessagePackWriter writer)
     {

@@ -12,6 +12,22 @@ public sealed class BufferPoolTests : IDisposable
     public void Dispose() => _pool.Dispose();
 
     [Fact]
+    public void AChunkIsPreparedOnlyForALargePoolWithinItsBudgetAndIsUsedOnce()
+    {
+        var requests = new List<long>();
+        _pool.PrepareChunksAhead(maxFrames: 6 * Chunk, () => requests.Add(_pool.ReservedBytes / LargePages.Size));
+        for (int chunk = 0; chunk < 8; chunk++)
+        {
+            for (int frame = 0; frame < Chunk; frame++)
+                _pool.Take();
+            _pool.PrepareChunk();
+        }
+
+        Assert.Equal([4, 5], requests);
+        Assert.Distinct(_pool.Chunks[..8]);
+    }
+
+    [Fact]
     public void OnlyCompleteChunksAreReleased()
     {
         for (uint frame = 0; frame < 4 * Chunk; frame++)

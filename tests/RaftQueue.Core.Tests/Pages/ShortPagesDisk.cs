@@ -82,6 +82,8 @@ internal sealed class ShortPagesDisk(int blocks) : IDisk, IDiskFile
 
     public void WriteGatherAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts) => throw new NotSupportedException();
 
+    public void WriteDirectAt(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts) => throw new NotSupportedException();
+
     public void DataSync()
     {
         // There is nothing to sync, because the file exists only in memory.

@@ -26,6 +26,23 @@ public abstract class DiskTests(IDisk disk) : IDisposable
     }
 
     [Fact]
+    public void ADirectWriteReplacesWhatThePageCacheHolds()
+    {
+        const int Block = IDiskFile.DirectBlockBytes;
+        using IDiskFile file = disk.Open(Path.Combine(_directory, "file"), create: true);
+        byte[] expected = new byte[700 * Block];
+        byte[] read = new byte[expected.Length];
+        file.Allocate(expected.Length);
+        file.ReadAt(0, read);
+        new Random(1).NextBytes(expected);
+        file.WriteAt(0, expected.AsSpan(0, Block));
+        file.WriteDirectAt(Block, [expected.AsMemory(Block, 7), default, expected.AsMemory(Block + 7)]);
+        file.DataSync();
+        Assert.Equal(expected.Length, file.ReadAt(0, read));
+        Assert.Equal(expected, read);
+    }
+
+    [Fact]
     public void GatherWritesOfAnySizeReadBack()
     {
         using IDiskFile file = disk.Open(Path.Combine(_directory, "file"), create: true);

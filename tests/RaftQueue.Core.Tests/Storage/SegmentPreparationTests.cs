@@ -37,7 +37,8 @@ public sealed class SegmentPreparationTests
         Assert.True(fixture.Wal.Preparation.RunOnce() <= fixture.Clock.MonotonicMicroseconds);
         Assert.Equal(before + 1, fixture.Disk.CountOf(DiskOperation.Allocate));
         Assert.InRange(fixture.Disk.LengthOf(Assert.Single(Spares(fixture)))!.Value, 1, Options.SegmentBytes - 1);
-        fixture.Run();
+        fixture.RunToMark();
+        fixture.RunToMark();
         Assert.Equal(2, Spares(fixture).Count());
         Assert.All(Spares(fixture), path => Assert.Equal(Options.SegmentBytes, fixture.Disk.LengthOf(path)));
         Assert.Equal(index - 1, fixture.Listener.Entries[^1].Index.Value);
@@ -122,6 +123,7 @@ public sealed class SegmentPreparationTests
         wal.Preparation.RunOnce();
         Assert.Equal(2, Spares(fixture).Count());
         fixture.Disk.CapacityBytes = fixture.Disk.UsedBytes;
+        fixture.Clock.AdvanceMs(10);
         wal.Preparation.RunOnce();
         Assert.True(wal.IsFull);
         Assert.Single(Spares(fixture));

@@ -137,8 +137,8 @@ public sealed class HandshakeTests
     {
         Handshake handshake = TestNode.HandshakeOf(1, 2);
         byte[] longer = [.. Wire.Encode(handshake), 0x91, 0xa1, 0x41];
-        Assert.Equal(0x9f, longer[0]);
-        longer = [0xdc, 0, 16, .. longer[1..]];
+        Assert.Equal([0xdc, 0, 16], longer[..3]);
+        longer[2]++;
         Assert.True(ControlMessageCodec.TryDecode(longer, out Handshake? read));
         Assert.Equal(handshake, read);
         Assert.False(ControlMessageCodec.TryDecode(longer.AsMemory(0, longer.Length - 1), out Handshake? _));

@@ -26,12 +26,19 @@ public sealed class RecordedBytesTests
     };
 
     private static readonly string s_handshakeHex =
-        "9fa74772c3bcc39f6502ccffa3312e30ce00010000ac71756f72756d2d6673796e6332ccc87fcfffffffffffffffffce7fffffffc3"
+        "dc0010a74772c3bcc39f6502ccffa3312e30ce00010000ac71756f72756d2d6673796e6332ccc87fcfffffffffffffffffce7fffffffc3"
         + "d9206868686868686868686868686868686868686868686868686868686868686868"
-        + "a0cdffff";
+        + "a0cdffffc3";
 
     [Fact]
     public void HandshakeKeepsItsBytes() => AssertBytes(s_handshakeHex, s_handshake);
+
+    [Fact]
+    public void TheHandshakeOfAnEarlierPrereleaseIsRejected()
+    {
+        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString("9f" + s_handshakeHex[6..^2]), out Handshake? earlier));
+        Assert.Contains("incompatible prerelease", Handshake.Compare(s_handshake, earlier), StringComparison.Ordinal);
+    }
 
     [Fact]
     public void HelloKeepsItsBytes()

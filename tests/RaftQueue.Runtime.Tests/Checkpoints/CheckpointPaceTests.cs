@@ -34,12 +34,16 @@ public sealed class CheckpointPaceTests
             "the writer may pause only once, until it has seen that the log is idle"
         );
 
-    private static long[] MeasureWriterPauses(bool isBusy)
+    [Fact]
+    public void TheWriterDoesNotPauseOnceTheLogHasGrownByHalfOfItsInterval() =>
+        Assert.Empty(MeasureWriterPauses(isBusy: true, checkpointLogMiB: 1));
+
+    private static long[] MeasureWriterPauses(bool isBusy, int checkpointLogMiB = 64)
     {
         var cluster = new SimulatedCluster(3, 1, seed: 97, options =>
             options with
             {
-                CheckpointLogMiB = 1,
+                CheckpointLogMiB = checkpointLogMiB,
                 WalSegmentBytes = 16 << 20,
                 ResidentPagesPerShard = 0,
             }
@@ -53,7 +57,10 @@ public sealed class CheckpointPaceTests
         string big = $"\"{new string('x', 300_000)}\"";
         for (int i = 0; i < 10; i++)
             cluster.Enqueue(leader, "work", big);
+        leader.Node!.Parts.Replica.Post(new ForceCheckpointPosition(new ShardId(0)));
         cluster.RunFor(1_000);
+        if (isBusy)
+            cluster.Enqueue(leader, "work", checkpointLogMiB == 1 ? $"[{big},{big}]" : "1");
         follower.Disk.OnOperation = (operation, path) =>
         {
             if (operation != DiskOperation.Write || !path.EndsWith("/checkpoint", StringComparison.Ordinal))

@@ -243,4 +243,11 @@ public sealed class FrozenPages
         BaseTable = null; // lets the old page table be garbage collected even if this snapshot is still referenced
         _state = FrozenState.Committed;
     }
+
+    /// <summary>Returns an upper bound on the number of page table nodes that a checkpoint of this snapshot writes.</summary>
+    internal long TableNodesToWrite()
+    {
+        long leaves = Math.Min(ChangedPages, (AllocatedPages / TableNode.FanOut) + 1);
+        return leaves + (leaves / TableNode.FanOut) + 2;
+    }
 }

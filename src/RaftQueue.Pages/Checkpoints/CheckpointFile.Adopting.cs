@@ -45,6 +45,7 @@ public sealed partial class CheckpointFile
                 );
             _writing = _installing = true;
             SetWritingPages(0);
+            _file.Advise(DiskAdvice.CachePagesSeparately, 0, 0); // the incoming state may exceed the memory
             return new CheckpointInstaller(this, own, new LeftoverPages(_file, Slots), NewWriter());
         }
     }

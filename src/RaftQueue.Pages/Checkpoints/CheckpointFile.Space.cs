@@ -100,13 +100,6 @@ public sealed partial class CheckpointFile
     /// </summary>
     private long ReserveSlots => Math.Min(BoundSlots / Copies, MaxReserveSlots);
 
-    /// <summary>Returns an upper bound on the number of page table nodes that a checkpoint of this snapshot writes.</summary>
-    private static long TableNodesFor(FrozenPages frozen)
-    {
-        long leaves = Math.Min(frozen.ChangedPages, (frozen.AllocatedPages / TableNode.FanOut) + 1);
-        return leaves + (leaves / TableNode.FanOut) + 2;
-    }
-
     /// <summary>The number of free slots that truncation leaves in the file, as space for the next checkpoint.</summary>
     internal long SlotsKeptFree => ReserveSlots + LowSlots;
 

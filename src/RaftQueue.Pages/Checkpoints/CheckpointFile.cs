@@ -215,7 +215,7 @@ public sealed partial class CheckpointFile : IDisposable
             newest = isFull ? null : _newest;
         }
 
-        Slots.ReserveForWriter(frozen.PagesToWrite + TableNodesFor(frozen));
+        Slots.ReserveForWriter(frozen.PagesToWrite + frozen.TableNodesToWrite());
         return new CheckpointWriter(
             this,
             frozen,

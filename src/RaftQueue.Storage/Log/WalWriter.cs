@@ -36,6 +36,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     private WalPosition _end = log.End;
     private byte[]? _segmentHeader;
+    private long _unsyncedWriteMicroseconds;
 
     /// <summary>Gets the size of the largest entry that fits in an empty segment.</summary>
     public long LargestEntry =>
@@ -304,12 +305,15 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     {
         IReadOnlyList<ReadOnlyMemory<byte>> parts = _builder.Finish(_end, SyncedTo, _segmentHeader, out WalPosition end);
         int start = _segmentHeader is null ? _end.Offset : 0;
+        long begin = clock.MonotonicMicroseconds;
+        Activity.BeginDiskCall();
         // A direct write waits for the disk, which quorum-memory must not do before it reports the entries.
-        if (options.SyncBeforeReply)
+        if (options.SyncBeforeReply && !Array.Exists(logs, static shardLog => shardLog.MayBeReadBack))
             _segments.Newest.File.WriteDirectAt(start, parts);
         else
             _segments.Newest.File.WriteGatherAt(start, parts);
         Activity.Record(end.Offset - start, clock.MonotonicMicroseconds);
+        _unsyncedWriteMicroseconds += clock.MonotonicMicroseconds - begin;
         int dataStart = _end.Offset + _builder.HeaderBytes;
         foreach ((LogEntry entry, int offset) in _builder.Entries)
         {
@@ -325,7 +329,8 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     private void TimedSync(Segment segment)
     {
-        long begin = clock.MonotonicMicroseconds;
+        // The metric includes the writes, because a slow disk delays a direct write instead of the sync.
+        long begin = clock.MonotonicMicroseconds - _unsyncedWriteMicroseconds;
         Sync(segment);
         StorageMetrics.RecordLogSync(clock.MonotonicMicroseconds - begin);
     }
@@ -333,7 +338,10 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
     private void Sync(Segment segment)
     {
         long begin = clock.MonotonicMicroseconds;
+        Activity.BeginDiskCall();
         segment.File.DataSync();
+        Activity.Record(bytes: 0, clock.MonotonicMicroseconds);
+        _unsyncedWriteMicroseconds = 0;
         IdleSince += clock.MonotonicMicroseconds - begin;
         SyncedTo = _end;
         UnsyncedSince = 0;

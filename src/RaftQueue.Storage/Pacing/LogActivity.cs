@@ -14,6 +14,9 @@ public sealed class LogActivity
 
     public bool IsIdle(long nowMicroseconds) => nowMicroseconds >= Volatile.Read(ref _idleFromMicroseconds);
 
+    /// <summary>Marks the log as busy until the next <see cref="Record"/>, however slow the disk is.</summary>
+    internal void BeginDiskCall() => Volatile.Write(ref _idleFromMicroseconds, long.MaxValue);
+
     internal void Record(long bytes, long nowMicroseconds)
     {
         Volatile.Write(ref _writtenBytes, _writtenBytes + bytes);

@@ -25,6 +25,22 @@ public sealed class WritePacerTests
     [Fact]
     public void AnIdleLogDoesNotDelayTheWrite() => Assert.Equal(256 * StepMicroseconds, Run(64, entryBytes: 0).Microseconds);
 
+    [Fact]
+    public void ALogThatWaitsForASlowDiskIsNotIdle()
+    {
+        var fixture = new WalFixture();
+        WriteAheadLog wal = fixture.Open();
+        var wasIdle = new List<bool>();
+        fixture.Disk.OnOperation = (_, _) =>
+        {
+            fixture.Clock.AdvanceMs(500);
+            wasIdle.Add(wal.Activity.IsIdle(fixture.Clock.MonotonicMicroseconds));
+        };
+        wal.Append(default, TestEntries.Range(0, 1, 1, 1, 100));
+        wal.RunOnce();
+        Assert.Equal([false, false], wasIdle);
+    }
+
     /// <summary>Writes in virtual time, while the log receives 200 entries per second.</summary>
     private static (long Microseconds, long LogBytes, long MinGap) Run(long totalMiB, int entryBytes)
     {

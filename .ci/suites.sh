@@ -14,7 +14,7 @@
 core=(readme simulation failover partition conformance)
 
 # These are shared by all suites, although they are inside folders that the table names.
-shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.csproj src/*/packages.lock.json)
+shared=(src/RaftQueue.Server/OpenApi/v1.json src/*.{csproj,props} src/*/packages.lock.json)
 # These affect only the suites marked "always" or "soak", unless the table also names them.
 independent=(
   {CHANGELOG,CONTRIBUTING,SECURITY}.md {src,tests,jepsen-style-tests}/README.md docs findings cluster-config/examples
@@ -51,6 +51,7 @@ suite long-tests  both     "run_tests --filter Category=Long" always
 
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
                                                              tests/RaftQueue.TestKit*
+suite embedded    program  $integration/embedded/run.sh      "${node[@]}" docs/README.md docs/guides/embedded.md
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
 suite guides      program  $integration/guides/run.sh        "${node[@]}" docs/README.md docs/guides
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \

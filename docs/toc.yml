@@ -3,6 +3,8 @@
   items:
     - href: README.md
     - href: operations/installing.md
+    - href: guides/embedded.md
+    - href: guides/dashboard-in-app.md
     - href: use-cases.md
     - href: ../samples/README.md
     - href: guides/comparison.md
@@ -149,3 +151,5 @@
         - href: decisions/0039-steps-follow-temporal.md
         - href: decisions/0040-shards-can-grow-later.md
         - href: decisions/0041-order-does-not-depend-on-timing.md
+        - href: decisions/0042-large-payloads.md
+        - href: decisions/0043-a-node-inside-the-application.md

@@ -73,8 +73,7 @@ public sealed partial class RaftQueueClient : IDisposable
     public RaftQueueClient(params IReadOnlyList<Uri> servers)
         : this(new RaftQueueClientOptions { Servers = servers }) { }
 
-    /// <inheritdoc cref="ApiClient.LastResponseAt"/>
-    internal long LastResponseAt => _api.LastResponseAt;
+    internal ApiClient Api => _api;
 
     public void Dispose() => _api.Dispose();
 

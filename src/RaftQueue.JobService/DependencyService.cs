@@ -67,7 +67,7 @@ public sealed class DependencyService(Node node)
     )
     {
         bool showsResults = true;
-        if (caller.Token is not null)
+        if (!caller.IsUnchecked)
         {
             ReadOutcome dependent = await node.ReadJobAsync(job, withPayload: false, waitMs: 0, consistency)
                 .ConfigureAwait(false);

@@ -77,7 +77,7 @@ public sealed class JobsService(Node node)
     )
     {
         // Without the first check, the time of the denial would reveal when the job finished.
-        if (waitMs > 0 && caller.Token is not null)
+        if (waitMs > 0 && !caller.IsUnchecked)
             JobAccess.RequireRead(
                 caller,
                 await node.ReadJobAsync(id, withPayload: false, 0, consistency, aborted).ConfigureAwait(false)
@@ -96,8 +96,12 @@ public sealed class JobsService(Node node)
     public Task<JobOutcome> RetryAsync(Caller caller, JobId id, long? ifVersion, IdempotencyKey? key, bool force = false) =>
         CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key, force);
 
-    public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change) =>
-        new(await node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body).ConfigureAwait(false));
+    public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change)
+    {
+        if (change.SetsPayload)
+            caller.RequireEditing();
+        return new(await node.SubmitAsync(caller, change.Id.Shard, CommandType.Change, change.Body).ConfigureAwait(false));
+    }
 
     /// <summary>Finishes an external job.</summary>
     public async Task<JobOutcome> CompleteAsync(Caller caller, JobCompletion completion) =>

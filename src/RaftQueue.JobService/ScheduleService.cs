@@ -19,6 +19,7 @@ public sealed class ScheduleService(Node node)
     public Task<ShardOutcomes> PutAsync(Caller caller, ScheduleDefinition schedule)
     {
         (byte[] name, byte[] queue, byte[] command) = (schedule.Name, schedule.Queue, schedule.Body.ToArray());
+        caller.RequireEditing();
         schedule.Authorize(caller);
         return new SharedName(node, name).ChangeAsync(
             claim => PutClaimedAsync(caller, claim, queue, name, command),

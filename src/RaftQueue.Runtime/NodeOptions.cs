@@ -42,6 +42,9 @@ public sealed record NodeOptions
     /// </summary>
     public bool MembersMoved { get; init; }
 
+    /// <summary>Whether this node can never have peers. It then fails to start instead of waiting for a repair.</summary>
+    public bool IsOnlyCopy { get; init; }
+
     public int Shards { get; init; } = 1;
 
     /// <summary>The newest cluster version that the node supports. Tests change it to act as another release.</summary>

@@ -21,6 +21,8 @@ internal static class ProjectGraph
             ["RaftQueue.Server"] = ["RaftQueue.JobService", "RaftQueue.Sqs", "RaftQueue.Faktory"],
             ["RaftQueue.Client"] = [],
             ["RaftQueue.Extensions.Hosting"] = ["RaftQueue.Client"],
+            ["RaftQueue.AspNetCore"] = ["RaftQueue.Extensions.Hosting"],
+            ["RaftQueue.Embedded"] = ["RaftQueue.Extensions.Hosting", "RaftQueue.Server"],
             ["RaftQueue.Testing"] = ["RaftQueue.Extensions.Hosting", "RaftQueue.Server"],
             ["RaftQueue.Hangfire"] = ["RaftQueue.Extensions.Hosting"],
             ["RaftQueue.Import"] = ["RaftQueue.Client"],

@@ -36,16 +36,7 @@ public sealed class ReferenceTests
         ["RaftQueue.Outbox.EntityFrameworkCore"] = ["Microsoft.EntityFrameworkCore.Relational"],
         ["RaftQueue.Runtime"] = ["Cronos", "TimeZoneConverter"],
         ["RaftQueue.Server"] = ["OpenTelemetry.Exporter.OpenTelemetryProtocol", "OpenTelemetry.Exporter.Prometheus.AspNetCore"],
-        ["RaftQueue.Testing"] =
-        [
-            "Cronos",
-            "DotNext",
-            "MessagePack",
-            "Microsoft.AspNetCore.TestHost",
-            "System.Diagnostics.DiagnosticSource",
-            "System.IO.Hashing",
-            "TimeZoneConverter",
-        ],
+        ["RaftQueue.Testing"] = ["Microsoft.AspNetCore.TestHost"],
         ["RaftQueue.Transport"] = ["MessagePack"],
     };
 
@@ -97,7 +88,14 @@ public sealed class ReferenceTests
     [MemberData(nameof(Projects))]
     public void OnlyTheServerAndItsHostsMayTouchAspNetCore(string projectName)
     {
-        if (projectName is "RaftQueue.Server" or "RaftQueue" or "RaftQueue.Testing")
+        if (
+            projectName
+            is "RaftQueue.Server"
+                or "RaftQueue"
+                or "RaftQueue.Testing"
+                or "RaftQueue.Embedded"
+                or "RaftQueue.AspNetCore"
+        )
             return;
         bool mayUseExtensions =
             projectName

@@ -23,6 +23,9 @@ internal sealed partial class ApiClient
         {
             if (BlockingCalls.IsActive && _blocking is not null && request is { IsStream: false, Destination: null })
             {
+                using BlockedThreads.Scope blocked = BlockedThreads.Enter(
+                    isLongPoll: request.Wait > TimeSpan.Zero && request.IsWorkerRequest
+                );
                 (int status, ArraySegment<byte> body) = _blocking[index].Send(message, timeout, watch, cancellationToken);
                 return WithBody(new ApiResponse(server) { Status = status }, body);
             }

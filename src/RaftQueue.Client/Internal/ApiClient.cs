@@ -57,6 +57,12 @@ internal sealed partial class ApiClient : IDisposable
     /// </summary>
     public long LastResponseAt => Volatile.Read(ref _lastResponseAt);
 
+    /// <summary>Gets the base addresses of the nodes, each of which ends with a slash.</summary>
+    public IReadOnlyList<Uri> Servers => _servers;
+
+    /// <summary>Gets the HTTP client, which adds the token but neither retries nor times out.</summary>
+    public HttpClient Http => _http;
+
     public void Dispose()
     {
         _http.Dispose();

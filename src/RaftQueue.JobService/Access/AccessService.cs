@@ -61,15 +61,21 @@ public sealed class AccessService(Node node)
     /// <exception cref="AccessDeniedException">The token is no longer valid or lacks the role.</exception>
     public async ValueTask<bool> TryAdmitAsync(Caller caller, AccessPolicy policy)
     {
-        if (caller.Token is null)
+        if (caller.IsUnchecked)
             return true;
         bool asksLeader =
             policy.Check == RevocationCheck.Leader || (policy.Check == RevocationCheck.LeaderIfAvailable && node.IsReady);
-        if (asksLeader && !await TryCatchUpAsync().ConfigureAwait(false) && policy.Check == RevocationCheck.Leader)
+        if (
+            caller.Token is not null
+            && asksLeader
+            && !await TryCatchUpAsync().ConfigureAwait(false)
+            && policy.Check == RevocationCheck.Leader
+        )
             return false;
         if (!IsValid(caller))
             throw AccessDeniedException.Revoked();
-        RecordUse(caller, caller.Token.Id);
+        if (caller.Token is { Id: var id })
+            RecordUse(caller.User is null ? caller : Directory.Find(id) ?? caller, id);
         if (policy.Roles != Roles.None)
             caller.Require(policy.Roles);
         return true;

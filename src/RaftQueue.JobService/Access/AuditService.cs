@@ -11,6 +11,9 @@ public sealed class AuditService : IDisposable
     /// <summary>The outcome of a request that succeeded.</summary>
     public const string Success = "ok";
 
+    /// <summary>An acting user is stored after the address, because the client vouches for the name.</summary>
+    private const string UserSeparator = " for ";
+
     /// <summary>Enough of a text to fill an entry even if it consists of secrets, each of which shrinks to an eighth.</summary>
     private const int MaxExaminedLength = 16 * AuditEntry.MaxTextLength;
 
@@ -46,12 +49,21 @@ public sealed class AuditService : IDisposable
             request.IsDenied ? "denied"
             : outcome == Success ? Success
             : "failed";
+        if (caller.User is { } user)
+            request = request with { Address = $"{request.Address}{UserSeparator}{Uri.EscapeDataString(user)}" };
         return RecordAsync(caller.Name, policy, request, outcome, $"{request.Protocol} {request.Operation} {result}");
     }
 
     /// <summary>Records a request without a valid token. Anyone can send these, so each protocol has one budget.</summary>
     public Task RecordUnidentifiedAsync(AccessPolicy policy, AuditedRequest request) =>
         RecordAsync("", policy, request with { Operation = "various requests" }, "unauthorized", request.Protocol);
+
+    /// <summary>Returns the client's address and the user for whom it acted, each of which may be unknown.</summary>
+    public static (string? Address, string? User) OriginOf(AuditEntry entry)
+    {
+        string[] parts = entry.Address.Split(UserSeparator, 2);
+        return (parts[0].Length > 0 ? parts[0] : null, parts.Length > 1 ? Uri.UnescapeDataString(parts[1]) : null);
+    }
 
     /// <summary>Writes the counts of the requests that were not recorded individually, and starts a new interval.</summary>
     public Task FlushAsync() => Task.WhenAll(_throttle.EndInterval().Select(WriteAsync));

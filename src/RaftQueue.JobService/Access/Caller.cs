@@ -27,15 +27,26 @@ public sealed class Caller
         // A token that can read every job in its queues does not need to mark its own. 62 bits fit in a job's record.
         if (Has(Roles.Enqueue) && !(Has(Roles.Read) && ReadsPayloads))
             _owner = (BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.ASCII.GetBytes(Name))) >> 2) | 1;
+        Encoded = Encode();
+    }
+
+    private Caller(Caller holder, string user, Roles roles, byte[] queues, bool readsPayloads)
+    {
+        (Token, Name, User, Roles, Queues, ReadsPayloads) = (holder.Token, holder.Name, user, roles, queues, readsPayloads);
+        Encoded = Encode();
+    }
+
+    private byte[] Encode()
+    {
         using var encoded = new PooledBuffer(256);
         new CommandCaller
         {
-            TokenId = token.Id,
+            TokenId = Token?.Id ?? 0,
             Queues = Queues,
             Owner = _owner,
             KeepsHeaders = Has(Roles.Operate) && !ReadsPayloads,
         }.Write(new MessagePackWriter(encoded));
-        Encoded = encoded.WrittenSpan.ToArray();
+        return encoded.WrittenSpan.ToArray();
     }
 
     /// <summary>Any client of a cluster that requires no token. It may do everything.</summary>
@@ -50,6 +61,9 @@ public sealed class Caller
     /// <summary>The caller's token, or null for <see cref="Anonymous"/> and <see cref="Administrator"/>.</summary>
     public AccessToken? Token { get; }
 
+    /// <summary>The user for whom the client says that it acts (see <see cref="ActAs"/>), or null.</summary>
+    public string? User { get; }
+
     /// <inheritdoc cref="AccessToken.ShareName"/>
     public string? ShareName => Token?.ShareName;
 
@@ -62,9 +76,9 @@ public sealed class Caller
     public bool IsRestricted => !QueuePatterns.IsAll(Queues);
 
     /// <summary>The encoded <see cref="QueuePatterns"/>.</summary>
-    internal byte[] Queues { get; }
+    public byte[] Queues { get; }
 
-    /// <summary>The <see cref="CommandCaller"/> for this caller's commands, or empty if it has no <see cref="Token"/>.</summary>
+    /// <summary>The <see cref="CommandCaller"/> for this caller's commands, or empty if it <see cref="IsUnchecked"/>.</summary>
     internal byte[] Encoded { get; } = [];
 
     /// <summary>When this node last saw the token, in Unix ms, or 0.</summary>
@@ -73,7 +87,22 @@ public sealed class Caller
     /// <summary>When this node last reported the token's use to the cluster, in Unix ms, or 0.</summary>
     internal long ReportedAtMs { get; set; }
 
+    /// <summary>Whether this is <see cref="Anonymous"/> or <see cref="Administrator"/>, which may do everything.</summary>
+    internal bool IsUnchecked => Token is null && User is null;
+
     private bool IsAdmin => Roles.HasFlag(Roles.Admin);
+
+    private string Description => User is null ? $"the token '{Name}'" : $"the user '{User}'";
+
+    /// <summary>Returns a caller for a user of this client, with those of the given permissions that this caller has.</summary>
+    /// <exception cref="AccessDeniedException">The user and this caller have no queue in common.</exception>
+    public Caller ActAs(string user, Roles roles, ReadOnlySpan<byte> queues, bool readsPayloads)
+    {
+        byte[] common = QueuePatterns.Intersect(Queues, queues);
+        return QueuePatterns.IsValid(common)
+            ? new Caller(this, user, IsAdmin ? roles : roles & Roles, common, readsPayloads && ReadsPayloads)
+            : throw Outside($"The set of queues of the user '{user}'");
+    }
 
     /// <summary>Returns whether the caller has at least one of the roles.</summary>
     public bool Has(Roles roles) => (Roles & (roles | Roles.Admin)) != Roles.None;
@@ -89,7 +118,7 @@ public sealed class Caller
     {
         if (!Has(roles))
             throw AccessDeniedException.Forbidden(
-                $"{action} requires the role {string.Join(" or ", RoleNames.Of(roles))}, which the token '{Name}' does not have."
+                $"{action} requires the role {string.Join(" or ", RoleNames.Of(roles))}, which {Description} does not have."
             );
     }
 
@@ -117,11 +146,20 @@ public sealed class Caller
             );
     }
 
+    /// <summary>
+    /// Requires the enqueue role of a user who writes a job's content. A payload can decide which code runs, as with Hangfire.
+    /// </summary>
+    internal void RequireEditing()
+    {
+        if (User is not null)
+            Require(Roles.Enqueue, "Editing a job or a schedule");
+    }
+
     internal bool HasEnqueued(scoped in JobView job) => _owner != 0 && job.Owner == _owner;
 
     /// <summary>Creates the exception for something outside the caller's queues. The message starts with the subject.</summary>
     internal AccessDeniedException Outside(string subject) =>
         AccessDeniedException.Forbidden(
-            $"{subject} is outside the queues of the token '{Name}' ({Encoding.ASCII.GetString(Queues)})."
+            $"{subject} is outside the queues of {Description} ({Encoding.ASCII.GetString(Queues)})."
         );
 }

@@ -30,12 +30,12 @@ internal static class CallerCommands
 
     /// <summary>Returns the command with the caller in its envelope.</summary>
     public static ReadOnlyMemory<byte> AddTo(this Caller caller, ReadOnlyMemory<byte> body) =>
-        caller.Token is null ? body : CommandEnvelope.WithCaller(body.Span, caller.Encoded);
+        caller.IsUnchecked ? body : CommandEnvelope.WithCaller(body.Span, caller.Encoded);
 
     /// <summary>Like <see cref="AddTo"/>, for a command in a buffer, which may be reused afterward.</summary>
     public static ReadOnlyMemory<byte> TakeFrom(this Caller caller, PooledBuffer body)
     {
-        if (caller.Token is null)
+        if (caller.IsUnchecked)
             return body.Detach();
         byte[] command = CommandEnvelope.WithCaller(body.WrittenSpan, caller.Encoded);
         body.Clear();

@@ -14,7 +14,7 @@ internal static class JobAccess
     /// </summary>
     public static void RequireRead(Caller caller, ReadOutcome read)
     {
-        if (caller.Token is null || !read.Found)
+        if (caller.IsUnchecked || !read.Found)
             return;
         JobView job = ViewOf(read);
         if (!caller.MayUse(job.Queue))

@@ -21,6 +21,7 @@ public sealed class JobChange : EncodedRequest
         : base(buffer)
     {
         Id = id;
+        SetsPayload = fields.HasFlag(ChangedFields.Payload);
         buffer.Clear();
         var writer = new MessagePackWriter(buffer);
         ChangeCommand.WriteStart(writer, IdempotencyKey.EnvelopeOf(key), id, ifVersion, fields);
@@ -28,4 +29,6 @@ public sealed class JobChange : EncodedRequest
     }
 
     internal JobId Id { get; }
+
+    internal bool SetsPayload { get; }
 }

@@ -10,7 +10,7 @@ public ref struct CommandCaller
 {
     private const int RequiredFields = 2;
 
-    /// <summary>See <see cref="AccessToken.Id"/>.</summary>
+    /// <summary>See <see cref="AccessToken.Id"/>. It is 0 for a user of a client without an access token.</summary>
     public ulong TokenId;
 
     /// <summary>The encoded <see cref="QueuePatterns"/>.</summary>

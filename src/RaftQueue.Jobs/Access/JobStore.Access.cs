@@ -38,7 +38,8 @@ public sealed partial class JobStore
     public bool IsKeyWithinShare(AccessTokenSet tokens, string name, long nowMs) =>
         _recentKeys.Allows(tokens, name, Settings.MaxIdempotencyKeys, nowMs);
 
-    private bool IsRevoked(ulong id) => Shard.Value == 0 ? !_state.Tokens.Contains(id) : _state.Revocations.Contains(id);
+    private bool IsRevoked(ulong id) =>
+        id != 0 && (Shard.Value == 0 ? !_state.Tokens.Contains(id) : _state.Revocations.Contains(id));
 
     /// <summary>Executes a client command with the permissions of its caller, if it has one.</summary>
     private ResultCode ExecuteAsCaller(CommandType type, ReadOnlySpan<byte> body)

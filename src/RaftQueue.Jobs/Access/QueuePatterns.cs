@@ -31,6 +31,25 @@ public static class QueuePatterns
     /// <summary>Returns whether the patterns are exactly <see cref="All"/>, the only form in which <c>*</c> is stored.</summary>
     public static bool IsAll(ReadOnlySpan<byte> patterns) => patterns is [Wildcard];
 
+    /// <summary>Returns the patterns for the queues that match both lists. The result is empty if there are none.</summary>
+    public static byte[] Intersect(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
+    {
+        // Two patterns are either disjoint, or the wider one matches the text of the narrower one.
+        var common = new List<byte>();
+        AddCovered(first, second);
+        AddCovered(second, first);
+        return Match([.. common], All) ? All.ToArray() : [.. common.Skip(1)];
+
+        void AddCovered(ReadOnlySpan<byte> patterns, ReadOnlySpan<byte> by)
+        {
+            foreach (Range each in patterns.Split(Separator))
+            {
+                if (Match(by, patterns[each]) && !Match([.. common], patterns[each]))
+                    common.AddRange([Separator, .. patterns[each]]);
+            }
+        }
+    }
+
     public static bool Match(ReadOnlySpan<byte> patterns, ReadOnlySpan<byte> name)
     {
         foreach (Range each in patterns.Split(Separator))

@@ -28,6 +28,9 @@ internal sealed class CheckpointFiles(IDisk disk, NodeOptions options, IClock cl
     // per shard; true at startup, until the state's hash has been compared with the peers'
     private readonly bool[] _inDoubt = [.. Enumerable.Repeat(true, options.Shards)];
     private readonly LogIndex?[] _replayFrom = new LogIndex?[options.Shards];
+
+    /// <inheritdoc cref="NodeOptions.IsOnlyCopy"/>
+    public bool IsOnlyCopy => options.IsOnlyCopy;
     private readonly bool[] _agreedSince = new bool[options.Shards];
     private readonly bool[] _awaitsCheckpoint = new bool[options.Shards];
 

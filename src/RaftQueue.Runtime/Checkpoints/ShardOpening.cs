@@ -93,6 +93,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
     private void Run()
     {
         RecoveredShard recovered = wal.Recovered(shard);
+        if (files.IsOnlyCopy && (recovered.HardState is null || recovered.VoteFloor is not null))
+            throw new StorageCorruptedException($"the log or the hard state is corrupt or missing: {recovered.CorruptionReport}");
         if (recovered.CorruptionReport is { } report)
             nodeLog.Error($"shard {shard}: the log is corrupt: {report}");
         if (recovered.HardState is null)
@@ -158,6 +160,8 @@ internal sealed class ShardOpening(ShardId shard, WriteAheadLog wal, CheckpointF
             CheckpointInfo? info = TryLoad(file, options);
             foreach (CheckpointCorruption corruption in file.Corruptions)
                 nodeLog.Error($"shard {shard}: corrupt checkpoint: {corruption}");
+            if (files.IsOnlyCopy && (info?.Index ?? LogIndex.Zero).Next < wal.Log(shard).FirstIndex)
+                throw new StorageCorruptedException("the checkpoint from which the log continues is corrupt or missing");
             if (info is not null)
                 return info;
             if (file.Corruptions.Count > 0)

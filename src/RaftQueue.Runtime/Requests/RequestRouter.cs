@@ -12,7 +12,6 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
 {
-    private const int MaxBodyBytes = EntryHeader.MaxEntryBytes - EntryHeader.Size - CommandFrame.HeaderSize;
     private const int ShortBodyBytes = 4096;
 
     private readonly HashSet<PendingRequest> _unsent = [];
@@ -50,7 +49,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         };
         Task<CommandOutcome> completion = request.Task;
         NotAppliedReason reason =
-            body.Length > MaxBodyBytes ? NotAppliedReason.TooLarge
+            EntryHeader.Size + CommandFrame.HeaderSize + body.Length > node.Wal.MaxEntryBytes ? NotAppliedReason.TooLarge
             : ExceedsKeyShare(request) ? NotAppliedReason.KeyShareUsed
             : !TryAdmit(request) ? NotAppliedReason.Overloaded
             : node.Replies.Add(request);

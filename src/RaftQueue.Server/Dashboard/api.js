@@ -29,7 +29,7 @@ export class ApiError extends Error {
  * The connection state, which `watchConnection` subscribes to. `unreachableSince` is the time at which the node stopped
  * responding, or null while it responds.
  */
-export const connection = { unreachableSince: null, tokenRequired: false };
+export const connection = { unreachableSince: null, tokenRequired: false, isInApplication: false };
 const watchers = new Set();
 
 export function watchConnection(watcher) {
@@ -118,6 +118,7 @@ async function send(method, path, { body, key, version, token, parse = JSON.pars
       method,
       headers,
       body: typeof body === 'object' ? JSON.stringify(body) : body,
+      redirect: connection.isInApplication ? 'manual' : 'follow',
       signal: AbortSignal.timeout(requestTimeoutMs),
     });
     text = await response.text();
@@ -126,6 +127,11 @@ async function send(method, path, { body, key, version, token, parse = JSON.pars
     throw new ApiError(0, { title: 'The node did not respond.' });
   }
   setConnection({ unreachableSince: null });
+  // The application's session has ended, and only a navigation can lead to its sign-in page.
+  if (connection.isInApplication && (response.type === 'opaqueredirect' || response.status === 401)) {
+    location.reload();
+    throw new ApiError(401, { title: 'Your session has ended.' });
+  }
   const value = text && response.headers.get('Content-Type')?.includes('json') ? (response.ok ? parse : JSON.parse)(text) : null;
   if (response.ok) return value;
   if (response.status === 401) setConnection({ tokenRequired: true });

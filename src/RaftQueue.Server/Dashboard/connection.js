@@ -78,10 +78,10 @@ function UnreachableBanner({ since, cluster }) {
 
 /** Shows the signed-in token and its permissions. It is absent on a cluster that requires no token. */
 export const Account = () =>
-  session?.token &&
+  (session?.user ?? session?.token) &&
   html`
   <div class="account" role="group" aria-label="Account">
-    <p>Signed in as <strong>${session.token}</strong>
+    <p>Signed in as <strong>${session.user ?? session.token}</strong>
       <small>${session.roles.join(', ')} on ${isRestricted() ? session.queues.join(', ') : 'all queues'}${
         session.payloads ? '' : '; payloads hidden'
       }</small></p>

@@ -1,5 +1,5 @@
 // The permissions of the signed-in token. The dashboard uses them only to hide controls, because the cluster enforces them.
-import { get } from './api.js';
+import { connection, get } from './api.js';
 
 /**
  * The response to GET /v1/session. It is null until the first response, and no view is rendered before that. `token` is absent if
@@ -10,9 +10,10 @@ export let session = null;
 /** Fetches the session. If another tab has signed in with a different token, the page is reloaded to discard its data. */
 export async function readSession(path) {
   const current = await get(path);
-  const identity = ({ token, roles, queues, payloads }) => JSON.stringify([token, roles, queues, payloads]);
+  const identity = ({ token, user, roles, queues, payloads }) => JSON.stringify([token, user, roles, queues, payloads]);
   if (session && identity(session) !== identity(current)) location.reload();
   session ??= current;
+  connection.isInApplication = session.user !== undefined;
   return session;
 }
 
@@ -20,6 +21,9 @@ export const hasRole = ({ roles }, role) => roles.includes(role) || roles.includ
 
 /** Whether the token has a role. The cluster returns only the token's queues, so the role applies to everything that is shown. */
 export const may = (role) => session !== null && hasRole(session, role);
+
+/** Whether payloads and schedules can be edited. An application grants this separately, because payloads can select code. */
+export const mayEdit = () => may('operate') && (session.user === undefined || may('enqueue'));
 
 /** Whether the token is limited to some queues. */
 export const isRestricted = () => !session.queues.includes('*');

@@ -34,7 +34,7 @@ internal static class NodeStartup
             loops,
             new SystemRandomSource(),
             new NodeLog(logger),
-            transfers => Connect(options, transfers, failed),
+            transfers => options.IsEmbedded ? new NodePeers(new NoPeers(), new NoPeers()) : Connect(options, transfers, failed),
             WarmsUpJit: RuntimeFeature.IsDynamicCodeCompiled
         );
         return Node.Start(ToNodeOptions(options), environment);
@@ -76,6 +76,7 @@ internal static class NodeStartup
             DataDirectory = options.DataDirectory,
             PeerListen = options.Peer,
             HttpAdvertised = options.Members.FirstOrDefault(member => member.Id == options.NodeId)?.Http ?? "",
+            IsOnlyCopy = options.IsEmbedded,
             Join = options.Join,
             MembersMoved = options.MembersMoved,
             Members = [.. options.Members.Select(member => new MemberOptions(new NodeId(member.Id), member.Peer, member.Http))],

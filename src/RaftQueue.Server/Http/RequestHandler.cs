@@ -133,16 +133,17 @@ internal static class RequestHandler
                     $"The host name '{request.Host.Host}' is not allowed. To allow it, "
                         + "add it to this node's AllowedHosts setting."
                 );
-            return IsCrossOrigin(request) ? CrossOrigin : null;
         }
 
         if (IsStaleRead(request))
             policy = policy with { Check = RevocationCheck.Local };
-        if (await Authentication.IdentifyAsync(context, protocol, policy) is { } unidentified)
+        if (server.Tokens.Length > 0 && await Authentication.IdentifyAsync(context, protocol, policy) is { } unidentified)
             return unidentified;
         if (IsCrossOrigin(request))
             return CrossOrigin;
-        if (policy.IsAudited)
+        if (policy.Roles != Roles.None && ActingUser.Apply(context) is { } malformed)
+            return malformed;
+        if (policy.IsAudited && context.Caller != Caller.Anonymous)
             context.Audit = new RequestAudit(context, policy, protocol);
         return await server.Services.Access.TryAdmitAsync(context.Caller, policy) ? null : Authentication.Unconfirmed;
     }

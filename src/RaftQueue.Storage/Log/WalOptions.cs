@@ -31,6 +31,9 @@ public sealed record WalOptions
     /// </summary>
     public long CacheBytesPerShard { get; init; } = 16 * 1024 * 1024;
 
+    /// <summary>Gets whether a log that has lost entries is rejected unchanged, because no peer could repair it.</summary>
+    public bool IsOnlyCopy { get; init; }
+
     public int Shards { get; init; } = 1;
 
     /// <summary>

@@ -20,6 +20,8 @@ internal static class Recovery
     {
         disk.CreateDirectory(walDirectory);
         using WalScan scan = WalScan.Run(disk, walDirectory, options.Shards);
+        if (options.IsOnlyCopy && (scan.Truncation is not null || scan.Shards.Any(shard => shard.IsCorrupt)))
+            throw new StorageCorruptedException($"the log is corrupt: {scan.Truncation ?? string.Join("; ", scan.Corruptions)}");
         if (scan.Truncation is { } cut)
             throw new StorageCorruptedException(
                 $"{cut}; what this node has acknowledged is unknown, so replace its data directory with an empty one"

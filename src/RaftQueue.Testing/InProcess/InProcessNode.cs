@@ -1,16 +1,12 @@
-using System.Diagnostics;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.TestHost;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using RaftQueue.Jobs;
 using RaftQueue.Primitives;
 using RaftQueue.Runtime;
 using RaftQueue.Server.Hosting;
-using RaftQueue.Server.Http;
 
 namespace RaftQueue.Testing;
 
@@ -43,8 +39,7 @@ internal sealed class InProcessNode : IHttpApplication<HttpContext>, IAsyncDispo
 
     private readonly SteppedLoops _loops;
     private readonly ServerContext _server;
-    private readonly ServiceProvider _services;
-    private readonly RequestDelegate _pipeline;
+    private readonly ApiPipeline _pipeline;
     private readonly TestServer _transport;
 
     public InProcessNode(TimeProvider time)
@@ -64,29 +59,20 @@ internal sealed class InProcessNode : IHttpApplication<HttpContext>, IAsyncDispo
         var node = Node.Start(NodeStartup.ToNodeOptions(Options), environment);
         _loops.RunWhile(() => !node.IsReady || node.HasDueWork);
         _server = new ServerContext(node, Options, _loops, logger, new OpenConnections(0, _loops));
-        _services = new ServiceCollection()
-            .AddLogging()
-            .AddMetrics()
-            .AddRoutingCore()
-            .AddSingleton(_ => new DiagnosticListener("RaftQueue.Testing"))
-            .BuildServiceProvider();
-        IApplicationBuilder app = new ApplicationBuilder(_services).UseRouting();
-        RequestHandler.UseForUnmatchedRoutes(app, _server);
-        _pipeline = app.UseEndpoints(routes => WebHosting.MapApi(routes, _server)).Build();
-        _transport = new TestServer(_services);
+        _pipeline = new ApiPipeline(_server);
+        _transport = new TestServer(_pipeline.Services);
         ((IServer)_transport).StartAsync(this, CancellationToken.None).GetAwaiter().GetResult();
     }
 
     public HttpMessageHandler CreateHandler() => _transport.CreateHandler();
 
-    public HttpContext CreateContext(IFeatureCollection contextFeatures) =>
-        new DefaultHttpContext(contextFeatures) { RequestServices = _services };
+    public HttpContext CreateContext(IFeatureCollection contextFeatures) => _pipeline.CreateContext(contextFeatures);
 
     /// <summary>Serves a request after all work that is due by the test's clock has been completed.</summary>
     public async Task ProcessRequestAsync(HttpContext context)
     {
         _loops.CatchUp();
-        Task response = _pipeline(context);
+        Task response = _pipeline.ProcessRequestAsync(context);
         while (true)
         {
             await response.WaitAsync(WaitInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -108,7 +94,7 @@ internal sealed class InProcessNode : IHttpApplication<HttpContext>, IAsyncDispo
         _loops.SkipPause();
         await stopped.ConfigureAwait(false);
         _transport.Dispose();
-        await _services.DisposeAsync().ConfigureAwait(false);
+        _pipeline.Dispose();
         _server.Dispose();
         _loops.ThrowIfFailed();
     }

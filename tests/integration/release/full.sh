@@ -117,7 +117,7 @@ release || abort "make release succeeds" "$scratch/output"
 new_home
 check "the checksums match" install_by_guide offline "Verify the files"
 check "the checksums cover every file" checksums_cover_every_file
-for package in RaftQueue{,.Client,.Extensions.Hosting,.Hangfire,.Kafka,.Outbox,.Outbox.EntityFrameworkCore,.Testing}; do
+for package in RaftQueue{,.AspNetCore,.Client,.Embedded,.Extensions.Hosting,.Hangfire,.Kafka,.Outbox,.Outbox.EntityFrameworkCore,.Testing}; do
   check "the package $package is complete" is_complete_package "$out/$package.$version.nupkg"
 done
 check "the SBOM lists the packages, the runtime and the dashboard's libraries" \

@@ -83,7 +83,9 @@ internal sealed partial class JobRun : IDisposable
     public bool IsExpired => Environment.TickCount64 >= Volatile.Read(ref _expiresAt);
 
     public double UntilAbandonedMs =>
-        Math.Max(Volatile.Read(ref _expiresAt), _client.LastResponseAt) + _duration.TotalMilliseconds - Environment.TickCount64;
+        Math.Max(Volatile.Read(ref _expiresAt), _client.Api.LastResponseAt)
+        + _duration.TotalMilliseconds
+        - Environment.TickCount64;
 
     /// <summary>
     /// Records the handler's outcome. From now on, extensions only keep the lease until that outcome has been reported. The task

@@ -19,6 +19,9 @@ public sealed record AuditEntry
     /// <summary>The caller's IP address, if it is known.</summary>
     public string? Address { get; init; }
 
+    /// <summary>The user of an application's dashboard, as the holder of the token reported it, or null.</summary>
+    public string? User { get; init; }
+
     /// <summary>The protocol of the request: <c>HTTP</c>, <c>SQS</c> or <c>Faktory</c>, or <c>CLI</c> for a restore.</summary>
     public required string Protocol { get; init; }
 

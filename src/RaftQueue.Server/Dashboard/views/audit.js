@@ -33,10 +33,10 @@ export function Audit({ address }) {
     </nav>`;
 }
 
-const Row = ({ at, token, role, action, detail, address, protocol, outcome, count }) => html`
+const Row = ({ at, token, user, role, action, detail, address, protocol, outcome, count }) => html`
   <tr>
     <td data-label="Time"><time datetime=${at}>${dateTime(at)}</time></td>
-    <td data-label="Token"><span>${token ?? 'No token'} ${role && html`<small>as ${role}</small>`}</span></td>
+    <td data-label="Token"><span>${user ?? token ?? 'No token'} ${user && token && html`<small>through ${token} </small>`}${role && html`<small>as ${role}</small>`}</span></td>
     <td data-label="Action"><span><code>${action}</code>
       ${count && `(${count} times) `}${detail && html`<small>${detail}</small>`}</span></td>
     <td data-label="From"><span>${address ?? 'Unknown'} <small>${protocol}</small></span></td>

@@ -14,7 +14,7 @@ import { ExternalButtons } from '../resume/external.js';
 import { CurrentSleep, earlyRunQuestion } from '../resume/sleep.js';
 import { ResumeState } from '../resume/state.js';
 import { CurrentWait, openWaitOf } from '../resume/waits.js';
-import { isAccessible, may } from '../session.js';
+import { isAccessible, may, mayEdit } from '../session.js';
 import { isRejected } from '../job-lists.js';
 import { WhyWaiting } from '../waiting.js';
 import { CeleryTask } from './celery-task.js';
@@ -33,7 +33,7 @@ export function Job({ id }) {
   };
   const mayComplete = job.external && (may('complete') || may('operate'));
   const edit =
-    may('operate') &&
+    mayEdit() &&
     job.state !== 'leased' &&
     !job.movedTo &&
     html`<button type="button" onClick=${() => setEditing(true)}>${job.state === 'dead' ? 'Edit and retry' : 'Edit'}</button>`;

@@ -7,7 +7,7 @@ import { History } from '../history/history.js';
 import { Empty, Failure, Heading } from '../parts.js';
 import { Chart } from '../chart.js';
 import { failure, now, onSample } from '../samples.js';
-import { isRestricted, may, noAccessibleQueues } from '../session.js';
+import { isRestricted, may, noAccessibleQueues, session } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 
 export function Overview({ address }) {
@@ -20,7 +20,7 @@ export function Overview({ address }) {
     return html`<${Heading} title="Overview" />${
       isRestricted()
         ? html`<${Empty}>${noAccessibleQueues()}<//>`
-        : may('enqueue')
+        : may('enqueue') && !session.user
           ? html`<${FirstJob} />`
           : html`<${Empty}>No jobs yet.<//>`
     }<${History} address=${address} isOptional />`;

@@ -5,7 +5,7 @@ import { change, get, useLive } from '../api.js';
 import { duration } from '../format.js';
 import { Action, Empty, Failure, Heading, State, Time } from '../parts.js';
 import { exact, restrictsBothDays, ScheduleForm } from '../schedule-form.js';
-import { isAccessible, may } from '../session.js';
+import { isAccessible, may, mayEdit } from '../session.js';
 import { WhyWaiting } from '../waiting.js';
 
 const dayMs = 86_400_000;
@@ -18,7 +18,7 @@ const isPayloadHidden = (schedule) => schedule.payloadHidden;
 export function Schedules() {
   const { data, error, refresh } = useLive('schedules?limit=1000', 3000, read);
   const [edited, setEdited] = useState(undefined); // the schedule being edited, or null for a new one
-  const add = may('operate') && html`<button type="button" class="main" onClick=${() => setEdited(null)}>New schedule</button>`;
+  const add = mayEdit() && html`<button type="button" class="main" onClick=${() => setEdited(null)}>New schedule</button>`;
   if (!data) {
     return html`<${Heading} title="Schedules" />${error ? html`<${Failure} error=${error} />` : html`<${Empty}>Loading…<//>`}`;
   }
@@ -160,6 +160,7 @@ function Row({ schedule, edit, refresh }) {
           press=${act('POST', paused ? '/resume' : '/pause')}>${paused ? 'Resume' : 'Pause'}<//>
         ${
           !isPayloadHidden(schedule) &&
+          mayEdit() &&
           html`<button type="button" aria-label="Edit ${name}" onClick=${() => edit(schedule)}>Edit</button>`
         }
         <${Action} label="Delete ${name}" kind="danger" press=${act('DELETE')}

@@ -47,6 +47,8 @@ internal static class SessionEndpoints
     private static Task<Problem?> SignInAsync(RequestContext context)
     {
         (HttpContext http, ServerContext server) = (context.Http, context.Server);
+        if (context.Caller.User is not null)
+            return Task.FromResult<Problem?>(new Problem(ProblemCode.Forbidden, "A session would have all rights of the token."));
         ReadOnlySpan<char> token = TokenOnly.TokenOf(http.Request);
         if (context.Caller.Token is not null)
         {
@@ -91,13 +93,13 @@ internal static class SessionEndpoints
         bool isSignedIn =
             context.Server.TokenSessions.Find(request) is not null
             || context.Server.Tokens.Any(accepted => accepted.Sessions.IsValid(request));
-        var body = new JsonObject { ["signedIn"] = isSignedIn, ["token"] = caller.Name.Length > 0 ? caller.Name : null };
-        TokenReplies.AddPermissions(
-            body,
-            caller.Roles,
-            caller.Token is { } token ? token.Queues.Span : QueuePatterns.All,
-            caller.ReadsPayloads
-        );
+        var body = new JsonObject
+        {
+            ["signedIn"] = isSignedIn,
+            ["token"] = caller.Name.Length > 0 ? caller.Name : null,
+            ["user"] = caller.User,
+        };
+        TokenReplies.AddPermissions(body, caller.Roles, caller.Queues, caller.ReadsPayloads);
         return context.WriteAsync(StatusCodes.Status200OK, body);
     }
 }

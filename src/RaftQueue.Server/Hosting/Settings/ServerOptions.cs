@@ -152,6 +152,9 @@ public sealed record ServerOptions
     /// <summary>The size of a log segment. It is not a setting; tests lower it, because a node fills four with zeros.</summary>
     internal long WalSegmentBytes { get; init; } = NodeOptions.DefaultWalSegmentBytes;
 
+    /// <summary>Whether the node runs inside an application, without a peer network. It is not a setting.</summary>
+    internal bool IsEmbedded { get; init; }
+
     /// <summary>The certificate for clients, which the host loads when it starts, or null without HTTPS.</summary>
     internal HttpsCertificate? HttpsCertificate { get; init; }
 

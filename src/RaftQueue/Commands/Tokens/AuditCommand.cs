@@ -46,7 +46,7 @@ internal static class AuditCommand
         table.Add(
             Times.Text(entry.At)!,
             entry.Token ?? "-",
-            entry.Address ?? "",
+            entry.User is { } user ? $"{entry.Address} for {user}" : entry.Address ?? "",
             entry.Protocol,
             entry.Action.ReplaceLineEndings(" ") + (entry.Count is { } count ? $" ({count} times)" : ""),
             new Cell(entry.Outcome, entry.Outcome == "ok" ? null : ConsoleColor.Red),

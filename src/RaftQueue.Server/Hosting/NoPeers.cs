@@ -1,7 +1,7 @@
 using RaftQueue.Primitives;
 using RaftQueue.Transport;
 
-namespace RaftQueue.Testing;
+namespace RaftQueue.Server.Hosting;
 
 /// <summary>The network of a node that is the only member of its cluster.</summary>
 internal sealed class NoPeers : IPeerNetwork, ITransferClient

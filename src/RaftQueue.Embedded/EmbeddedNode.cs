@@ -1,0 +1,135 @@
+using System.Net;
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using RaftQueue.Runtime;
+using RaftQueue.Server.Contracts;
+using RaftQueue.Server.Hosting;
+using RaftQueue.Server.Http;
+using RaftQueue.Server.Observability;
+
+namespace RaftQueue.Embedded;
+
+/// <summary>
+/// A single-node cluster on a random loopback port. It requires a generated token, because any local process could otherwise
+/// enqueue jobs.
+/// </summary>
+internal sealed class EmbeddedNode : IDisposable
+{
+    private const string Loopback = "http://127.0.0.1:0";
+    private static readonly TimeSpan ReadyPollInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
+
+    private readonly TaskCompletionSource<Exception?> _loopFailure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ServerContext _server;
+    private readonly ApiPipeline _pipeline;
+    private readonly KestrelServer _kestrel;
+    private readonly Lazy<Task> _stopped;
+
+    private EmbeddedNode(string directory, int memoryBudgetMiB, ILoggerFactory loggers)
+    {
+        var options = new ServerOptions
+        {
+            ClusterId = "embedded",
+            NodeId = 1,
+            DataDirectory = directory,
+            Http = HttpAddress.TryParse(Loopback)!,
+            Peer = "embedded:0",
+            Members = [new MemberSetting(1, "embedded:0", Loopback)],
+            AdminToken = new AdminToken(Token),
+            IsEmbedded = true,
+            MemoryBudgetMiB = memoryBudgetMiB,
+            // The log keeps at least four segments, and a request must fit in one.
+            WalSegmentBytes = 4 << 20,
+            Limits = new RequestLimits { BodyBytes = 3 << 20 },
+        };
+        ILogger logger = loggers.CreateLogger("RaftQueue.Node");
+        var clock = new SystemClock();
+        var connections = new OpenConnections(options.HttpLimits.MaxConnections, clock);
+        Node = NodeStartup.Start(options, logger, clock, failure => _loopFailure.TrySetResult(failure));
+        Ended = Task.WhenAny(Node.Completion, _loopFailure.Task).Unwrap();
+        _server = new ServerContext(Node, options, clock, logger, connections);
+        _pipeline = new ApiPipeline(_server);
+
+        var (kestrel, sockets) = (new KestrelServerOptions(), new SocketTransportOptions());
+        WebHosting.Configure(kestrel, options, connections);
+        WebHosting.Configure(sockets);
+        kestrel.Listen(IPAddress.Loopback, port: 0);
+        _kestrel = new KestrelServer(
+            Options.Create(kestrel),
+            new SocketTransportFactory(Options.Create(sockets), loggers),
+            loggers
+        );
+        // A loop that waits for a hung disk cannot be stopped, and must not keep the application from exiting.
+        _stopped = new(() => Task.Run(StopOnceAsync).WaitAsync(StopTimeout));
+    }
+
+    public string Token { get; } = RandomNumberGenerator.GetHexString(64);
+
+    public Uri Address => new(_kestrel.Features.Get<IServerAddressesFeature>()!.Addresses.Single());
+
+    public Node Node { get; }
+
+    /// <summary>Completes with the failure that stopped the node, or with null after <see cref="StopAsync"/>.</summary>
+    public Task<Exception?> Ended { get; }
+
+    /// <summary>Opens the directory, and blocks until the node has replayed its log.</summary>
+    /// <exception cref="NodeStartException">The directory cannot be used.</exception>
+    public static EmbeddedNode Start(
+        string directory,
+        int memoryBudgetMiB,
+        ILoggerFactory loggers,
+        CancellationToken cancellationToken
+    )
+    {
+        // The node's threads must not inherit the caller's logging scope or trace.
+        using AsyncFlowControl flow = ExecutionContext.SuppressFlow();
+        var node = new EmbeddedNode(directory, memoryBudgetMiB, loggers);
+        try
+        {
+            Task.Run(() => node.ListenAsync(cancellationToken), cancellationToken).GetAwaiter().GetResult();
+            return node;
+        }
+        catch
+        {
+            node.Dispose();
+            throw;
+        }
+    }
+
+    public Task StopAsync() => _stopped.Value;
+
+    public void Dispose() => StopAsync().GetAwaiter().GetResult();
+
+    private async Task ListenAsync(CancellationToken cancellationToken)
+    {
+        await _kestrel.StartAsync(_pipeline, cancellationToken).ConfigureAwait(false);
+        // A full disk can keep the node from becoming ready. The application then starts, and its health check reports the cause.
+        while (!Node.IsReady && !Node.Status().IsDiskFull)
+        {
+            if (Ended.IsCompleted && await Ended.ConfigureAwait(false) is { } failure)
+                throw new NodeStartException($"'{_server.Options.DataDirectory}' cannot be used: {failure.Message}", failure);
+            await Task.Delay(ReadyPollInterval, cancellationToken).ConfigureAwait(false);
+        }
+
+        _ = new CapacityMonitor(_server.Capacity, _server.Logger).RunAsync(_server.Stopping);
+        StarvationGuard.EnsureRunning();
+    }
+
+    private async Task StopOnceAsync()
+    {
+        var drain = TimeSpan.FromMilliseconds(_server.Options.DrainMs);
+        using var timeout = new CancellationTokenSource(drain);
+        _server.BeginStop();
+        Task http = _kestrel.StopAsync(timeout.Token);
+        await _server.Services.Audit.FlushAsync().ConfigureAwait(false);
+        await Node.StopAsync(drain).ConfigureAwait(false);
+        await http.ConfigureAwait(false);
+        _kestrel.Dispose();
+        _pipeline.Dispose();
+        _server.Dispose();
+    }
+}

@@ -1,0 +1,16 @@
+namespace RaftQueue.Embedded;
+
+/// <summary>The options of a node that runs inside the application.</summary>
+public sealed class RaftQueueNodeOptions
+{
+    /// <summary>The connection string that replaces the node with a cluster. The default is <c>raftqueue</c>.</summary>
+    public string ConnectionName { get; set; } = "raftqueue";
+
+    /// <summary>The memory for jobs, at least 16 MiB and by default 64. Jobs that do not fit are read from disk.</summary>
+    public int MemoryBudgetMiB { get; set; } = 64;
+
+    /// <summary>
+    /// How long the start waits while another process uses the directory, as in an overlapping restart. The default is 60 s.
+    /// </summary>
+    public TimeSpan LockTimeout { get; set; } = TimeSpan.FromMinutes(1);
+}

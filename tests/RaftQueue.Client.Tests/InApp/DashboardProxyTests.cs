@@ -1,0 +1,153 @@
+using System.Text;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using RaftQueue.AspNetCore;
+
+namespace RaftQueue.Client.Tests;
+
+/// <summary>Serves the dashboard at /jobs, and at /team with a restricted token and one unreachable node.</summary>
+public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
+{
+    private readonly Scratch _scratch = new();
+    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false });
+    private WebApplication _app = null!;
+    private DashboardAccess _access = new()
+    {
+        CanOperate = true,
+        Queues = ["mail*"],
+        UserName = "Zoë for Ada",
+    };
+    private string? _teamToken;
+
+    private RaftQueueClient Client => _app.Services.GetRequiredService<RaftQueueClient>();
+
+    public async Task InitializeAsync()
+    {
+        WebApplicationBuilder builder = CreateBuilder();
+        builder.AddRaftQueueNode(_scratch.Directory);
+        builder.Services.AddKeyedSingleton("team", (_, _) =>
+            new RaftQueueClient(
+                new RaftQueueClientOptions { Servers = [new("http://127.0.0.1:1"), .. Client.Api.Servers], Token = _teamToken }
+            )
+        );
+        _app = builder.Build();
+        _app.MapRaftQueueDashboard("/jobs", _ => _access).AllowAnonymous();
+        _app.MapRaftQueueDashboard("/team", _ => _access, clientName: "team").AllowAnonymous();
+        await _app.StartAsync();
+        _http.BaseAddress = new Uri($"{_app.Urls.Single()}/jobs/v1/");
+    }
+
+    public async Task DisposeAsync() => await _app.DisposeAsync();
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _scratch.Dispose();
+    }
+
+    [Fact]
+    public async Task AnOperatorReachesOnlyTheGrantedQueuesAndIsNamedInTheAuditLog()
+    {
+        string own = (await Client.EnqueueAsync("mail", "Ada")).Id;
+        string other = (await Client.EnqueueAsync("billing", "secret")).Id;
+        foreach (string path in new[] { "", "/logs", "/flow", "/dependencies" })
+            Assert.Equal(403, await StatusAsync($"GET jobs/{other}{path}"));
+        foreach (string request in new[] { $"DELETE jobs/{other}", "POST queues/billing/purge", "GET audit" })
+            Assert.Equal(403, await StatusAsync(request));
+        Assert.Equal(403, await StatusAsync("POST jobs/bulk", """{"action":"move","filter":{"queue":"mail"},"to":"billing"}"""));
+        foreach (string list in new[] { "queues", "jobs", "stats", "throughput" })
+            Assert.DoesNotContain("billing", await _http.GetStringAsync(list), StringComparison.Ordinal);
+        Assert.Equal(200, await StatusAsync($"DELETE jobs/{own}"));
+        Assert.Equal(JobState.Ready, (await Client.GetJobAsync(other))!.State);
+
+        _access = new();
+        var entry = (await _http.GetReplyAsync("audit")).Json["entries"]![0]!;
+        Assert.Equal(
+            ("Zoë for Ada", "AdminToken", "127.0.0.1"),
+            ((string?)entry["user"], (string?)entry["token"], (string?)entry["address"])
+        );
+    }
+
+    [Fact]
+    public async Task ReadingPayloadsOperatingAndEditingAreSeparatePermissions()
+    {
+        string job = $"jobs/{(await Client.EnqueueAsync("mail", "secret")).Id}";
+        async Task<int[]> TryAllAsync() =>
+            [
+                await StatusAsync($"PATCH {job}", """{"delayMs":0}"""),
+                await StatusAsync($"PATCH {job}", """{"payload":1}"""),
+                await StatusAsync("PUT schedules/mail", """{"queue":"mail","cron":"0 0 1 1 *"}"""),
+            ];
+        _access = new() { CanReadPayloads = false };
+        Assert.DoesNotContain("secret", await _http.GetStringAsync(job), StringComparison.Ordinal);
+        Assert.Equal("403 403 403", string.Join(' ', await TryAllAsync()));
+        _access = new() { CanOperate = true };
+        Assert.Contains("secret", await _http.GetStringAsync(job), StringComparison.Ordinal);
+        Assert.Equal("200 403 403", string.Join(' ', await TryAllAsync()));
+        _access = _access with { CanEdit = true };
+        Assert.Equal("200 200 201", string.Join(' ', await TryAllAsync()));
+    }
+
+    [Fact]
+    public async Task AUserNeverHasMoreRightsThanTheApplicationsToken()
+    {
+        Reply created = await Client.Api.Http.PostAsync(
+            $"{Client.Api.Servers[0]}v1/tokens",
+            """{"name":"team","roles":["read"],"queues":["mail-eu*","mail","b*"]}"""
+        );
+        _teamToken = (string?)created.Json["token"];
+        Assert.EndsWith(
+            """roles":["read"],"queues":["mail-eu*","mail"],"payloads":false}""",
+            await _http.GetStringAsync("/team/v1/session"),
+            StringComparison.Ordinal
+        );
+        Assert.Equal(403, await StatusAsync("POST /team/v1/queues/mail/pause"));
+        _access = new() { Queues = ["other"] };
+        Assert.Equal(403, await StatusAsync("GET /team/v1/queues"));
+    }
+
+    [Fact]
+    public async Task OnlyTheDashboardsOwnRequestsAreForwarded()
+    {
+        Assert.Equal("./jobs/", (await _http.GetReplyAsync("/jobs")).Header("Location"));
+        Assert.NotNull((await _http.GetReplyAsync("/jobs/")).Header("Content-Security-Policy"));
+        foreach (string request in new[] { "GET tokens", "GET cluster/backup", "POST leases", "POST queues/mail/jobs" })
+            Assert.Equal(404, await StatusAsync(request));
+        Assert.Equal((405, 405), (await StatusAsync("POST session"), await StatusAsync("POST /jobs/")));
+        Assert.Equal(400, await StatusAsync("GET queues/mail%2Fdead%2Freasons"));
+        Assert.Equal(403, await StatusAsync("GET audit", header: ("RaftQueue-Act-As", "eve;read;*;true")));
+        foreach (var header in new[] { ("Origin", "http://example.org"), ("Origin", "null"), ("Sec-Fetch-Site", "same-site") })
+            Assert.Equal(403, await StatusAsync("GET queues", header: header));
+        Assert.Equal(200, await StatusAsync("GET queues", header: ("Origin", _app.Urls.Single())));
+    }
+
+    [Fact]
+    public async Task TheApplicationDoesNotStartWithoutAChoiceOfAuthorization()
+    {
+        await using WebApplication app = CreateBuilder().Build();
+        app.MapRaftQueueDashboard("/jobs");
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => app.StartAsync());
+        Assert.Contains("Call RequireAuthorization", failure.Message, StringComparison.Ordinal);
+    }
+
+    private static WebApplicationBuilder CreateBuilder()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        return builder;
+    }
+
+    private async Task<int> StatusAsync(string line, string? json = null, (string Name, string Value)? header = null)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Parse(line.Split(' ')[0]), line.Split(' ')[1]);
+        request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
+        if (header is var (name, value))
+            request.Headers.Add(name, value);
+        using HttpResponseMessage response = await _http.SendAsync(request);
+        return (int)response.StatusCode;
+    }
+}

@@ -1,0 +1,127 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+
+namespace RaftQueue.Client.Tests;
+
+public sealed class EmbeddedNodeTests : IDisposable
+{
+    private readonly Scratch _scratch = new();
+
+    private string Data => _scratch.Path("jobs");
+
+    public void Dispose() => _scratch.Dispose();
+
+    [Fact]
+    public async Task AJobThatIsEnqueuedBeforeTheStartSurvivesARestart()
+    {
+        string id;
+        using (IHost first = Build())
+            id = (await ClientOf(first).EnqueueAsync("mail", "Ada")).Id;
+        using IHost host = Build();
+        await host.StartAsync();
+        Assert.Equal(JobState.Ready, (await ClientOf(host).GetJobAsync(id))!.State);
+        HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        Assert.Equal((HealthStatus.Healthy, 2), (health.Status, health.Entries.Count));
+        using var anonymous = new HttpClient { BaseAddress = ClientOf(host).Api.Servers[0] };
+        Assert.Equal((int)HttpStatusCode.Unauthorized, (await anonymous.GetReplyAsync("v1/queues")).Status);
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task ASecondInstanceExplainsWhyItCannotStart()
+    {
+        using IHost first = Build();
+        await first.StartAsync();
+        await AssertRejectedAsync(Build(), "Only one instance");
+        await ClientOf(first).EnqueueAsync("mail", "Ada");
+    }
+
+    [Fact]
+    public async Task AConnectionStringReplacesTheNodeUnlessJobsWouldBeAbandoned()
+    {
+        static void Connect(HostApplicationBuilder builder) =>
+            builder.Configuration["ConnectionStrings:raftqueue"] = "http://127.0.0.1:1";
+        using (IHost connected = Build(Connect))
+            Assert.Equal(1, ClientOf(connected).Api.Servers[0].Port);
+        Assert.False(Directory.Exists(Data));
+        using (IHost embedded = Build())
+            await embedded.StartAsync();
+        await AssertRejectedAsync(Build(Connect), "would never run");
+    }
+
+    [Fact]
+    public async Task ATestQueueReplacesTheNode()
+    {
+        using IHost host = Build(builder => builder.Services.AddTestQueue());
+        await host.StartAsync();
+        await ClientOf(host).EnqueueAsync("mail", "Ada");
+        Assert.False(Directory.Exists(Data));
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("*.seg", 0)]
+    [InlineData("checkpoint", 3)]
+    public async Task CorruptDataIsRejectedAndKept(string files, int checkpoints)
+    {
+        string id;
+        using (IHost host = Build())
+        {
+            id = (await ClientOf(host).EnqueueAsync("mail", "Ada")).Id;
+            for (int i = 0; i < checkpoints; i++)
+                await ClientOf(host).BackupAsync(Stream.Null);
+            for (int i = 0; i < 20; i++)
+                await ClientOf(host).EnqueueAsync("mail", "Grace");
+        }
+
+        string path = Directory.GetFiles(Data, files, SearchOption.AllDirectories).Single();
+        InvertBits();
+        await AssertRejectedAsync(Build(), "Keep the directory");
+        await AssertRejectedAsync(Build(), "Keep the directory");
+        InvertBits();
+        using IHost repaired = Build();
+        Assert.NotNull(await ClientOf(repaired).GetJobAsync(id));
+
+        void InvertBits()
+        {
+            byte[] bytes = File.ReadAllBytes(path);
+            foreach (ref byte value in checkpoints > 0 ? bytes.AsSpan(4 * 4096) : bytes.AsSpan(10 * 4096, 4096))
+                value ^= 0xff;
+            File.WriteAllBytes(path, bytes);
+        }
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task ConcurrentJobsOfTheLargestSizeOutgrowTheLogAndTheMemory()
+    {
+        using IHost host = Build();
+        string payload = new('x', 1_000_000);
+        await Parallel.ForAsync(0, 150, new ParallelOptions { MaxDegreeOfParallelism = 10 }, async (_, token) =>
+            await ClientOf(host).EnqueueAsync("mail", payload, cancellationToken: token)
+        );
+        Assert.Equal(150, (await ClientOf(host).GetQueueAsync("mail"))!.EnqueuedTotal);
+    }
+
+    private static RaftQueueClient ClientOf(IHost host) => host.Services.GetRequiredService<RaftQueueClient>();
+
+    private static async Task AssertRejectedAsync(IHost host, string advice)
+    {
+        using (host)
+            Assert.Contains(
+                advice,
+                (await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync())).Message,
+                StringComparison.Ordinal
+            );
+    }
+
+    private IHost Build(Action<HostApplicationBuilder>? configure = null)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ContentRootPath = _scratch.Directory });
+        builder.AddRaftQueueNode("jobs", node => node.LockTimeout = TimeSpan.FromMilliseconds(500));
+        configure?.Invoke(builder);
+        return builder.Build();
+    }
+}

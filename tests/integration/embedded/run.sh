@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# Builds the quick start's application from `dotnet new web` and locally packed packages, and runs scenarios.py against it.
+#
+# Needs the .NET SDK, python3, and root to mount a small disk. Ends with "N passed, N failed".
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/scripts/suite.sh
+. tests/scripts/nodes.sh
+here=tests/integration/embedded
+log="$scratch/build.log"
+# NuGet caches packages by version, so every run has its own, and removes it afterwards.
+version="0.0.0-suite$$"
+
+clean_up() {
+  ! mountpoint -q "$scratch/small" || umount "$scratch/small"
+  rm -rf "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/raftqueue.*/"$version"
+}
+
+pack() {
+  local name
+  for name in Client Extensions.Hosting Embedded AspNetCore Hangfire Testing; do
+    dotnet pack "src/RaftQueue.$name" -c Release -v q -o "$scratch/packages" -p:PackageVersion="$version" \
+      -p:RestoreLockedMode=false -p:NuGetLockFilePath=obj/suite.lock.json --artifacts-path "$scratch/artifacts" || return 1
+  done
+}
+
+build() { # build NAME PROGRAM-FILE PACKAGE@VERSION…
+  local package source="$scratch/source/$1"
+  dotnet new web -n "App" -o "$source" --no-restore && { [ -z "$2" ] || cp "$2" "$source/Program.cs"; } || return 1
+  for package in "${@:3}"; do dotnet add "$source" package "${package%@*}" --version "${package#*@}" --no-restore || return 1; done
+  dotnet publish "$source" -v q -warnaserror -o "$scratch/$1" -p:RestoreAdditionalProjectSources="$scratch/packages"
+}
+
+awk '/^```/ { if (inside) exit; inside = ($0 == "```csharp"); next } inside' docs/README.md >"$scratch/Program.cs"
+check "the quick start has at most 15 lines of code" [ "$(grep -c . "$scratch/Program.cs")" -le 15 ]
+pack >"$log" 2>&1 || abort "the packages are built" "$log"
+# The last application also shows that two packages with the server's assemblies can be used together.
+{
+  build empty "" && build quick-start "$scratch/Program.cs" RaftQueue.{Embedded,AspNetCore}@"$version" &&
+    build hangfire $here/HangfireProgram.cs RaftQueue.{Embedded,Hangfire,Testing}@"$version" Hangfire.NetCore@1.8.25
+} >"$log" 2>&1 || abort "the applications build" "$log"
+check "the application gets no exporter" [ -z "$(find "$scratch/quick-start" -name 'OpenTelemetry.Exporter*')" ]
+publish "$scratch/bin"
+mkdir "$scratch/small" && mount -t tmpfs -o size=100m none "$scratch/small" || abort "a small disk is mounted"
+
+for scenario in idle_footprint crashes_overlap_and_move restore full_disk blocked_thread_pool; do
+  check "${scenario//_/ }" python3 -B $here/scenarios.py "$scratch" "$port" "$scenario"
+done
+finish

@@ -8,10 +8,12 @@ namespace RaftQueue.Hangfire;
 
 /// <summary>
 /// A Hangfire storage that translates background jobs to RaftQueue jobs, and recurring jobs to schedules. It is not a general
-/// data store: locks, sets, hashes, lists, counters and the monitoring API throw <see cref="NotSupportedException"/>.
+/// data store: locks, sets, hashes, lists and counters throw <see cref="NotSupportedException"/>.
 /// </summary>
 public sealed class RaftQueueStorage : JobStorage
 {
+    private readonly MonitoringApi _monitoring;
+
     /// <summary>Creates a storage that uses <paramref name="client"/>, which it does not dispose.</summary>
     /// <exception cref="NotSupportedException">An unsupported extension, such as Hangfire.Console, is configured.</exception>
     public RaftQueueStorage(RaftQueueClient client)
@@ -20,10 +22,12 @@ public sealed class RaftQueueStorage : JobStorage
         UnsupportedExtensions.ThrowIfConfigured();
         Client = client;
         Locks = new ConcurrencyLimits(this);
+        Leases = new LocalLeases(client);
+        _monitoring = new MonitoringApi(this);
         CreationFilters.Install();
     }
 
-    /// <summary>Gets the client, which replaces Hangfire's monitoring API for listing jobs and queues.</summary>
+    /// <summary>Gets the client through which the storage reaches the cluster.</summary>
     public RaftQueueClient Client { get; }
 
     public override bool LinearizableReads => true;
@@ -33,20 +37,31 @@ public sealed class RaftQueueStorage : JobStorage
 
     internal ConcurrencyLimits Locks { get; }
 
+    internal LocalLeases Leases { get; }
+
+    /// <summary>How long the cluster keeps succeeded and deleted jobs.</summary>
+    internal TimeSpan Retention => JobExpirationTimeout < JobCreation.Forever ? JobExpirationTimeout : JobCreation.Forever;
+
     /// <summary>The jobs that are running in this process, by id.</summary>
     internal ConcurrentDictionary<string, LeasedJob> Running { get; } = new(StringComparer.Ordinal);
 
     public override IStorageConnection GetConnection() => new StorageConnection(this);
 
-    /// <exception cref="NotSupportedException">Always.</exception>
-    public override IMonitoringApi GetMonitoringApi() => throw Unsupported.Monitoring();
+    /// <summary>
+    /// Returns the monitoring API for the Hangfire jobs in the token's queues. The token must be allowed to read payloads. Each
+    /// list or count reads all jobs in its state. <c>Servers</c> and the counts by date or hour throw
+    /// <see cref="NotSupportedException"/>, and the number of servers in the statistics is -1.
+    /// </summary>
+    public override IMonitoringApi GetMonitoringApi() => _monitoring;
 
     /// <summary>Throws, so that Hangfire's own server fails when it starts instead of running without processing jobs.</summary>
     /// <exception cref="NotSupportedException">Always.</exception>
     public override IEnumerable<IBackgroundProcess> GetServerRequiredProcesses() => throw Unsupported.Server();
 
     public override bool HasFeature(string featureId) =>
-        featureId == JobStorageFeatures.JobQueueProperty || featureId == JobStorageFeatures.ProcessesInsteadOfComponents;
+        featureId == JobStorageFeatures.JobQueueProperty
+        || featureId == JobStorageFeatures.ProcessesInsteadOfComponents
+        || featureId == JobStorageFeatures.Monitoring.AwaitingJobs;
 
     public override string ToString() => "RaftQueue";
 }

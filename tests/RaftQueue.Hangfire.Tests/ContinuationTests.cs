@@ -72,7 +72,7 @@ public sealed class ContinuationTests(Cluster cluster)
         Assert.Equal("ran, ran, cleanup", await run.AfterAsync(chain[^1]));
     }
 
-    private static string NewQueueIn(int shard) =>
+    internal static string NewQueueIn(int shard) =>
         Enumerable
             .Repeat(Guid.NewGuid(), 1000)
             .Select((guid, i) => $"{guid:N}-{i}")

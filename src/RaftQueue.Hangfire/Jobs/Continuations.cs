@@ -61,6 +61,8 @@ internal static class Continuations
         }
     }
 
+    public static bool IsBlockedByParent(QueueJob job) => job is { State: JobState.Blocked, Reason: DependencyReason };
+
     public static bool DiedWithParent(QueueJob job) => job is { State: JobState.Dead, Reason: DependencyReason };
 
     /// <summary>A parent that died with its own parent counts as deleted if that one does.</summary>

@@ -134,7 +134,7 @@ internal sealed class JobCreation(StorageConnection connection)
             Payload = payload.ToJson(),
             Limits = connection.Storage.Locks.LimitsOf(job) is { Count: > 0 } limits ? limits : null,
             MaxAttempts = Math.Min(retries, MaxRetries) + SpareAttempts,
-            Keep = connection.Storage.JobExpirationTimeout < Forever ? connection.Storage.JobExpirationTimeout : Forever,
+            Keep = connection.Storage.Retention,
             KeepDead = Forever, // Hangfire never expires a failed job.
         };
     }

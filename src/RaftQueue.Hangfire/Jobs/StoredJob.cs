@@ -1,3 +1,4 @@
+using System.Globalization;
 using Hangfire.Common;
 using Hangfire.States;
 using Hangfire.Storage;
@@ -53,10 +54,16 @@ internal static class StoredJob
         (string Key, string? Value)[] fields = name switch
         {
             "Enqueued" => [("Queue", job.Queue), ("EnqueuedAt", Format(job.RunAt))],
-            "Scheduled" => [("EnqueueAt", Format(job.RunAt))],
+            "Scheduled" => [("EnqueueAt", Format(job.RunAt)), ("ScheduledAt", Format(ScheduledAt(job)))],
             "Awaiting" => [("ParentId", job.Dependencies is [var parent, ..] ? parent.Id : null)],
             "Processing" => [("StartedAt", Format(job.StartedAt)), ("ServerId", job.Lease?.Worker)],
-            "Succeeded" => [("SucceededAt", Format(job.FinishedAt)), ("Result", job.Result?.Text)],
+            "Succeeded" =>
+            [
+                ("SucceededAt", Format(job.FinishedAt)),
+                ("Result", job.Result?.Text),
+                ("Latency", Format(job.StartedAt - job.CreatedAt)),
+                ("PerformanceDuration", Format(job.FinishedAt - job.StartedAt)),
+            ],
             "Deleted" => [("DeletedAt", Format(job.FinishedAt))],
             _ =>
             [
@@ -74,6 +81,8 @@ internal static class StoredJob
                 .ToDictionary(each => each.Key, each => each.Value, StringComparer.Ordinal),
         };
     }
+
+    public static DateTimeOffset ScheduledAt(QueueJob job) => job.Attempts is [.., { EndedAt: { } end }] ? end : job.CreatedAt;
 
     /// <summary>Writes a parameter into the payload of a job that is not running, and returns the changed job.</summary>
     public static async Task<QueueJob> SetParameterAsync(RaftQueueClient client, string id, string name, string? value)
@@ -115,6 +124,8 @@ internal static class StoredJob
         job.PayloadHidden
             ? throw new InvalidOperationException($"Reading or changing job {job.Id} needs a token with \"payloads\": true.")
             : JobPayload.Parse(job.Payload?.Text);
+
+    private static string? Format(TimeSpan? duration) => duration?.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture);
 
     private static string? Format(DateTimeOffset? time) =>
         time is { } value ? JobHelper.SerializeDateTime(value.UtcDateTime) : null;

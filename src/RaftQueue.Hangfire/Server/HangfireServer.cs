@@ -132,17 +132,18 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             // The worker detects a deleted job from the response to a lease extension.
             ExtendInterval = _options.CancellationCheckInterval > TimeSpan.Zero ? _options.CancellationCheckInterval : null,
             OnError = LogError,
-            OnFinished = LogUnconfirmed,
+            OnFinished = OnFinished,
             OnLeaseRequest = TrackHealth,
         };
         options = options with { MaxPrefetch = MaxPrefetch ?? options.MaxPrefetch };
         _logger.LogInformation("Processing queues {Queues} with {Workers} workers", QueueNames, options.Concurrency);
+        JobHandler handler = _storage.Leases.Track(_executor.ServerId, HandleAsync);
         while (!stop.IsCancellationRequested)
         {
             try
             {
                 await _storage.Locks.DefineAsync(stop).ConfigureAwait(false);
-                await new QueueClientWorker(_storage.Client, options, HandleAsync).RunAsync(stop, abort).ConfigureAwait(false);
+                await new QueueClientWorker(_storage.Client, options, handler).RunAsync(stop, abort).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
@@ -174,8 +175,9 @@ internal sealed class HangfireServer : IHostedLifecycleService, IFrameworkWorker
             _logger.Log(level, "The server for queues {Queues} continues after an error: {Error}", QueueNames, error.Message);
     }
 
-    private void LogUnconfirmed(RunningJob running, JobOutcome outcome, LeaseResult result)
+    private void OnFinished(RunningJob running, JobOutcome outcome, LeaseResult result)
     {
+        _storage.Leases.OnReported(running.Job);
         if (result.Status != LeaseStatus.Ok)
             _logger.LogWarning(
                 "The outcome of job {JobId} was not confirmed ({Status}), so it may run again",

@@ -59,9 +59,10 @@ internal sealed class JobExecutor : IDisposable
                 logger
             )
         );
-        ServerId = $"{options.ServerName ?? Environment.MachineName}:{Environment.ProcessId}";
+        ServerId = $"{options.ServerName ?? Environment.MachineName}:{Environment.ProcessId}:{_executionId.ToString("N")[..8]}";
     }
 
+    /// <summary>Unique even among containers with the same name and process id, so that a server knows its leases.</summary>
     public string ServerId { get; }
 
     public async Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken)

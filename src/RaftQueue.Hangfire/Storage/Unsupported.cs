@@ -21,10 +21,16 @@ internal static class Unsupported
                 + $"The cluster responded: {rejection.Message}"
         );
 
-    public static NotSupportedException Monitoring() =>
+    public static NotSupportedException Graphs() =>
         Feature(
-            "Hangfire's dashboard and monitoring API",
-            "Use the dashboard that every RaftQueue node serves, or RaftQueueClient.ListJobsAsync and GetQueuesAsync."
+            "Hangfire's dashboard and its counts by date or hour",
+            "Use the dashboard that every RaftQueue node serves, or the nodes' metrics."
+        );
+
+    public static NotSupportedException ServerList() =>
+        Feature(
+            "listing servers, because they do not register with the cluster",
+            "Use the health check of AddRaftQueueClient, or the dashboard that every RaftQueue node serves."
         );
 
     public static NotSupportedException Server() =>

@@ -92,15 +92,10 @@ public sealed partial class RaftQueueClient
         }
         catch (RaftQueueException exception) when (dependsOn.Count > before && !exception.IsOutcomeUnknown)
         {
-            string text =
-                $"{dependsOn.Count - before} of {jobs.Count} jobs were enqueued, but the continuation was not: "
-                + $"{exception.Message}";
-            throw new RaftQueueException(exception.Code, text, exception)
-            {
-                Status = exception.Status,
-                RetryAfter = exception.RetryAfter,
-                IsOutcomeUnknown = true,
-            };
+            throw PartlyEnqueued(
+                $"{dependsOn.Count - before} of {jobs.Count} jobs were enqueued, but the continuation was not",
+                exception
+            );
         }
     }
 

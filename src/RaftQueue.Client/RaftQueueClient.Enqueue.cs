@@ -123,6 +123,8 @@ public sealed partial class RaftQueueClient
         Func<EnqueueContext, Task<IReadOnlyList<T>>> send
     )
     {
+        if (jobs.Any(static job => job.DerivedKey is not null))
+            jobs = [.. jobs.Select(job => DerivedKeys.Seal(job, _options.Json))];
         var context = new EnqueueContext(queue, jobs);
         if (_options.EnqueueMiddleware is not { } around)
             return await send(context).ConfigureAwait(false);

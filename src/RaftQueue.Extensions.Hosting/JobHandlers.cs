@@ -58,6 +58,14 @@ internal sealed class JobHandlers
 
         /// <summary>The maximum number of jobs in one call of the handler.</summary>
         public int BatchSize { get; init; } = 1;
+
+        /// <summary>Whether <c>AddJobHandlers</c> found the handler in an assembly.</summary>
+        public bool IsScanned { get; init; }
+
+        public static Registration? In(ServiceDescriptor service) => service.ImplementationInstance as Registration;
+
+        /// <summary>Returns whether this registration takes the place of one that is found in an assembly.</summary>
+        public bool Overrides(Type? handler, Type? payload) => !IsScanned && Handler == handler && Payload == payload;
     }
 
     public string Queue { get; }
@@ -75,6 +83,9 @@ internal sealed class JobHandlers
         [
             .. registrations
                 .Where(handler => handler.ClientName == clientName)
+                .Where(handler =>
+                    !handler.IsScanned || !registrations.Any(other => other.Overrides(handler.Handler, handler.Payload))
+                )
                 .GroupBy(handler => handler.Queue, StringComparer.Ordinal)
                 .Select(queue => new JobHandlers(queue.Key, [.. queue])),
         ];
@@ -87,8 +98,13 @@ internal sealed class JobHandlers
             TypeCheck.RequirePayload(client.GetPayloadInfo(payload));
     }
 
+    /// <summary>Applies the function of each assembly once, and then those of the individually registered handlers.</summary>
     public WorkerOptions Configure(WorkerOptions options) =>
-        _registrations.Aggregate(options, (changed, registration) => registration.Configure?.Invoke(changed) ?? changed);
+        _registrations
+            .Where(handler => handler.IsScanned)
+            .DistinctBy(handler => handler.Configure)
+            .Concat(_registrations.Where(handler => !handler.IsScanned))
+            .Aggregate(options, (changed, registration) => registration.Configure?.Invoke(changed) ?? changed);
 
     /// <summary>
     /// Returns the handler for a job type, or null if there is none, as when an old version of the application receives a job

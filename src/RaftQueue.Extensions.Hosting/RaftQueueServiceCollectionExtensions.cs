@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
@@ -111,6 +112,32 @@ public static class RaftQueueServiceCollectionExtensions
                 job => job.DiscardOutcome()
             ));
         return services.AddHandler<THandler>(registration with { ClientName = clientName, BatchSize = batchOptions.MaxSize });
+    }
+
+    /// <summary>
+    /// Registers every class of an assembly that implements <see cref="IJobHandler{TJob}"/> or
+    /// <see cref="IBatchJobHandler{TJob}"/>, except abstract and open generic classes:
+    /// <c>services.AddJobHandlers(typeof(Program).Assembly)</c>. If a handler is also registered individually for a payload type,
+    /// only that registration applies.
+    /// </summary>
+    /// <param name="services">The service collection, in which a client must also be registered.</param>
+    /// <param name="assembly">The assembly to search, including its non-public classes.</param>
+    /// <param name="defaultQueue">The queue of the handlers whose payload type declares none.</param>
+    /// <param name="configure">Customizes the worker of each queue, before the individual registrations do.</param>
+    /// <param name="clientName">The name of the keyed client that leases the jobs, or null for the default client.</param>
+    /// <exception cref="ArgumentException">The assembly has no handlers, or a handler has no valid queue.</exception>
+    [RequiresUnreferencedCode(HandlerScanner.NeedsReflection), RequiresDynamicCode(HandlerScanner.NeedsReflection)]
+    public static IServiceCollection AddJobHandlers(
+        this IServiceCollection services,
+        Assembly assembly,
+        string? defaultQueue = null,
+        Func<WorkerOptions, WorkerOptions>? configure = null,
+        string? clientName = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(assembly);
+        HandlerScanner.Add(services, assembly, defaultQueue, configure, clientName);
+        return services;
     }
 
     /// <summary>

@@ -104,13 +104,17 @@ public sealed record NewJob : JobSettings
     /// <summary>The queue that the payload's type declares. It applies if the call names no queue, and is not sent.</summary>
     internal string? DeclaredQueue { get; init; }
 
+    /// <summary>The unique key that was derived from the payload, until it is final. See <see cref="DerivedKeys"/>.</summary>
+    internal string? DerivedKey { get; init; }
+
     /// <summary>
     /// Whether this job defines or uses a <see cref="Ref"/>, so that it must not share a request with the jobs of other callers.
     /// </summary>
     internal bool UsesRefs => Ref is not null || DependsOn?.Any(id => id is ['#', ..]) == true;
 
     /// <inheritdoc cref="JsonText.For"/>
-    internal NewJob For(JsonSerializerOptions? options) => options is null ? this : this with { Payload = Payload?.For(options) };
+    internal NewJob For(JsonSerializerOptions? options) =>
+        DerivedKeys.Seal(options is null ? this : this with { Payload = Payload?.For(options) }, options);
 
     internal NewJob WithHeader(string name, string value) =>
         this with

@@ -57,8 +57,52 @@ public sealed class JobOptionsAttribute : Attribute
         set => Settings = Settings with { Limits = [.. value] };
     }
 
+    /// <inheritdoc cref="JobSettings.Priority"/>
+    public int Priority
+    {
+        get => Settings.Priority ?? 0;
+        set => Settings = Settings with { Priority = value };
+    }
+
+    /// <inheritdoc cref="JobSettings.Keep"/>
+    public double KeepSeconds
+    {
+        get => Settings.Keep?.TotalSeconds ?? 0;
+        set => Settings = Settings with { Keep = TimeSpan.FromSeconds(value) };
+    }
+
+    /// <inheritdoc cref="JobSettings.KeepDead"/>
+    public double KeepDeadSeconds
+    {
+        get => Settings.KeepDead?.TotalSeconds ?? 0;
+        set => Settings = Settings with { KeepDead = TimeSpan.FromSeconds(value) };
+    }
+
+    /// <summary>
+    /// Makes the jobs unique: until this point, enqueuing the same type and JSON payload in the same queue returns the existing
+    /// job. By default, jobs are not unique. <see cref="NewJob.Unique"/> replaces this property and the window.
+    /// </summary>
+    public UniqueUntil UniqueUntil
+    {
+        get => Unique.Until ?? default;
+        set => Unique = Unique with { Until = value };
+    }
+
+    /// <summary>Makes the jobs unique for this long after they are enqueued. Implies <see cref="UniqueUntil.Window"/>.</summary>
+    public double UniqueWindowSeconds
+    {
+        get => Unique.Window?.TotalSeconds ?? 0;
+        set => Unique = Unique with { Until = Unique.Until ?? UniqueUntil.Window, Window = TimeSpan.FromSeconds(value) };
+    }
+
     /// <summary>The properties that were set. An attribute's arguments cannot be nullable, so they are recorded here.</summary>
     internal NewJob Settings { get; private set; } = new();
+
+    private UniqueOptions Unique
+    {
+        get => Settings.Unique ?? new UniqueOptions(Key: "");
+        set => Settings = Settings with { Unique = value };
+    }
 
     private RetryOptions Retry
     {

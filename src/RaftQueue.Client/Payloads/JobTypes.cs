@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
@@ -57,6 +58,18 @@ public static class JobTypes
                 .Where(derived => derived != type && HasName(derived))
                 .ToDictionary(derived => NameOf(derived)!, StringComparer.Ordinal)
         );
+
+    /// <summary>Returns whether a payload is an array or .NET collection whose items could each be a typed job.</summary>
+    internal static bool IsListOfJobs<T>(T payload)
+    {
+        if (payload is not IEnumerable || ElementOf(TypeOf(payload)) is not { } element)
+            return false;
+        return element == typeof(object) && payload is IReadOnlyCollection<object?> { Count: > 0 } items
+            ? items.All(item => item is not null && IsJob(item.GetType()))
+            : IsJob(element);
+
+        static bool IsJob(Type type) => ElementOf(type) is { } inner ? IsJob(inner) : IsUserDefined(type) && !type.IsEnum;
+    }
 
     private static bool HasName(Type type) =>
         IsUserDefined(type)

@@ -33,6 +33,7 @@ public sealed partial class RaftQueueClient
     /// <param name="payload">The payload, which is serialized with <see cref="RaftQueueClientOptions.Json"/>.</param>
     /// <param name="options">Additional settings for the job.</param>
     /// <param name="cancellationToken">Cancels the wait. The job may still be enqueued.</param>
+    /// <exception cref="ArgumentException">The payload is a list of jobs. Use <c>EnqueueManyAsync</c>.</exception>
     /// <exception cref="RaftQueueException">The server rejected the job, or could not be reached in time.</exception>
     public Task<EnqueuedJob> EnqueueAsync<T>(
         string queue,
@@ -54,7 +55,11 @@ public sealed partial class RaftQueueClient
     ) =>
         EnqueueAsync(
             queue,
-            TypedJobs.Create(JsonText.FromPayload(payload, jsonTypeInfo), JobTypes.TypeOf(payload), options),
+            TypedJobs.Create(
+                JsonText.FromPayload(TypedJobs.RequireSingle(payload, options), jsonTypeInfo),
+                JobTypes.TypeOf(payload),
+                options
+            ),
             cancellationToken: cancellationToken
         );
 
@@ -120,8 +125,11 @@ public sealed partial class RaftQueueClient
     /// <inheritdoc cref="JsonText.GetPayloadInfo"/>
     internal JsonTypeInfo GetPayloadInfo(Type type) => JsonText.GetPayloadInfo(type, _options.Json);
 
-    /// <summary>Creates a job from a payload. A <see cref="NewJob"/> is a job already, and is never serialized.</summary>
-    internal NewJob ToJob<T>(T payload, NewJob? options)
+    /// <summary>Creates the job of a call that takes one payload.</summary>
+    internal NewJob ToJob<T>(T payload, NewJob? options) => ItemToJob(TypedJobs.RequireSingle(payload, options), options);
+
+    /// <summary>Creates a job from any payload. A <see cref="NewJob"/> is a job already, and is never serialized.</summary>
+    internal NewJob ItemToJob<T>(T payload, NewJob? options)
     {
         if (payload is not NewJob job)
             return TypedJobs.Create(JsonText.FromPayload(payload, _options.Json), JobTypes.TypeOf(payload), options);

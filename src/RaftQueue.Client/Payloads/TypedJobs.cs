@@ -19,19 +19,38 @@ internal static class TypedJobs
         // The default maximum would silently shorten every delay. Templates omit this, so that derived types do not inherit it.
         if (retry is { Max: null } && retry.Base > DefaultMaxRetryDelay)
             retry = retry with { Max = retry.Base };
-        if (options is null)
-            return template with { Payload = payload, Retry = retry };
-        return options with
-        {
-            Payload = payload,
-            Type = options.Type ?? template.Type,
-            DeclaredQueue = template.DeclaredQueue,
-            MaxAttempts = options.MaxAttempts ?? template.MaxAttempts,
-            Retry = options.Retry ?? retry,
-            Timeout = options.Timeout ?? template.Timeout,
-            Limits = options.Limits ?? template.Limits,
-        };
+        NewJob job = options is null
+            ? template with
+            {
+                Payload = payload,
+                Retry = retry,
+            }
+            : options with
+            {
+                Payload = payload,
+                Type = options.Type ?? template.Type,
+                DeclaredQueue = template.DeclaredQueue,
+                MaxAttempts = options.MaxAttempts ?? template.MaxAttempts,
+                Retry = options.Retry ?? retry,
+                Timeout = options.Timeout ?? template.Timeout,
+                Limits = options.Limits ?? template.Limits,
+                Priority = options.Priority ?? template.Priority,
+                Keep = options.Keep ?? template.Keep,
+                KeepDead = options.KeepDead ?? template.KeepDead,
+            };
+        return options?.Unique is null && template.Unique is { } unique ? DerivedKeys.Add(job, unique) : job;
     }
+
+    /// <summary>Rejects a list of jobs in a call for one job, because no handler of its items would receive it.</summary>
+    /// <exception cref="ArgumentException">The payload is such a list, and the options do not name a job type.</exception>
+    public static T RequireSingle<T>(T payload, NewJob? options) =>
+        options?.Type is null && JobTypes.IsListOfJobs(payload)
+            ? throw new ArgumentException(
+                "This call creates one job, but the payload is a list. For one job per item, use EnqueueManyAsync or repeat "
+                    + "the call. For one job with the whole list, wrap the list in a record or pass NewJob.Of(list).",
+                nameof(payload)
+            )
+            : payload;
 
     /// <summary>Returns the queue that a payload type declares, or null.</summary>
     public static string? QueueOf(Type type) => TemplateOf(type).DeclaredQueue;
@@ -50,6 +69,14 @@ internal static class TypedJobs
             type = Nullable.GetUnderlyingType(type) ?? type;
             NewJob inherited = type.BaseType is { } parent ? TemplateOf(parent) : new NewJob();
             JobOptionsAttribute? own = type.GetCustomAttribute<JobOptionsAttribute>(inherit: false);
+            if (own?.Settings.Unique is { } unique && (unique.Until == UniqueUntil.Window) != unique.Window.HasValue)
+            {
+                throw new ArgumentException(
+                    $"The [JobOptions] of {type} are invalid. UniqueWindowSeconds is required with UniqueUntil.Window, "
+                        + "and is not allowed with other values."
+                );
+            }
+
             return new NewJob
             {
                 Type = JobTypes.NameOf(type),
@@ -58,6 +85,10 @@ internal static class TypedJobs
                 Retry = Inherit(own?.Settings.Retry, inherited.Retry),
                 Timeout = own?.Settings.Timeout ?? inherited.Timeout,
                 Limits = own?.Settings.Limits ?? inherited.Limits,
+                Priority = own?.Settings.Priority ?? inherited.Priority,
+                Keep = own?.Settings.Keep ?? inherited.Keep,
+                KeepDead = own?.Settings.KeepDead ?? inherited.KeepDead,
+                Unique = own?.Settings.Unique ?? inherited.Unique,
             };
         });
 

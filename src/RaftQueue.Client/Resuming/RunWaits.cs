@@ -115,7 +115,7 @@ internal sealed partial class RunWaits(ResumableRun run)
 
         try
         {
-            IEnumerable<NewJob> created = children.Select(child => run.Client.ToJob(child, options: null));
+            IEnumerable<NewJob> created = children.Select(child => run.Client.ItemToJob(child, options: null));
             NewJob[] jobs = [.. created.Select(job => job with { Queue = run.QueueOf(job) })];
             return (jobs, isCompared ? ChildDigest.Of(jobs) : null);
         }

@@ -88,7 +88,7 @@ public sealed class JobRoutingTests
 
     [Fact]
     public Task AListDoesNotRunInTheHandlerOfAnotherElementType() =>
-        AssertNotHandledAsync<List<Welcome>, List<Invoice>>([new(1)]);
+        AssertNotHandledAsync<List<Welcome>, NewJob>(NewJob.Of<List<Invoice>>([new(1)]));
 
     [Fact]
     public async Task AnyCollectionRunsInTheHandlerOfItsElementType()
@@ -96,9 +96,9 @@ public sealed class JobRoutingTests
         Handle<List<Welcome>>();
         Handle<List<Invoice>>();
         await using ServiceProvider services = Build(out TestQueue queue);
-        await queue.Client.EnqueueAsync<IReadOnlyList<Invoice>>("q", [new(1)]);
-        await queue.Client.EnqueueAsync("q", new[] { new Invoice(2) });
-        await queue.Client.EnqueueAsync<object>("q", Enumerable.Range(3, 1).Select(id => new Invoice(id)));
+        await queue.Client.EnqueueAsync("q", NewJob.Of<IReadOnlyList<Invoice>>([new(1)]));
+        await queue.Client.EnqueueAsync("q", NewJob.Of(new[] { new Invoice(2) }));
+        await queue.Client.EnqueueAsync("q", NewJob.Of<object>(Enumerable.Range(3, 1).Select(id => new Invoice(id))));
         await queue.RunDueJobsAsync();
         Assert.Equal([1, 2, 3], _runs.Select(run => Assert.IsType<List<Invoice>>(run.Payload).Single().Id));
     }

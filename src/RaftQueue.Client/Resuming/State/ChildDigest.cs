@@ -15,26 +15,28 @@ internal static class ChildDigest
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(json)), 0, DigestBytes);
     }
 
-    private static string PayloadOf(NewJob job)
+    /// <summary>Returns the payload as compact JSON with sorted keys, optionally without one top-level member.</summary>
+    public static string PayloadOf(NewJob job, string? ignoredMember = null)
     {
         if (job.PayloadBytes is { } bytes)
             return Quote(Convert.ToBase64String(bytes));
         using var json = JsonDocument.Parse(job.Payload?.Text ?? "null", new() { MaxDepth = ClientJson.MaxDepth });
-        return Format(json.RootElement);
+        return Format(json.RootElement, ignoredMember);
     }
 
-    private static string Format(JsonElement value) =>
+    private static string Format(JsonElement value, string? ignoredMember = null) =>
         value.ValueKind switch
         {
-            JsonValueKind.Object => "{" + string.Join(',', FormatMembers(value)) + "}",
-            JsonValueKind.Array => "[" + string.Join(',', value.EnumerateArray().Select(Format)) + "]",
+            JsonValueKind.Object => "{" + string.Join(',', FormatMembers(value, ignoredMember)) + "}",
+            JsonValueKind.Array => "[" + string.Join(',', value.EnumerateArray().Select(item => Format(item))) + "]",
             JsonValueKind.String => Quote(value.GetString()),
             _ => value.GetRawText(),
         };
 
-    private static IEnumerable<string> FormatMembers(JsonElement value) =>
+    private static IEnumerable<string> FormatMembers(JsonElement value, string? ignoredMember) =>
         value
             .EnumerateObject()
+            .Where(member => member.Name != ignoredMember)
             .OrderBy(member => member.Name, StringComparer.Ordinal)
             .Select(member => $"{Quote(member.Name)}:{Format(member.Value)}");
 

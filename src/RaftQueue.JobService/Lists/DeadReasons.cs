@@ -13,6 +13,7 @@ namespace RaftQueue.JobService;
 public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long Others)
 {
     private const int JobsPerPage = 1000;
+    private const string CausePrefix = " ---> ";
 
     /// <summary>
     /// The maximum number of error groups in the report. Up to <c>MaxTracked</c> groups are tracked while counting, and the most
@@ -72,12 +73,29 @@ public sealed partial record DeadReasons(IReadOnlyList<DeadReason> Reasons, long
         IdsAndNumbers().Replace(text, static match => match.Groups[1].Success ? match.Value : "#");
 
     /// <summary>
-    /// Returns the most informative line of an error: the last line of a Python traceback, otherwise the first.
+    /// Matches the end of the first chain of .NET inner exceptions, or a low-level cause that says less than its wrapper, which
+    /// names the server or the timeout.
+    /// </summary>
+    [GeneratedRegex(
+        @"^ +--- End of inner|^ ---> System\.(?:Net\.Sockets\.Socket|ComponentModel\.Win32|Timeout)Exception",
+        RegexOptions.None,
+        matchTimeoutMilliseconds: 1000
+    )]
+    private static partial Regex EndOfCauses();
+
+    /// <summary>
+    /// Returns the most informative line of an error: the last line of a Python traceback, the innermost .NET exception, or else
+    /// the first line. Keep it in sync with the dashboard's format.js.
     /// </summary>
     private static string Headline(string error)
     {
         string[] lines = error.Trim().Split('\n');
-        return lines[lines[0].StartsWith("Traceback", StringComparison.Ordinal) ? ^1 : 0].Trim();
+        if (lines[0].StartsWith("Traceback", StringComparison.Ordinal))
+            return lines[^1].Trim();
+        string? cause = lines
+            .TakeWhile(line => !EndOfCauses().IsMatch(line))
+            .LastOrDefault(line => line.StartsWith(CausePrefix, StringComparison.Ordinal));
+        return (cause?[CausePrefix.Length..] ?? lines[0]).Trim();
     }
 
     private sealed class Tally(string text)

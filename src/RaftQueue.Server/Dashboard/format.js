@@ -76,10 +76,19 @@ export const timeRange = (from, to) =>
 /** Formats a share between 0 and 1. A small share is not rounded to zero. */
 export const percent = (share) => `${rate(100 * share)}%`;
 
-/** Returns the most informative line of an error: the last line of a Python traceback, otherwise the first line. */
+const causePrefix = ' ---> ';
+const endOfCauses = /^ +--- End of inner|^ ---> System\.(?:Net\.Sockets\.Socket|ComponentModel\.Win32|Timeout)Exception/;
+
+/**
+ * Returns the most informative line of an error: the last line of a Python traceback, the innermost .NET exception, or else the
+ * first line. Must match DeadReasons.cs.
+ */
 export function headline(error) {
   const lines = error.trim().split('\n');
-  return lines.at(lines[0].startsWith('Traceback') ? -1 : 0).trim();
+  if (lines[0].startsWith('Traceback')) return lines.at(-1).trim();
+  const end = lines.findIndex((line) => endOfCauses.test(line));
+  const cause = lines.slice(0, end < 0 ? lines.length : end).findLast((line) => line.startsWith(causePrefix));
+  return (cause?.slice(causePrefix.length) ?? lines[0]).trim();
 }
 
 /** Must match DeadReasons.cs. The only group matches a status code, which has a label before it or a reason phrase after it. */

@@ -1,8 +1,9 @@
 // Reads paginated job lists, and retries jobs safely even if the list is a few seconds out of date.
-import { change, get } from './api.js';
+import { ApiError, change, get } from './api.js';
 import { withoutIds } from './format.js';
 
 const maxPageSize = 1000;
+const pollMs = 200;
 
 /** Whether an error contains the text, either literally or after its IDs and numbers are replaced with #. */
 const has = (error, text) => [error, withoutIds(error)].some((one) => one.toLowerCase().includes(text));
@@ -34,6 +35,25 @@ export async function readJobs(path, fields, wanted = Infinity, isEnough = () =>
     ({ next, searchedPercent } = page);
   } while (next && jobs.length < wanted && !isEnough(jobs.length, { jobs, searchedPercent }));
   return { jobs, next };
+}
+
+/** Converts a filter from the URL to that of a bulk operation. */
+export function bulkFilter(filter) {
+  const { order: _, ...criteria } = filter;
+  return Object.fromEntries(Object.entries(criteria).map(([name, values]) => [name, name === 'tag' ? values : values[0]]));
+}
+
+/** Waits until a bulk operation is done, and returns its counts. */
+export async function waitForOperation(id) {
+  for (;;) {
+    const operation = await get(`operations/${id}`).catch((error) => {
+      throw new ApiError(0, { title: error.message }); // the operation continues, so its outcome is unknown
+    });
+    if (operation.state === 'done') return operation;
+    await new Promise((resolve) => {
+      setTimeout(resolve, pollMs);
+    });
+  }
 }
 
 /** Whether a job is external and was completed with an error, like a rejected approval. Only its own page reopens it. */

@@ -27,8 +27,12 @@ export const deadReasons = {
   external: 'its event reported a failure',
 };
 
+/** Lets a qualified name, such as Shop.Billing.Charge, wrap between its parts. Copying it yields the original text. */
+export const breakable = (text) =>
+  text.split(/(?<=[.<,/\\]|::)(?=\p{L})/u).map((part, index) => (index === 0 ? part : html`<wbr />${part}`));
+
 /** A link to a job, which shows its type and short ID. */
-export const JobLink = ({ job }) => html`<a href=${to('jobs', job.id)} title=${job.id}>${job.type ?? 'Job'} <span
+export const JobLink = ({ job }) => html`<a href=${to('jobs', job.id)} title=${job.id}>${breakable(job.type ?? 'Job')} <span
   class="short-id">${shortId(job.id)}</span></a>`;
 
 /** A link to a job, followed by a payload preview that helps to identify the job. */
@@ -83,7 +87,7 @@ export function Heading({ title, children }) {
   useEffect(() => {
     document.title = `${title} · RaftQueue`;
   }, [title]);
-  return html`<header class="heading"><h1>${title}</h1><div class="buttons">${children}</div></header>`;
+  return html`<header class="heading"><h1>${breakable(title)}</h1><div class="buttons">${children}</div></header>`;
 }
 
 /**

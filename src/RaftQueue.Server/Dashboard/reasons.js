@@ -2,9 +2,9 @@
 import { html, useRef, useState } from './lib/preact.js';
 import { get, useLive } from './api.js';
 import { to } from './address.js';
-import { count, headline, plural, withoutIds } from './format.js';
-import { readJobs, retry } from './job-lists.js';
-import { Action, deadReasons } from './parts.js';
+import { count, plural } from './format.js';
+import { Action, breakable, deadReasons } from './parts.js';
+import { reasonsPath, retryMatching } from './search/retry-matching.js';
 import { may } from './session.js';
 
 /** Fetches the number of dead jobs for each failure reason. */
@@ -13,17 +13,9 @@ async function read(path) {
   return { counts: new Map(reasons.map(({ error, reason, count: jobs }) => [error ?? deadReasons[reason], jobs])), others };
 }
 
-const reasonOf = (job) => (job.error ? withoutIds(headline(job.error)) : deadReasons[job.reason]);
-
 /** `path` is the API request that lists the jobs, and `filter` is the same filter as parsed from the URL. */
 export function Reasons({ path, filter, retried }) {
-  const { queue, state: _, order: __, ...criteria } = filter;
-  const query = to('', '', criteria).split('?')[1];
-  const { data, error, refresh } = useLive(
-    `${queue ? `queues/${queue}/` : ''}dead/reasons${query ? `?${query}` : ''}`,
-    30_000,
-    read,
-  );
+  const { data, error, refresh } = useLive(reasonsPath(filter), 30_000, read);
   const known = useRef(new Set()); // a reason stays listed after its jobs are gone, so that the layout does not shift
   // Errors are not shown here because the job list below already shows them.
   if (!data) return !error && html`<p class="card quiet late" role="status">Loading failure reasons…</p>`;
@@ -39,11 +31,12 @@ export function Reasons({ path, filter, retried }) {
         ${
           text &&
           data.counts.size > 1 &&
-          html`<${Group} key="" reason=${`All matching "${text}"`} jobs=${all} path=${path} finished=${finished} />`
+          html`<${Group} key="" reason=${`All matching "${text}"`} jobs=${all} path=${path} filter=${filter}
+            finished=${finished} />`
         }
         ${[...known.current].map(
           (reason) => html`
-          <${Group} key=${reason} reason=${reason} jobs=${data.counts.get(reason) ?? 0} path=${path}
+          <${Group} key=${reason} reason=${reason} jobs=${data.counts.get(reason) ?? 0} path=${path} filter=${filter}
             link=${to('jobs', '', { ...filter, error: reason })} finished=${finished} />`,
         )}
       </ul>
@@ -52,36 +45,29 @@ export function Reasons({ path, filter, retried }) {
 }
 
 /** One failure reason. Without a `link`, the group covers all jobs that `path` lists, regardless of their reason. */
-function Group({ reason, jobs, path, link, finished }) {
+function Group({ reason, jobs, path, filter, link, finished }) {
   const [progress, setProgress] = useState(null);
   const retryAll = async () => {
-    let done = 0;
-    let left = 0;
+    let result = null;
     try {
-      const dead = (await readJobs(path, 'reason,error')).jobs.filter((job) => !link || reasonOf(job) === reason);
-      for (const { id } of dead) {
-        setProgress(`${count(done + left)} of ${count(dead.length)}…`);
-        try {
-          if (await retry(id)) done++;
-          else left++;
-        } catch (error) {
-          if (error.status !== 404 && error.status !== 409) throw error;
-          left++; // the job was deleted, or another job holds its unique key
-        }
-      }
+      const { changed, skipped } = await retryMatching(path, filter, link ? reason : null, (total) =>
+        setProgress(total.needsPage ? `${count(total.changed)} so far. Keep this page open…` : 'Retrying in the background…'),
+      );
+      result = `${count(changed)} retried${skipped > 0 ? `, ${count(skipped)} skipped` : ''}`;
     } finally {
-      setProgress(`${count(done)} retried${left > 0 ? `, ${count(left)} skipped` : ''}`);
+      setProgress(result);
       await finished();
     }
   };
+  const name = breakable(reason);
   const question = {
     title: `Retry ${plural(jobs, 'job')}?`,
-    text: `${reason}. The jobs will run again with their attempt counts reset. Keep this page open until the retry finishes.`,
+    text: `${reason}. The jobs will run again with their attempt counts reset.`,
     yes: 'Retry jobs',
   };
   return html`
     <li>
-      ${link ? html`<a class="clip" href=${link} title=${reason}>${reason}</a>` : html`<strong class="clip">${reason}</strong>`}
+      ${link ? html`<a class="clip" href=${link} title=${reason}>${name}</a>` : html`<strong class="clip">${name}</strong>`}
       <span role="status">${progress}</span>
       <span>${plural(jobs, 'job')}</span>
       ${

@@ -158,6 +158,28 @@ public sealed class SessionTests(Chromium chromium, SecuredCluster cluster) : IC
     }
 
     [Fact]
+    public async Task ALimitedTokenRetriesAReasonInAllOfItsQueues()
+    {
+        string[] queues = ["team-a", "team-b", "rival"];
+        foreach (string queue in queues)
+            await cluster.PostAsync($"v1/queues/{queue}/jobs", """{"state":"dead","error":"Printer 7 is jammed"}""");
+        JsonElement team = await cluster.PostAsync(
+            "v1/tokens",
+            """{"name":"printing","roles":["read","operate"],"queues":["team-*"]}"""
+        );
+        await chromium.VisitAsync(cluster.Http(1), "cluster", async page =>
+        {
+            await SignInAsync(page, team.GetProperty("token").GetString()!);
+            await page.GotoAsync(new Uri(cluster.Http(1), "#/jobs?state=dead").AbsoluteUri);
+            await Button(page, "Retry matching: Printer # is jammed").ClickAsync();
+            await Button(page, "Retry jobs").ClickAsync();
+            await Expect(page.GetByText("2 retried")).ToBeVisibleAsync();
+        });
+        foreach (string queue in queues)
+            await cluster.DeleteAsync($"v1/queues/{queue}?force=true");
+    }
+
+    [Fact]
     public Task ATokenIsCreatedRotatedAndRevokedAndTheAuditLogShowsIt() =>
         chromium.VisitAsync(cluster.Http(1), "tokens", async page =>
         {

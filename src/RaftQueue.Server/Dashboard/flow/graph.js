@@ -38,7 +38,15 @@ function isConnected(nodes, edges) {
 }
 
 /** The type that all of the jobs share. */
+const maxTypeLength = 20;
 const typeOf = (jobs) => (jobs.every((job) => job.type === jobs[0].type) ? (jobs[0].type ?? 'Job') : 'Various types');
+
+/** A box has room for one short line, so a long type omits its namespaces. */
+const Type = ({ jobs }) => {
+  const type = typeOf(jobs);
+  const shown = type.length > maxTypeLength ? type.replace(/(?:\w+(?:\.|::))+(?=\w)/g, '…') : type;
+  return html`<strong class="clip" title=${type}>${shown}</strong>`;
+};
 
 const nameOf = ({ jobs }) => `${typeOf(jobs)} ${jobs.length === 1 ? shortId(jobs[0].id) : `(${plural(jobs.length, 'job')})`}`;
 
@@ -98,10 +106,10 @@ function Node({ node, isCurrent, open }) {
   return html`<li style=${style}>${
     isFold
       ? html`<button type="button" class=${kind} title=${title} aria-haspopup="dialog" onClick=${open}>
-        <strong class="clip">${typeOf(jobs)}</strong> <span>${plural(jobs.length, 'job')} ${mark}</span>
+        <${Type} jobs=${jobs} /> <span>${plural(jobs.length, 'job')} ${mark}</span>
         ${' '}<small class="clip">${summary}</small></button>`
       : html`<a class=${kind} href=${to('jobs', job.id)} title=${title} aria-current=${isCurrent ? 'true' : null}>
-        <strong class="clip">${typeOf(jobs)}</strong> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
+        <${Type} jobs=${jobs} /> <small class="clip">${shortId(job.id)} in ${job.queue}</small>
         ${' '}<span><${State} of=${hasMoved(job) ? 'moved' : job.state} /> ${mark}</span></a>`
   }</li>`;
 }

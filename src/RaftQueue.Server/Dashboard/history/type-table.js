@@ -2,6 +2,7 @@
 import { html } from '../lib/preact.js';
 import { to } from '../address.js';
 import { count, duration, percent } from '../format.js';
+import { breakable } from '../parts.js';
 
 const time = (ms) => (ms === undefined ? '–' : duration(ms));
 const times = (median, p95) => html`<span>${time(median)} <small>${time(p95)}</small></span>`;
@@ -56,7 +57,7 @@ export function TypeTable({ stats: { types, others, period, gaps }, sort, link, 
   const row = ({ queue, type, partial, total, steps }) => html`
     <tr key="${queue} ${type}">
       <td data-label="Type"><span>
-        <a href="${to('queues', queue, { period })}&type=${encodeURIComponent(type)}">${type || 'No type'}</a>
+        <a href="${to('queues', queue, { period })}&type=${encodeURIComponent(type)}">${breakable(type || 'No type')}</a>
         ${hasQueues && html` <small>${queue}</small>`}${partial && gaps.length === 0 && html` <small>incomplete</small>`}
       </span></td>
       <${Cells} total=${total} steps=${steps} />

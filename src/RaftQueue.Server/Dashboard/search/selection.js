@@ -1,12 +1,11 @@
 // Selects jobs in a list, and retries, cancels or deletes them. The result accounts for every selected job.
 import { html, useState } from '../lib/preact.js';
-import { ApiError, change, get } from '../api.js';
+import { ApiError, change } from '../api.js';
 import { count, plural } from '../format.js';
-import { isRejected, retry } from '../job-lists.js';
+import { isRejected, retry, waitForOperation } from '../job-lists.js';
 import { Action } from '../parts.js';
 
 const skipped = 'skipped (state changed, or unique key in use)';
-const pollMs = 200;
 
 async function cancel(id) {
   const { state } = await change('DELETE', `jobs/${id}`);
@@ -18,15 +17,8 @@ async function remove(jobs) {
   const state = [...new Set(jobs.map((job) => job.state))]; // the rows of a search may be outdated
   const filter = { queue: jobs[0].queue, id: jobs.map((job) => job.id), state };
   const { operation } = await change('POST', 'jobs/bulk', { action: 'delete', filter });
-  for (;;) {
-    const { state: progress, changed } = await get(`operations/${operation}`).catch((error) => {
-      throw new ApiError(0, { title: error.message }); // the operation continues, so its outcome is unknown
-    });
-    if (progress === 'done') return jobs.map((_, index) => (index < changed ? 'deleted' : 'skipped (state changed, or gone)'));
-    await new Promise((resolve) => {
-      setTimeout(resolve, pollMs);
-    });
-  }
+  const { changed } = await waitForOperation(operation);
+  return jobs.map((_, index) => (index < changed ? 'deleted' : 'skipped (state changed, or gone)'));
 }
 
 /** `run` handles the jobs that have the same `batchBy` field, and returns an outcome for each. */

@@ -8,7 +8,7 @@ import { Explanation } from '../history/lost-jobs.js';
 import { Timeline } from '../history/timeline.js';
 import { JobLog, ReleaseNotice, useJobLog } from '../job-log.js';
 import { parseJob, pretty } from '../json.js';
-import { Action, Copyable, Failure, Heading, State, Time, deadReasons } from '../parts.js';
+import { Action, Copyable, Failure, Heading, State, Time, deadReasons, breakable } from '../parts.js';
 import { PayloadForm } from '../payload-form.js';
 import { ExternalButtons } from '../resume/external.js';
 import { CurrentSleep, earlyRunQuestion } from '../resume/sleep.js';
@@ -86,7 +86,7 @@ function LastFailure({ job }) {
   return html`
     <section class="card">
       <h2>${title} ${!isDead && html`<small>attempt ${attemptOfLimit(job)}${next}</small>`}</h2>
-      <strong class="error">${withShortId(headline(job.error))}</strong>
+      <strong class="error">${breakable(withShortId(headline(job.error)))}</strong>
       <${Explanation} error=${job.error} />
       ${job.error.trim().includes('\n') && html`<${ErrorText} error=${job.error} label=${title} />`}
     </section>`;
@@ -284,7 +284,7 @@ const Attempt = ({ attempt: { attempt, outcome, worker, startedAt, endedAt, erro
     ${reason && html`<div class="quiet">${reason}</div>`}
     ${
       error &&
-      html`<details open=${isOpen}><summary class="error">${headline(error)}</summary><${ErrorText}
+      html`<details open=${isOpen}><summary class="error">${breakable(headline(error))}</summary><${ErrorText}
       error=${error} label="Error" /><${Explanation} error=${error} /></details>`
     }
   </li>`;

@@ -3,7 +3,7 @@ import { html, useReducer, useState } from '../lib/preact.js';
 import { change, useLive } from '../api.js';
 import { to } from '../address.js';
 import { count, list } from '../format.js';
-import { readJobs } from '../job-lists.js';
+import { bulkFilter, readJobs } from '../job-lists.js';
 import { JobTable, shownFields } from '../job-table.js';
 import { Action, Failure, Heading, stateName } from '../parts.js';
 import { Reasons } from '../reasons.js';
@@ -65,10 +65,7 @@ export function Jobs({ filter: address }) {
     redraw();
   };
   const begin = async ({ action, done }, states) => {
-    const { order: _, ...criteria } = filter;
-    const fields = Object.fromEntries(
-      Object.entries(criteria).map(([name, values]) => [name, name === 'tag' ? values : values[0]]),
-    );
+    const fields = bulkFilter(filter);
     const { operation: id } = await change('POST', 'jobs/bulk', {
       action,
       filter: { ...fields, ...(states[0] === 'retrying' ? { state: undefined, retrying: true } : { state: states }) },

@@ -1,11 +1,47 @@
-using System.Globalization;
-using System.Text.Json;
-
 namespace RaftQueue.Client;
 
 public sealed partial class RaftQueueClient
 {
-    private const int MaxDependencies = 10_000;
+    /// <summary>
+    /// Enqueues one job for each object, in the queue that its type declares: <c>await client.EnqueueManyAsync(mails)</c>.
+    /// </summary>
+    /// <remarks>
+    /// The call is atomic for up to 1,000 jobs and 7 MiB in one queue. Otherwise it sends several requests, which keep the order
+    /// within each queue. All payloads are serialized before the first request.
+    /// </remarks>
+    /// <param name="payloads">The payloads, which can have different types.</param>
+    /// <param name="options">Settings for every job, which take precedence over those of its type.</param>
+    /// <param name="idempotencyKey">
+    /// An optional key of at most 120 characters. Repeating the call with the same key and payloads enqueues only the jobs that
+    /// are missing. By default, the cluster retains the key for an hour.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait. Some or all of the jobs may still be enqueued.</param>
+    /// <returns>One result for each payload, in the same order.</returns>
+    /// <exception cref="ArgumentException">A job has no queue, or the options have a unique key.</exception>
+    /// <exception cref="RaftQueueException">
+    /// A request was rejected, or the cluster could not be reached in time. Nothing was enqueued unless
+    /// <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
+    /// </exception>
+    public Task<IReadOnlyList<EnqueuedJob>> EnqueueManyAsync<T>(
+        IEnumerable<T> payloads,
+        NewJob? options = null,
+        string? idempotencyKey = null,
+        CancellationToken cancellationToken = default
+    ) => new BatchSender(this).SendAsync(queue: null, payloads, options, idempotencyKey, cancellationToken);
+
+    /// <summary>Enqueues one job for each object in the given queue, which is created if it does not exist.</summary>
+    /// <inheritdoc cref="EnqueueManyAsync{T}(IEnumerable{T}, NewJob?, string?, CancellationToken)"/>
+    public Task<IReadOnlyList<EnqueuedJob>> EnqueueManyAsync<T>(
+        string queue,
+        IEnumerable<T> payloads,
+        NewJob? options = null,
+        string? idempotencyKey = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(queue);
+        return new BatchSender(this).SendAsync(queue, payloads, options, idempotencyKey, cancellationToken);
+    }
 
     /// <summary>
     /// Enqueues up to 10,000 jobs and a continuation job that starts when all of them have succeeded. The continuation can read
@@ -38,84 +74,11 @@ public sealed partial class RaftQueueClient
     /// A request was rejected, or the cluster could not be reached in time. Nothing was enqueued unless
     /// <see cref="RaftQueueException.IsOutcomeUnknown"/> is true.
     /// </exception>
-    public async Task<EnqueuedJob> BatchAsync(
+    public Task<EnqueuedJob> BatchAsync(
         string queue,
         IReadOnlyList<NewJob> jobs,
         NewJob continuation,
         string? idempotencyKey = null,
         CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentNullException.ThrowIfNull(jobs);
-        ArgumentNullException.ThrowIfNull(continuation);
-        List<string> dependsOn = [.. continuation.DependsOn ?? []];
-        if (dependsOn.Count + jobs.Count > MaxDependencies)
-            throw new ArgumentException($"A job can depend on at most {MaxDependencies} other jobs.", nameof(jobs));
-        string lastQueue = continuation.Queue ?? continuation.DeclaredQueue ?? queue;
-        NewJob last = continuation with { Queue = null };
-        if (jobs.Count == 0)
-            return await EnqueueAsync(lastQueue, last, idempotencyKey, cancellationToken: cancellationToken)
-                .ConfigureAwait(false);
-        if (lastQueue == queue && SplitIntoRequests([.. jobs, last]).Count == 1)
-        {
-            string[] names = [.. jobs.Select((_, i) => i.ToString(CultureInfo.InvariantCulture))];
-            last = last with { DependsOn = [.. dependsOn, .. names.Select(name => "#" + name)] };
-            NewJob[] all = [.. jobs.Select((job, i) => job with { Ref = names[i] }), last];
-            return (
-                await EnqueueBatchAsync(queue, all, idempotencyKey, cancellationToken: cancellationToken).ConfigureAwait(false)
-            )[^1];
-        }
-
-        int before = dependsOn.Count;
-        try
-        {
-            foreach ((int i, IReadOnlyList<NewJob> part) in SplitIntoRequests(jobs).Index())
-            {
-                string? key = idempotencyKey is null ? null : $"{idempotencyKey}:{i}";
-                dependsOn.AddRange(
-                    (
-                        await EnqueueBatchAsync(queue, part, key, cancellationToken: cancellationToken).ConfigureAwait(false)
-                    ).Select(job => job.Id)
-                );
-            }
-
-            return await EnqueueAsync(
-                    lastQueue,
-                    last with
-                    {
-                        DependsOn = dependsOn,
-                    },
-                    idempotencyKey,
-                    cancellationToken: cancellationToken
-                )
-                .ConfigureAwait(false);
-        }
-        catch (RaftQueueException exception) when (dependsOn.Count > before && !exception.IsOutcomeUnknown)
-        {
-            throw PartlyEnqueued(
-                $"{dependsOn.Count - before} of {jobs.Count} jobs were enqueued, but the continuation was not",
-                exception
-            );
-        }
-    }
-
-    private static List<List<NewJob>> SplitIntoRequests(IReadOnlyList<NewJob> jobs)
-    {
-        var parts = new List<List<NewJob>>();
-        long bytes = 0;
-        foreach (NewJob job in jobs)
-        {
-            int length = JsonSerializer.SerializeToUtf8Bytes(job, ClientJson.Relaxed.NewJob).Length;
-            bytes += length;
-            if (parts.Count == 0 || parts[^1].Count == MaxJobs || bytes > MaxBytes)
-            {
-                parts.Add([]);
-                bytes = length;
-            }
-
-            parts[^1].Add(job);
-        }
-
-        return parts;
-    }
+    ) => new BatchSender(this).SendWithContinuationAsync(queue, jobs, continuation, idempotencyKey, cancellationToken);
 }

@@ -8,8 +8,8 @@ namespace RaftQueue.Client;
 public sealed partial class RaftQueueClient
 {
     /// <summary>The maximum number of jobs in one request.</summary>
-    private const int MaxJobs = 1000;
-    private const int MaxBytes = 7 << 20;
+    internal const int MaxJobs = 1000;
+    internal const int MaxBytes = 7 << 20;
 
     private static readonly TimeSpan DefaultEnqueueWait = TimeSpan.FromSeconds(10);
     private readonly ConcurrentDictionary<string, RequestBatcher<NewJob, EnqueuedJob>> _enqueues = new(StringComparer.Ordinal);

@@ -15,7 +15,9 @@ public sealed record DashboardAccess
     /// </summary>
     public bool CanEdit { get; init; }
 
-    /// <summary>Whether the user may see payloads, results and job logs. The default is true.</summary>
+    /// <summary>
+    /// Whether the user may see payloads, results and job logs. The default is true. Errors, progress and tags are always shown.
+    /// </summary>
     public bool CanReadPayloads { get; init; } = true;
 
     /// <summary>

@@ -7,6 +7,8 @@ namespace RaftQueue.AspNetCore;
 /// <summary>Checks a request that the application has authorized, and forwards it with the user's permissions.</summary>
 internal sealed class DashboardProxy(Func<ClaimsPrincipal, DashboardAccess> accessOf, NodeForwarder forwarder)
 {
+    private const int MaxEscapedNameLength = 400;
+
     private static readonly string[] NameClaims =
     [
         "preferred_username",
@@ -88,6 +90,8 @@ internal sealed class DashboardProxy(Func<ClaimsPrincipal, DashboardAccess> acce
         };
         string?[] names = [access.UserName, user.Identity?.Name, .. NameClaims.Select(claim => user.FindFirst(claim)?.Value)];
         string name = Array.Find(names, each => !string.IsNullOrEmpty(each)) ?? "anonymous";
+        while (Uri.EscapeDataString(name).Length > MaxEscapedNameLength)
+            name = name[..Math.Min(name.Length - 1, MaxEscapedNameLength)];
         return $"{Uri.EscapeDataString(name)};{roles};{string.Join(',', access.Queues)};{access.CanReadPayloads}";
     }
 }

@@ -78,9 +78,10 @@ internal sealed partial class NodeForwarder(string? clientName)
 
     private static HttpRequestMessage CreateRequest(HttpRequest incoming, Uri server, string path, byte[] body)
     {
+        // A node that would ignore the user's permissions does not serve this prefix.
         var request = new HttpRequestMessage(
             HttpMethod.Parse(incoming.Method),
-            new Uri(server, path + QueryString.Create(incoming.Query).Value)
+            new Uri(server, $"as-user/{path}{QueryString.Create(incoming.Query).Value}")
         );
         foreach (string name in RequestHeaders)
         {

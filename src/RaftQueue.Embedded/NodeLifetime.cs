@@ -21,10 +21,13 @@ internal sealed partial class NodeLifetime(
 ) : IHostedLifecycleService, IHealthCheck, IDisposable
 {
     private static readonly TimeSpan LockRetryInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan DirectoryCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly ILogger _logger = loggers.CreateLogger("RaftQueue.Node");
     private readonly Lock _starting = new();
     private volatile EmbeddedNode? _node;
+
+    private bool HasData => File.Exists(Path.Combine(directory, "identity"));
 
     /// <summary>Points the client at the node, unless the settings are meant for a cluster. Blocks until it is ready.</summary>
     public void Connect(RaftQueueClientSettings settings)
@@ -35,7 +38,7 @@ internal sealed partial class NodeLifetime(
                 _node ??= Start();
             (settings.Servers, settings.Token) = ([_node.Address], _node.Token);
         }
-        else if (settings.Servers.Count > 0 && File.Exists(Path.Combine(directory, "identity")))
+        else if (settings.Servers.Count > 0 && HasData)
         {
             throw new InvalidOperationException(
                 $"The connection '{options.ConnectionName}' names a cluster, so the jobs in '{directory}' would never run. "
@@ -118,11 +121,19 @@ internal sealed partial class NodeLifetime(
     /// <summary>A failed sync must not be retried, so the node is not restarted within this process.</summary>
     private async Task WatchAsync(EmbeddedNode node)
     {
-        if (await node.Ended.ConfigureAwait(false) is not { } failure)
+        // A deployment can delete the directory, and writes to its open files would still succeed.
+        while (!node.Ended.IsCompleted && HasData)
+            await Task.WhenAny(node.Ended, Task.Delay(DirectoryCheckInterval)).ConfigureAwait(false);
+        Exception? failure = node.Ended.IsCompleted
+            ? await node.Ended.ConfigureAwait(false)
+            : new DirectoryNotFoundException("The data directory was deleted or moved.");
+        if (failure is null)
             return;
         LogFailed(_logger, failure, directory);
         Environment.ExitCode = 1;
+        Task stopped = node.StopAsync(); // No job may be confirmed while the application shuts down.
         application.StopApplication();
+        await stopped.ConfigureAwait(false);
     }
 
     [LoggerMessage(LogLevel.Information, "Jobs are stored in {Directory}, without replication. Keep it across deployments.")]

@@ -51,7 +51,9 @@ public sealed class AuditService : IDisposable
             : "failed";
         if (caller.User is { } user)
             request = request with { Address = $"{request.Address}{UserSeparator}{Uri.EscapeDataString(user)}" };
-        return RecordAsync(caller.Name, policy, request, outcome, $"{request.Protocol} {request.Operation} {result}");
+        // An entry without a name is treated as a failed authentication.
+        string token = caller.Name.Length > 0 ? caller.Name : "(none)";
+        return RecordAsync(token, policy, request, outcome, $"{request.Protocol} {request.Operation} {result}");
     }
 
     /// <summary>Records a request without a valid token. Anyone can send these, so each protocol has one budget.</summary>

@@ -14,8 +14,12 @@ public sealed class AuditThrottle
     public const int MaxFailures = 30;
     public const int MaxSuccesses = 1_000;
 
+    /// <summary>How many users of one token have their own budgets. The holder of a token can invent any number.</summary>
+    public const int MaxUsers = 32;
+
+    private readonly Dictionary<string, HashSet<string>> _users = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
-    private Dictionary<(string Token, string Kind), Budget> _budgets = [];
+    private Dictionary<(string Token, string? User, string Kind), Budget> _budgets = [];
 
     /// <summary>Returns whether to write the entry now. Otherwise, <see cref="EndInterval"/> reports it.</summary>
     /// <param name="operation">The action to report if the entry is counted together with different ones.</param>
@@ -25,8 +29,9 @@ public sealed class AuditThrottle
         int hash = entry.GetHashCode();
         lock (_gate)
         {
-            if (!_budgets.TryGetValue((entry.Token, entry.Kind), out Budget? budget))
-                _budgets.Add((entry.Token, entry.Kind), budget = new Budget());
+            var key = (entry.Token, UserWithBudget(entry), entry.Kind);
+            if (!_budgets.TryGetValue(key, out Budget? budget))
+                _budgets.Add(key, budget = new Budget());
             int repetitions = budget.Admitted.GetValueOrDefault(hash);
             if (repetitions >= MaxRepetitions)
             {
@@ -48,9 +53,13 @@ public sealed class AuditThrottle
     /// <summary>Renews all budgets, and returns entries that account for every request that was not admitted.</summary>
     public IReadOnlyList<AuditEntry> EndInterval()
     {
-        Dictionary<(string, string), Budget> ended;
+        Dictionary<(string, string?, string), Budget> ended;
         lock (_gate)
+        {
             (ended, _budgets) = (_budgets, []);
+            _users.Clear();
+        }
+
         return
         [
             .. ended.Values.SelectMany(
@@ -59,6 +68,15 @@ public sealed class AuditThrottle
             ),
             .. ended.Values.Select(static budget => budget.Others).OfType<AuditEntry>(),
         ];
+    }
+
+    private string? UserWithBudget(AuditEntry entry)
+    {
+        if (AuditService.OriginOf(entry).User is not { } user)
+            return null;
+        if (!_users.TryGetValue(entry.Token, out HashSet<string>? users))
+            _users.Add(entry.Token, users = new(StringComparer.Ordinal));
+        return users.Contains(user) || (users.Count < MaxUsers && users.Add(user)) ? user : null;
     }
 
     /// <summary>Adds an entry to a summary, which keeps only the members that all of its entries have in common.</summary>

@@ -44,7 +44,7 @@ public sealed class Caller
             TokenId = Token?.Id ?? 0,
             Queues = Queues,
             Owner = _owner,
-            KeepsHeaders = Has(Roles.Operate) && !ReadsPayloads,
+            KeepsHeaders = Has(Roles.Operate) && (!ReadsPayloads || (User is not null && !Has(Roles.Enqueue))),
         }.Write(new MessagePackWriter(encoded));
         return encoded.WrittenSpan.ToArray();
     }
@@ -149,10 +149,10 @@ public sealed class Caller
     /// <summary>
     /// Requires the enqueue role of a user who writes a job's content. A payload can decide which code runs, as with Hangfire.
     /// </summary>
-    internal void RequireEditing()
+    public void RequireEditing()
     {
         if (User is not null)
-            Require(Roles.Enqueue, "Editing a job or a schedule");
+            Require(Roles.Enqueue, "Editing the content of jobs");
     }
 
     internal bool HasEnqueued(scoped in JobView job) => _owner != 0 && job.Owner == _owner;

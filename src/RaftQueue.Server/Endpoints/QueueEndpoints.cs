@@ -78,6 +78,8 @@ internal static class QueueEndpoints
         var request = new QueueSettingsRequest(context.Server.Limits, context.Scratch, queue, replaceAll);
         if (context.Parse(request) is { } invalid)
             return invalid;
+        if (request.SetsDefaultContent)
+            context.Caller.RequireEditing();
         return await context.RespondAsync(
             context.Services.Queues.ConfigureAsync(context.Caller, request.Change!),
             (_, result) =>

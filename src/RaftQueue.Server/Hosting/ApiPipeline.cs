@@ -18,7 +18,7 @@ internal sealed class ApiPipeline : IHttpApplication<HttpContext>, IDisposable
 
     public ApiPipeline(ServerContext server)
     {
-        IApplicationBuilder app = new ApplicationBuilder(Services).UseRouting();
+        IApplicationBuilder app = new ApplicationBuilder(Services).UsePathBase(ActingUser.PathBase).UseRouting();
         RequestHandler.UseForUnmatchedRoutes(app, server);
         _pipeline = app.UseEndpoints(routes => WebHosting.MapApi(routes, server)).Build();
     }

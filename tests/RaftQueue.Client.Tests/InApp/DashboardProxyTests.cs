@@ -80,15 +80,16 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
                 await StatusAsync($"PATCH {job}", """{"delayMs":0}"""),
                 await StatusAsync($"PATCH {job}", """{"payload":1}"""),
                 await StatusAsync("PUT schedules/mail", """{"queue":"mail","cron":"0 0 1 1 *"}"""),
+                await StatusAsync("PATCH queues/mail", """{"defaults":{"headers":{"a":"b"}}}"""),
             ];
         _access = new() { CanReadPayloads = false };
         Assert.DoesNotContain("secret", await _http.GetStringAsync(job), StringComparison.Ordinal);
-        Assert.Equal("403 403 403", string.Join(' ', await TryAllAsync()));
+        Assert.Equal("403 403 403 403", string.Join(' ', await TryAllAsync()));
         _access = new() { CanOperate = true };
         Assert.Contains("secret", await _http.GetStringAsync(job), StringComparison.Ordinal);
-        Assert.Equal("200 403 403", string.Join(' ', await TryAllAsync()));
+        Assert.Equal("200 403 403 403", string.Join(' ', await TryAllAsync()));
         _access = _access with { CanEdit = true };
-        Assert.Equal("200 200 201", string.Join(' ', await TryAllAsync()));
+        Assert.Equal("200 200 201 200", string.Join(' ', await TryAllAsync()));
     }
 
     [Fact]
@@ -107,6 +108,42 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
         Assert.Equal(403, await StatusAsync("POST /team/v1/queues/mail/pause"));
         _access = new() { Queues = ["other"] };
         Assert.Equal(403, await StatusAsync("GET /team/v1/queues"));
+    }
+
+    [Fact]
+    public async Task OneUsersDenialsDoNotHideAnothersInTheAuditLog()
+    {
+        for (int i = 0; i < 35; i++)
+            await StatusAsync($"POST queues/other{i}/pause");
+        _access = new() { UserName = new string('語', 60) };
+        await StatusAsync("POST queues/other/pause");
+        Assert.StartsWith(
+            "語語",
+            (string?)(await _http.GetReplyAsync("audit")).Json["entries"]![0]!["user"],
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task ARequestThatHasLostItsUserIsRejected() =>
+        Assert.Equal(400, (await Client.Api.Http.GetReplyAsync($"{Client.Api.Servers[0]}as-user/v1/queues")).Status);
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task EveryShardOfAClusterEnforcesTheUsersQueues()
+    {
+        using var node = new ServedNode(1) { Settings = { ["Shards"] = "4" } };
+        await ServedNode.StartClusterAsync(node);
+        WebApplicationBuilder builder = CreateBuilder();
+        builder.Services.AddRaftQueue(node.Http);
+        await using WebApplication app = builder.Build();
+        app.MapRaftQueueDashboard("/", _ => _access).AllowAnonymous();
+        await app.StartAsync();
+        foreach (string queue in Enumerable.Range(0, 8).SelectMany(n => new[] { $"mail{n}", $"other{n}" }))
+        {
+            string id = (await app.Services.GetRequiredService<RaftQueueClient>().EnqueueAsync(queue, "Ada")).Id;
+            Assert.Equal(queue[0] == 'm' ? 200 : 403, await StatusAsync($"DELETE {app.Urls.Single()}/v1/jobs/{id}"));
+        }
     }
 
     [Fact]

@@ -42,7 +42,7 @@ check "the application gets no exporter" [ -z "$(find "$scratch/quick-start" -na
 publish "$scratch/bin"
 mkdir "$scratch/small" && mount -t tmpfs -o size=100m none "$scratch/small" || abort "a small disk is mounted"
 
-for scenario in idle_footprint crashes_overlap_and_move restore full_disk blocked_thread_pool; do
+for scenario in idle_footprint crashes_overlap_and_move restore deleted_directory full_disk blocked_thread_pool; do
   check "${scenario//_/ }" python3 -B $here/scenarios.py "$scratch" "$port" "$scenario"
 done
 finish

@@ -6,6 +6,7 @@ import itertools
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -121,7 +122,9 @@ def crashes_overlap_and_move():
     new.stop_under_load(signal.SIGTERM)
 
     run_guide_block("backup --from")
-    members = [{"Id": n, "Http": f"http://127.0.0.1:{first_port + n}", "Peer": f"127.0.0.1:{first_port + 4 + n}"} for n in (1, 2, 3)]
+    members = [
+        {"Id": n, "Http": f"http://127.0.0.1:{first_port + n}", "Peer": f"127.0.0.1:{first_port + 4 + n}"} for n in (1, 2, 3)
+    ]
     for n, member in enumerate(members, 1):
         own = {"NodeId": n, "DataDirectory": f"node{n}", "Http": member["Http"], "Peer": member["Peer"]}
         (home / f"node{n}.json").write_text(json.dumps({"RaftQueue": {"ClusterId": "shop", "Members": members} | own}))
@@ -148,6 +151,13 @@ def restore():
     app.stop_under_load(signal.SIGTERM)
     assert App().greet()
     await_confirmed_jobs()
+
+
+def deleted_directory():
+    app = App()
+    shutil.rmtree(home / "jobs-data")
+    app.await_log("was deleted or moved")
+    assert app.process.wait(60) == 1
 
 
 def full_disk():

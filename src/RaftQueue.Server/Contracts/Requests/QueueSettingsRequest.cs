@@ -60,6 +60,9 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
     /// <summary>The parsed settings. They are complete only if the body is valid.</summary>
     public QueueSettingsChange? Change { get; private set; }
 
+    /// <summary>Whether the request sets a default that selects a job's handler or is part of its input.</summary>
+    public bool SetsDefaultContent { get; private set; }
+
     public override bool IsShownInAudit => true;
 
     /// <summary>Headers need the same permission as payloads, which not every reader of the audit log has.</summary>
@@ -159,6 +162,7 @@ public sealed class QueueSettingsRequest(RequestLimits limits, RequestScratch sc
         parser.Begin();
         while (members.Next(ref reader, out string name))
         {
+            SetsDefaultContent |= name is "headers" or "type" or "contentType";
             if (name == "leaseMs")
                 FieldReading.Integer(ref reader, _errors, name, limits.MinLeaseMs, limits.MaxLeaseMs);
             else if (name is "runAt" or "onDependencyFailure" or "external")

@@ -11,6 +11,12 @@ namespace RaftQueue.Server.Http;
 /// </summary>
 internal static class ActingUser
 {
+    /// <summary>
+    /// The header is required under this path. A request there fails, instead of having all rights of the token, if a proxy
+    /// removes the header or the node is too old to know it.
+    /// </summary>
+    public const string PathBase = "/as-user";
+
     private const string Header = "RaftQueue-Act-As";
     private const int MaxEscapedNameLength = 400;
     private const Roles UserRoles = Roles.Read | Roles.Operate | Roles.Enqueue;
@@ -25,7 +31,7 @@ internal static class ActingUser
     public static Problem? Apply(RequestContext context)
     {
         if (!context.Http.Request.Headers.TryGetValue(Header, out var header))
-            return null;
+            return context.Http.Request.PathBase.HasValue ? Malformed : null;
         if (
             header.ToString().Split(';')
             is not [{ Length: > 0 and <= MaxEscapedNameLength } name, var roleNames, var queues, var payloads]

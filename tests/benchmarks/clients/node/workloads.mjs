@@ -18,7 +18,10 @@ function documentOf(bytes) {
       tags: ["home", "lighting"],
     });
     const length = Math.round(bytes / JSON.stringify(lineOf(100)).length);
-    documents.set(bytes, Array.from({ length }, (_, index) => lineOf(index)));
+    documents.set(
+      bytes,
+      Array.from({ length }, (_, index) => lineOf(index)),
+    );
   }
   return documents.get(bytes);
 }

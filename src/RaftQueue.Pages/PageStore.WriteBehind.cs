@@ -1,5 +1,3 @@
-using RaftQueue.Primitives;
-
 namespace RaftQueue.Pages;
 
 // Write-behind evicts pages in the background to keep a reserve of free frames (page buffers), so that page accesses do not wait

@@ -23,7 +23,7 @@ internal sealed class LimitedJobs(ShardState state) : JobStorePart(state)
     /// The maximum number of named limits that are examined to find out which ones hold back a queue's jobs. This bounds the cost
     /// of that check.
     /// </summary>
-    private const int MaxLimitsExamined = 100;
+    public const int MaxLimitsExamined = 100;
 
     private readonly LimitUses _uses = state.LimitUses;
 

@@ -52,6 +52,15 @@ public sealed class PermitQueries
         _state.Queues.Find(queueName) is { } queue
         && (queue.Limited.QueueHeldBy == limit || queue.Limited.TryFirstHeld(limit, out _));
 
+    /// <summary>Returns the first limits for which jobs of the queue are waiting, with the queue's number in events.</summary>
+    public IEnumerable<(long Limit, long Party)> HoldsOf(ReadOnlySpan<byte> queueName) =>
+        _state.Queues.Find(queueName) is { } queue && (queue.HasLimits || queue.Record.ReadyLimited > 0) ? HoldsOf(queue) : [];
+
+    private static IEnumerable<(long Limit, long Party)> HoldsOf(QueueState queue) =>
+        from limit in queue.Limited.HoldingLimits().Take(LimitedJobs.MaxLimitsExamined).Prepend(queue.Limited.QueueHeldBy)
+        where limit != 0
+        select (limit, (long)queue.Page.Value);
+
     /// <summary>Returns whether the queue may start jobs, and has ready ones that need a limit that is in use.</summary>
     public bool Needs(ReadOnlySpan<byte> queueName, long limit) =>
         _state.Queues.Find(queueName) is { } queue

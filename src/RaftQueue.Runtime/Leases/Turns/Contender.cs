@@ -13,7 +13,7 @@ internal sealed class Contender(byte[] name, long createdAtMs)
 
     public byte[] Name => name;
 
-    /// <summary>The limits that have offered a permit to the queue, and may still be holding its jobs back.</summary>
+    /// <summary>The limits that have offered the queue a permit or passed it over, and may still hold its jobs back.</summary>
     public HashSet<long> Offers { get; } = [];
 
     public long Party { get; set; }

@@ -194,6 +194,7 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
         // A turn that followed a successful lease command in the log would not be used.
         if (queue.InFlightJobs > 0 || waiter.AwaitsPermits)
             return;
+        AddWithheldOffers(contender);
         foreach (long limit in contender.Offers)
         {
             LimitRotation rotation = _byLimit[limit];
@@ -210,6 +211,20 @@ internal sealed class LimitTurns(ShardApply apply, Dictionary<byte[], WaitingQue
             _reserved.EndLongTurn(rotation, contender);
             if (!apply.Store.Permits.IsHeld(queue.Name, limit))
                 contender.Offers.Remove(limit);
+        }
+    }
+
+    /// <summary>
+    /// A permit that is reserved for a job with several limits is offered to no queue. A series of such jobs can therefore pass
+    /// over a queue that never gets an offer.
+    /// </summary>
+    private void AddWithheldOffers(Contender contender)
+    {
+        foreach ((long limit, long party) in apply.Store.Permits.HoldsOf(contender.Name))
+        {
+            contender.Party = party;
+            if (_byLimit.TryGetValue(limit, out LimitRotation? rotation) && rotation.HasPassedOver(contender))
+                contender.Offers.Add(limit);
         }
     }
 

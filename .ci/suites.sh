@@ -37,7 +37,7 @@ esac
 
 # These suites mostly wait, and build nothing in the tree. Except in a soak, they run in a second lane beside the suites from
 # `lane_starts_at` up to `lane_ends_at`. From there on, suites depend on timing and run alone.
-in_lane=(outbox guides prometheus recovery import frameworks full-disk systemd kubernetes compose)
+in_lane=(outbox guides prometheus push recovery import frameworks full-disk systemd kubernetes compose)
 lane_starts_at=dashboard lane_ends_at=conformance
 
 # The mutants and aot suites compile code, so they come early, while the compiler server of the build is still running.
@@ -62,6 +62,7 @@ suite prometheus  program  $integration/prometheus/run.sh    cluster-config/{pro
                                                              docs/operations/{keda,runbooks}.md \
                                                              src/RaftQueue.Server/{Hosting,Observability} \
                                                              src/RaftQueue.Runtime/Apply/JobTimes.cs src/RaftQueue/{Commands,Help}
+suite push        program  $integration/push/run.sh          src/RaftQueue/{Commands,Push,Work} "${client[@]}" docs/guides/push.md
 suite readme      both     $integration/readme/run.sh        README.md src/RaftQueue/{Commands,Dev,Work} "${http[@]}" \
                                                              samples/hello "${client[@]}"
 suite recovery    program  $integration/recovery/run.sh      "${node[@]}" docs/operations

@@ -26,6 +26,7 @@
         - href: guides/python/testing.md
         - href: guides/python/managing.md
         - href: guides/python/django.md
+    - href: guides/push.md
 - name: Schedule and coordinate jobs
   items:
     - href: guides/recurring-jobs.md

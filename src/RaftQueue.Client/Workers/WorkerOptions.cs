@@ -77,6 +77,9 @@ public sealed record WorkerOptions
     /// </summary>
     internal Action<RaftQueueException?>? OnLeaseRequest { get; init; }
 
+    /// <summary>While this returns true, the worker reports outcomes but starts no lease request. Must not block.</summary>
+    internal Func<bool>? IsPaused { get; init; }
+
     /// <summary>Overrides the interval between lease extensions, for tests that must not depend on the lease duration.</summary>
     internal TimeSpan? ExtendInterval { get; init; }
 

@@ -148,10 +148,12 @@ internal sealed class ClientSettings
 
     /// <summary>Returns the trusted CA certificates, or null to use the system's trust store.</summary>
     /// <exception cref="UsageException">The file contains no certificate.</exception>
-    public X509Certificate2Collection? Authorities(ParseResult parsed)
+    public X509Certificate2Collection? Authorities(ParseResult parsed) =>
+        (parsed.GetValue(_ca) ?? FromEnvironment("RAFTQUEUE_CA")) is { } file ? ReadAuthorities(_ca.Name, file) : null;
+
+    /// <exception cref="UsageException">The file contains no certificate.</exception>
+    public static X509Certificate2Collection ReadAuthorities(string option, string file)
     {
-        if ((parsed.GetValue(_ca) ?? FromEnvironment("RAFTQUEUE_CA")) is not { } file)
-            return null;
         var authorities = new X509Certificate2Collection();
         try
         {
@@ -159,12 +161,12 @@ internal sealed class ClientSettings
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new UsageException($"cannot read the --ca file \"{file}\": {exception.Message}");
+            throw new UsageException($"cannot read the {option} file \"{file}\": {exception.Message}");
         }
 
         return authorities.Count > 0
             ? authorities
-            : throw new UsageException($"the --ca file \"{file}\" contains no PEM certificate.");
+            : throw new UsageException($"the {option} file \"{file}\" contains no PEM certificate.");
     }
 
     /// <summary>Returns advice on how to resolve a failure, or null if there is none.</summary>

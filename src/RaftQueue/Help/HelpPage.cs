@@ -54,7 +54,15 @@ internal sealed class HelpPage(HelpAction original) : SynchronousCommandLineActi
         bool isWork = name == "raftqueue work";
         string page = text.ToString();
         output.Write(
-            (isWork ? page.Replace("[options]", "[options] -- COMMAND [ARG…]", StringComparison.Ordinal) : page).TrimEnd()
+            (
+                isWork
+                    ? page.Replace(
+                        "[options]",
+                        "[options] -- COMMAND [ARG…]\n  raftqueue work <QUEUE>... --url <URL> [options]",
+                        StringComparison.Ordinal
+                    )
+                    : page
+            ).TrimEnd()
         );
         output.WriteLine();
         output.WriteLine();

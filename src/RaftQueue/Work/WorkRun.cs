@@ -1,44 +1,27 @@
 using System.ComponentModel;
 using System.Text;
-using System.Text.Json.Nodes;
 using RaftQueue.Client;
-using RaftQueue.Output;
 
 namespace RaftQueue.Work;
 
-/// <summary>Converts a command's result into the job's outcome, and prints one line per job.</summary>
+/// <summary>Converts a command's result into the job's outcome.</summary>
 internal sealed class WorkRun(
     ChildCommand command,
     AttemptFiles files,
     string name,
-    bool json,
     CancellationTokenSource abort,
     CancellationToken stop
 )
 {
     private const int NotFound = 2;
     private const int NotAllowed = 13;
-    private const int MaxResultBytes = 1 << 20;
-
-    // These counters are updated with Interlocked.
-    public int Succeeded;
-
-    /// <summary>
-    /// The number of jobs that failed, lost their lease, or whose reported outcome was rejected or not confirmed.
-    /// </summary>
-    public int Failed;
-
-    /// <summary>The number of jobs returned to the queue as if they had not been leased.</summary>
-    public int Released;
-
-    public int Running;
+    public const int MaxResultBytes = 1 << 20;
 
     /// <summary>Gets the reason why the command cannot be started at all. If it is set, the worker has stopped.</summary>
     public string? CannotStart { get; private set; }
 
     public async Task<JobOutcome> HandleAsync(RunningJob running, CancellationToken cancellationToken)
     {
-        Interlocked.Increment(ref Running);
         try
         {
             return await AddFollowUpsAsync(running, await RunCommandAsync(running, cancellationToken));
@@ -59,43 +42,7 @@ internal sealed class WorkRun(
         finally
         {
             files.Delete(running.Job);
-            Interlocked.Decrement(ref Running);
         }
-    }
-
-    public void Finished(RunningJob running, JobOutcome outcome, LeaseResult result)
-    {
-        string word = result.Status switch
-        {
-            LeaseStatus.Ok => outcome.IsSuccess ? "succeeded"
-            : outcome.IsRelease ? "released"
-            : "failed",
-            LeaseStatus.LeaseLost => "lease lost",
-            LeaseStatus.Invalid => $"rejected: {result.Detail}",
-            _ => "outcome unknown",
-        };
-        Interlocked.Increment(ref word == "succeeded" ? ref Succeeded : ref word == "released" ? ref Released : ref Failed);
-        string? error = outcome.ErrorMessage;
-        if (json)
-            JsonLine.Write(
-                new JsonObject
-                {
-                    ["id"] = running.Job.Id,
-                    ["queue"] = running.Job.Queue,
-                    ["attempt"] = running.Job.Attempt,
-                    ["fence"] = running.Fence,
-                    ["outcome"] = word,
-                    ["error"] = error,
-                }
-            );
-        else
-            Colored.WriteLine(
-                Console.Out,
-                $"{running.Job.Id} ",
-                word,
-                word == "succeeded" ? ConsoleColor.Green : ConsoleColor.Red,
-                error is null ? "" : ": " + ErrorHeadline.Of(error)
-            );
     }
 
     /// <summary>

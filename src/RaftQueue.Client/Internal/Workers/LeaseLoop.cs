@@ -28,6 +28,8 @@ internal sealed partial class LeaseLoop(
     /// <summary>A poll that leaves out a queue is short, because its postponed outcomes may succeed meanwhile.</summary>
     private static readonly TimeSpan MaxPartialWait = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan PausePollInterval = TimeSpan.FromMilliseconds(50);
+
     private long _remaining = options.MaxJobs ?? long.MaxValue;
     private TimeSpan _wait = options.StopWhenEmpty ? TimeSpan.Zero : options.Wait;
     private long _prefetchFrom;
@@ -79,6 +81,13 @@ internal sealed partial class LeaseLoop(
             }
 
             heldJobs = int.MaxValue;
+            if (_unanswered is null && options.IsPaused?.Invoke() == true)
+            {
+                HandBack(step);
+                ended.WaitHandle.WaitOne(PausePollInterval);
+                continue;
+            }
+
             if (_unanswered is not null)
                 HandBack(step);
             LeaseRequest request = _unanswered?.Request ?? CreateRequest(step);

@@ -1,0 +1,30 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace RaftQueue.Push;
+
+/// <summary>Where and how jobs are posted. This is not a record, whose <c>ToString</c> would print its secrets.</summary>
+internal sealed class PushTarget
+{
+    /// <summary>Shorter values, such as a version number, would also match ordinary text.</summary>
+    private const int MinSecretLength = 8;
+
+    /// <summary>The path and the query may contain a secret, so messages name only the host and port.</summary>
+    public required Uri Url { get; init; }
+
+    public TimeSpan? Timeout { get; init; }
+
+    public required IReadOnlyList<(string Name, string Value)> Headers { get; init; }
+
+    /// <summary>The key with which requests are signed, or null.</summary>
+    public byte[]? SigningKey { get; init; }
+
+    public X509Certificate2Collection? Authorities { get; init; }
+
+    /// <summary>Removes the extra headers' values and parts of the URL, because error pages often repeat the request.</summary>
+    public string Redact(string text) =>
+        Headers
+            .SelectMany(header => header.Value.Split(' ').Prepend(header.Value))
+            .Concat(Url.PathAndQuery.Split('/', '?', '&', '=').SelectMany(part => new[] { part, Uri.UnescapeDataString(part) }))
+            .Where(secret => secret.Length >= MinSecretLength)
+            .Aggregate(text, (rest, secret) => rest.Replace(secret, "***", StringComparison.Ordinal));
+}

@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { test } from "node:test";
+import { api, listen, secret, start, until, url, work } from "./support.mjs";
+
+const enqueue = (job, queue = randomUUID()) => api(`queues/${queue}/jobs`, { payload: { name: "Zoë" }, ...job });
+const outputOf = (pusher) => pusher.exited.then(() => pusher.output);
+const stateOf = async ({ id }) => (await api(`jobs/${id}`)).state;
+
+async function deliver(t, handle, { job, args = [], env } = {}) {
+  const { id, queue } = await enqueue(job);
+  await listen(t, handle);
+  const pusher = work(t, [queue, "--url", url, "--once", ...args], env);
+  await pusher.exited;
+  return { ...(await api(`jobs/${id}`)), output: pusher.output };
+}
+
+const reply = (status, body, headers) => (response) => response.writeHead(status, headers).end(body);
+const endless = (response) => response.write("x".repeat(65_536), (error) => error || endless(response));
+
+for (const [name, handle, expected, args] of [
+  ["JSON is the result", reply(200, '{"a":1}'), { state: "succeeded", result: { a: 1 } }],
+  ["text is the result", reply(201, "OK"), { state: "succeeded", result: "OK" }],
+  ["no body is no result", reply(204), { state: "succeeded", result: undefined }],
+  ["an endless body is dropped", endless, { state: "succeeded", result: undefined }],
+  ["a result that the cluster rejects is dropped", reply(200, "\n".repeat(900_000)), { state: "succeeded" }],
+  ["an error has its status and body", reply(500, "No\nstock"), { attempt: 1, error: "HTTP 500: No stock" }],
+  ["a redirect is not followed", reply(307, "", { Location: url }), { attempt: 1, error: "HTTP 307" }],
+  ["the endpoint can forbid retries", reply(422, "", { "RaftQueue-Retry": "false" }), { state: "dead" }],
+  ["a broken connection fails", (response) => response.destroy(), { attempt: 1, error: /^The connection broke/ }],
+  ["a stalled body times out", (response) => response.write("x"), { attempt: 1, error: /timeout of 3 s/ }, ["--timeout", "3s"]],
+]) {
+  test(name, async (t) => {
+    const job = await deliver(t, handle, { args });
+    for (const [field, value] of Object.entries(expected)) (value instanceof RegExp ? assert.match : assert.deepEqual)(job[field], value);
+  });
+}
+
+for (const [status, retryAfter] of [[429, "3600"], [503, "Mon, 01 Jan 2024 01:00:00 GMT"]]) {
+  test(`${status} releases the job for Retry-After`, async (t) => {
+    const job = await deliver(t, reply(status, "", { "Retry-After": retryAfter, Date: "Mon, 01 Jan 2024 00:00:00 GMT" }));
+    assert.deepEqual([job.attempt, Date.parse(job.runAt) - Date.parse(job.attempts[0].endedAt)], [0, 3_600_000]);
+  });
+}
+
+test("the request describes the job, and no secret is logged or stored", async (t) => {
+  writeFileSync("headers", "Authorization: Bearer private-one\r\n");
+  writeFileSync("secret", `${secret}\n`);
+  const traceparent = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
+  let seen;
+  const job = await deliver(t, (response, payload, headers) => reply(500, JSON.stringify((seen = { ...headers, ...payload })))(response), {
+    job: { type: "mail", headers: { traceparent } },
+    args: ["--headers-file", "headers"],
+    env: { RAFTQUEUE_WEBHOOK_HEADERS: "Key: private-two", RAFTQUEUE_WEBHOOK_SECRET: undefined, RAFTQUEUE_WEBHOOK_SECRET_FILE: "secret" },
+  });
+  assert.deepEqual(["job-id", "queue", "type", "attempt"].map((name) => seen[`raftqueue-${name}`]), [job.id, job.queue, "mail", "1"]);
+  assert.deepEqual([seen.name, seen.traceparent, seen.authorization, seen.key], ["Zoë", traceparent, "Bearer private-one", "private-two"]);
+  assert.doesNotMatch(job.error + job.output, /private-/);
+});
+
+test("a job that is rejected while others succeed fails", async (t) => {
+  const job = await enqueue({ payload: "poison", maxAttempts: 1 });
+  await listen(t, (response, payload) => reply(payload === "poison" ? 503 : 200, "", { "Retry-After": 0 })(response));
+  work(t, [job.queue, "--url", url]);
+  await until(async () => (await enqueue({}, job.queue)) && (await stateOf(job)) === "dead");
+});
+
+test("an untrusted certificate uses no attempt, and a private authority is accepted", async (t) => {
+  const job = await enqueue({ maxAttempts: 1 });
+  const args = [job.queue, "--url", url.replace("http", "https")];
+  const server = await listen(t, reply(200), { key: readFileSync("key.pem"), cert: readFileSync("ca.pem") });
+  const untrusting = work(t, [...args, "--once"]);
+  assert.equal(await untrusting.exited, 1);
+  assert.match(untrusting.output, /certificate/);
+  server.close();
+  const trusting = work(t, [...args, "--url-ca", "ca.pem"]);
+  await until(() => trusting.output.includes("paused"));
+  server.listen(process.env.PORT, "127.0.0.1");
+  await until(async () => (await stateOf(job)) === "succeeded");
+});
+
+test("a connection to an HTTP/1.0 server is not reused", async (t) => {
+  const { queue } = await enqueue({});
+  const second = await enqueue({}, queue);
+  const server = createServer((socket) =>
+    socket.once("data", () => socket.on("data", () => socket.destroy()).write("HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n")),
+  ).listen(process.env.PORT, "127.0.0.1");
+  t.after(() => server.close());
+  assert.doesNotMatch(await outputOf(work(t, [queue, "--url", url, "--drain"])), /failed/);
+  assert.equal(await stateOf(second), "succeeded");
+});
+
+test("an error does not repeat a secret in the path", async (t) => {
+  const { queue } = await enqueue({});
+  await listen(t, (response) => reply(404, `No ${response.req.url}`)(response));
+  assert.match(await outputOf(work(t, [queue, "--url", `${url}/private-path`, "--once"])), /No \/jobs\/\*\*\*/);
+});
+
+test("a job's own timeout replaces the default", async (t) => {
+  const job = await deliver(t, (response) => setTimeout(() => response.end(), 32_000), { job: { timeoutMs: 600_000 } });
+  assert.equal(job.state, "succeeded");
+});
+
+test("a shutdown releases a request that outlasts the grace period", async (t) => {
+  const job = await enqueue({ maxAttempts: 1 });
+  await listen(t, () => pusher.kill());
+  const pusher = work(t, [job.queue, "--url", url, "--grace", "100ms"]);
+  assert.deepEqual([await pusher.exited, await stateOf(job)], [0, "ready"]);
+});
+
+test("the guide's receiver accepts only signed jobs", async (t) => {
+  const job = await enqueue({ payload: { to: "ada@example.org" } });
+  start(t, "node", ["guide.mjs"]);
+  work(t, [job.queue, "--url", url]);
+  await until(async () => (await stateOf(job)) === "succeeded");
+  assert.equal((await fetch(url, { method: "POST", body: "{}" })).status, 401);
+});
+
+test("invalid settings fail at startup without being repeated", async (t) => {
+  for (const [args, env] of [
+    ["--url ftp://private"],
+    ["--url http://a:private@127.0.0.1"],
+    ["--timeout 1s -- cat"],
+    ...["-- cat", "--max-prefetch 5", "--timeout 0s", "--url-ca ca.pem"].map((more) => [`--url ${url} ${more}`]),
+    ...["", "whsec_private=", "private!"].map((value) => [`--url ${url}`, { RAFTQUEUE_WEBHOOK_SECRET: value }]),
+    ...["private", "a b: private", "Content-Length: 1", "A: 1\na: 2"].map((value) => [`--url ${url}`, { RAFTQUEUE_WEBHOOK_HEADERS: value }]),
+  ]) {
+    const pusher = work(t, ["none", "--drain", ...args.split(" ")], env);
+    assert.equal(await pusher.exited, 2, `${args} ${JSON.stringify(env)}`);
+    assert.doesNotMatch(pusher.output, /private/);
+  }
+});

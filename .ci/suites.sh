@@ -100,10 +100,12 @@ suite temporal          -       $integration/conformance/temporal/run.sh soak
 suite import-current    program $integration/import/current.sh          soak
 suite aspnet-host       program $integration/aspnet-host/run.sh         soak
 suite dotnet-apps       program $integration/dotnet-apps/run.sh         soak
+suite languages         program $integration/samples/languages.sh       soak
 suite node-apps         program $integration/node-apps/run.sh           soak
 suite opentofu          program $integration/opentofu/run.sh            soak
 suite outbox-mysql      program $integration/outbox/mysql.sh           soak
 suite platform          program $integration/platform/run.sh            soak
+suite pushers           program $integration/platform/pushers.sh        soak
 suite python-apps       program $integration/python-apps/run.sh         soak
 suite aot-native        program "$integration/aot/run.sh --native"      soak
 suite aspire            program $integration/aspire/soak.sh             soak

@@ -44,7 +44,7 @@ service:
   # Set to PreferDualStack to give the service both an IPv4 and an IPv6 address. The nodes always listen on both.
   ipFamilyPolicy: ""
 
-# Admits only the nodes to the peer port, and only the nodes, backups and these clients to the client ports.
+# Admits only the nodes to the peer port, and only the nodes, backups, pushers and these clients to the client ports.
 networkPolicy:
   enabled: false
   # The "from" entries of a NetworkPolicy. Include Prometheus. The default admits all pods of the release's namespace.
@@ -88,6 +88,28 @@ backup:
     limits:
       memory: 256Mi
 
+# Preview. Each entry is a Deployment that posts jobs to an HTTP endpoint (docs/guides/push.md). The value null removes one.
+pushers: {}
+#  mail:
+#    # Required. The queues, in priority order or with weights ("mail=3").
+#    queues: [mail]
+#    # Required.
+#    url: http://mailer.mail.svc:3000/jobs
+#    # Required. The name of an existing Secret with the keys "token", a token with the role work, and "webhook-secret".
+#    secretName: push-mail
+#    # The name of an existing Secret whose key "headers" holds further request headers, one "Name: value" per line.
+#    headersSecretName: ""
+#    # The name of an existing Secret whose key ca.crt holds the private authority that issued the endpoint's certificate.
+#    caSecretName: ""
+#    replicas: 2
+#    # The number of concurrent requests of each replica.
+#    concurrency: 10
+#    timeoutSeconds: 30
+#    # How long requests may continue when a pod stops. Defaults to timeoutSeconds plus 5, so that none is interrupted.
+#    graceSeconds: 35
+#    podAnnotations: {}
+#    resources: { requests: { cpu: 100m }, limits: { memory: 256Mi } }
+
 # Serves Faktory clients on port 7419.
 faktory: false
 
@@ -120,7 +142,7 @@ priorityClassName: ""
 serviceAccountName: ""
 podAnnotations: {}
 
-# These also apply to the pods of backups.
+# These also apply to the pods of backups and pushers.
 podLabels: {}
 nodeSelector: {}
 tolerations: []

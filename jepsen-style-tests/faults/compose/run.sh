@@ -168,5 +168,5 @@ check "the token is accepted" printed '":\[\]'
 check "five nodes are voters" has_voters '[1,2,3,4,5]'
 check "a request without the token is rejected" test "$(curl -so /dev/null -w '%{http_code}' "$(url 1)/v1/queues")" = 401
 step "the command-line client sends the token" "raftqueue queues"
-check "every block of the guide was run" test "$(grep -c '^```.' "$guide")" -eq "$blocks_run"
+check "every command block of the guide was run" test "$(grep '^```.' "$guide" | grep -vc 'yaml$')" -eq "$blocks_run"
 finish

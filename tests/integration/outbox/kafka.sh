@@ -54,7 +54,7 @@ topic_matches_database() {
 # Runs the commands of the use case twice, as a reader might. The topic then has both committed bookings twice.
 use_case_works() {
   local commands expected=$'ada {"amount" : 50}\nada {"amount" : -20}'
-  commands="$(sed -n '/^## From a database table to Kafka/,/^## /p' docs/use-cases.md | sed -n '/^```sh$/,/^```$/{/^```/!p}')"
+  commands="$(sed -n '/^## From a database table to Kafka/,/^##/p' docs/use-cases.md | sed -n '/^```sh$/,/^```$/{/^```/!p}')"
   for expected in "$expected" "$expected"$'\n'"$expected"; do
     PATH="$scratch/bin:${forwarder_program%/*}:$PATH" RAFTQUEUE_DATABASE="$url" KAFKA="$brokers" \
       capture timeout 120 bash -e -o pipefail -c "$commands" && [ "$(grep '^ada ' "$scratch/output")" = "$expected" ] || return 1

@@ -1,5 +1,7 @@
 """Reads docs/use-cases.md, except the section about Kafka, which the outbox suite runs.
 
+It also omits the subsections "In LANGUAGE: …". With --languages before the command, it reads only those.
+
 page.py block LANGUAGE TEXT   prints the only block in this language that contains the text
 page.py blocks LANGUAGE       prints all blocks in this language
 page.py excerpts              fails unless each paragraph of code is in the sample that was last linked before it
@@ -10,7 +12,13 @@ import sys
 from pathlib import Path
 
 DOCS = Path(__file__).parents[3] / "docs"
-PAGE = re.sub(r"(?ms)^## From a database table to Kafka$.*?(?=^## )", "", (DOCS / "use-cases.md").read_text(encoding="utf-8"))
+TEXT = (DOCS / "use-cases.md").read_text(encoding="utf-8")
+LANGUAGE_SECTION = re.compile(r"(?ms)^### In \w+: .*?(?=^##)")
+if sys.argv[1:2] == ["--languages"]:
+    del sys.argv[1]
+    PAGE = "".join(LANGUAGE_SECTION.findall(TEXT))
+else:
+    PAGE = re.sub(r"(?ms)^## From a database table to Kafka$.*?(?=^## )", "", LANGUAGE_SECTION.sub("", TEXT))
 BLOCKS = list(re.finditer(r"(?ms)^```(\w*)\n(.*?)^```$", PAGE))
 
 
@@ -20,7 +28,7 @@ def without_indentation(code):
 
 def check_excerpts():
     for block in BLOCKS:
-        if block[1] in ("sh", "text"):
+        if block[1] in ("sh", "bash", "text"):
             continue
         sample = re.findall(r"\]\((\.\./samples/[^)]+)\)", PAGE[: block.start()])[-1]
         code = without_indentation((DOCS / sample).read_text(encoding="utf-8"))

@@ -22,6 +22,16 @@
 {{ if .Values.tls.httpsSecretName }}8443{{ else }}8080{{ end }}
 {{- end }}
 
+{{/* The comma-separated client addresses of all nodes. */}}
+{{- define "raftqueue.servers" -}}
+{{- $servers := list }}
+{{- range $index := until (int $.Values.replicas) }}
+  {{- $host := printf "%s-%d.%s" (include "raftqueue.name" $) (add1 $index) (include "raftqueue.domain" $) }}
+  {{- $servers = append $servers (printf "%s://%s:%s" (include "raftqueue.scheme" $) $host (include "raftqueue.port" $)) }}
+{{- end -}}
+{{ join "," $servers }}
+{{- end }}
+
 {{- define "raftqueue.selectorLabels" -}}
 app.kubernetes.io/name: raftqueue
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -30,6 +40,12 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{/* A backup pod must not match the nodes' selector, or it would count toward their services and disruption budget. */}}
 {{- define "raftqueue.backupLabels" -}}
 app.kubernetes.io/name: raftqueue-backup
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* Like a backup pod, a pusher's pod must not match the nodes' selector. */}}
+{{- define "raftqueue.pusherLabels" -}}
+app.kubernetes.io/name: raftqueue-pusher
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
@@ -50,7 +66,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
 {{- end }}
 
-{{/* The fields that the pods of nodes and of backups have in common. */}}
+{{/* The fields that the pods of nodes, backups and pushers have in common. */}}
 {{- define "raftqueue.podSettings" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false

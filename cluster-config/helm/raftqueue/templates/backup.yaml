@@ -2,12 +2,7 @@
 {{- if .enabled }}
 {{- $name := printf "%s-backup" (include "raftqueue.name" $) }}
 {{- if gt (len $name) 52 }}{{ fail (printf "the name %s is longer than 52 characters" $name) }}{{ end }}
-{{- $secret := required "backup.secretName must name a Secret with the keys token and rclone.conf" .secretName }}
-{{- $servers := list }}
-{{- range $index := until (int $.Values.replicas) }}
-  {{- $host := printf "%s-%d.%s" (include "raftqueue.name" $) (add1 $index) (include "raftqueue.domain" $) }}
-  {{- $servers = append $servers (printf "%s://%s:%s" (include "raftqueue.scheme" $) $host (include "raftqueue.port" $)) }}
-{{- end -}}
+{{- $secret := required "backup.secretName must name a Secret with the keys token and rclone.conf" .secretName -}}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -44,7 +39,7 @@ spec:
               {{- include "raftqueue.image" $ | nindent 14 }}
               args: [backup, /backup/backup.rq]
               env:
-                - { name: RAFTQUEUE_SERVER, value: {{ join "," $servers | quote }} }
+                - { name: RAFTQUEUE_SERVER, value: {{ include "raftqueue.servers" $ | quote }} }
                 - { name: RAFTQUEUE_TOKEN_FILE, value: /etc/raftqueue/token/token }
                 {{- if $.Values.tls.httpsSecretName }}
                 - { name: RAFTQUEUE_CA, value: /etc/raftqueue/https/ca.crt }

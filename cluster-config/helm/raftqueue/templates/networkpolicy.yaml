@@ -1,5 +1,6 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $nodes := dict "podSelector" (dict "matchLabels" (include "raftqueue.selectorLabels" . | fromYaml)) }}
+{{- $pushers := dict "podSelector" (dict "matchLabels" (include "raftqueue.pusherLabels" . | fromYaml)) }}
 {{- $backups := dict "podSelector" (dict "matchLabels" (include "raftqueue.backupLabels" . | fromYaml)) -}}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -23,4 +24,7 @@ spec:
       # The release's own pods keep this list from being empty, which would admit everyone.
       from:
         {{- concat (list $nodes $backups) .Values.networkPolicy.clients | toYaml | nindent 8 }}
+        {{- if .Values.pushers }}
+        {{- list $pushers | toYaml | nindent 8 }}
+        {{- end }}
 {{- end }}

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using RaftQueue.Commands;
-using RaftQueue.Output;
 using RaftQueue.Server.Hosting;
 
 namespace RaftQueue.Push;
@@ -27,7 +26,7 @@ internal static class PushOptions
     private static readonly Option<TimeSpan?> Timeout = Durations.Option(
         "--timeout",
         "30s",
-        "With --url, how long to wait for the whole response before the attempt fails. Default: the job's timeout, or 30s."
+        "With --url, how long to wait for the whole response before the attempt fails. Default: 30s."
     );
 
     private static readonly Option<string?> HeadersFile = new("--headers-file")
@@ -59,7 +58,7 @@ internal static class PushOptions
             throw new UsageException("--url must be an http or https address, such as http://localhost:3000/jobs.");
         if (url.UserInfo.Length > 0)
             throw new UsageException("--url must not contain credentials; put an Authorization header into --headers-file.");
-        TimeSpan? timeout = parsed.GetValue(Timeout);
+        TimeSpan timeout = parsed.GetValue(Timeout) ?? TimeSpan.FromSeconds(30);
         if (timeout <= TimeSpan.Zero || timeout > TimeSpan.FromDays(1))
             throw new UsageException("--timeout must be positive, and at most 1d.");
         string? authority = parsed.GetValue(Authority);

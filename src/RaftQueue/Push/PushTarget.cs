@@ -11,7 +11,7 @@ internal sealed class PushTarget
     /// <summary>The path and the query may contain a secret, so messages name only the host and port.</summary>
     public required Uri Url { get; init; }
 
-    public TimeSpan? Timeout { get; init; }
+    public required TimeSpan Timeout { get; init; }
 
     public required IReadOnlyList<(string Name, string Value)> Headers { get; init; }
 

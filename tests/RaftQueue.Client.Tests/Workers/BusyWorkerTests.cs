@@ -83,8 +83,10 @@ public sealed class BusyWorkerTests
         FakeRequest[] requests = [.. queue.Servers.Requests.Where(IsFinishing).Take(2)];
         Assert.NotNull(requests[0].Key);
         Assert.Equal((requests[0].Key, requests[0].Body), (requests[1].Key, requests[1].Body));
+        // On a busy machine, the first job's outcome can be sent alone, and the lost request then has the second's.
+        string token = requests[0].Body.Contains("\"t1\"", StringComparison.Ordinal) ? "\"t1\"" : "\"t2\"";
         Assert.DoesNotContain(queue.Servers.Requests, request =>
-            request.Path == "/v1/leases/ack" && request.Body.Contains("\"t1\"", StringComparison.Ordinal)
+            request.Path == "/v1/leases/ack" && request.Body.Contains(token, StringComparison.Ordinal)
         );
     }
 

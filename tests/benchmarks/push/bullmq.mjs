@@ -20,7 +20,9 @@ function post({ id, name, data, attemptsStarted }) {
     "webhook-signature": `v1,${createHmac("sha256", key).update(`${id}.${timestamp}.${body}`).digest("base64")}`,
   };
   return new Promise((resolve, reject) => {
-    request(url, { method: "POST", headers }, (response) => response.resume().on("end", resolve)).on("error", reject).end(body);
+    request(url, { method: "POST", headers }, (response) => response.resume().on("end", resolve))
+      .on("error", reject)
+      .end(body);
   });
 }
 

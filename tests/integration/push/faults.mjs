@@ -16,7 +16,10 @@ const counts = async () => (await api("queues/ordered")).counts;
 
 test("every job succeeds in the order of its group", async (t) => {
   await api("cluster/leader", { to: 2 });
-  const jobs = Array.from({ length: JOBS }, (_, n) => ({ group: `g${n % GROUPS}`, payload: [n % GROUPS, Math.floor(n / GROUPS)] }));
+  const jobs = Array.from({ length: JOBS }, (_, n) => ({
+    group: `g${n % GROUPS}`,
+    payload: [n % GROUPS, Math.floor(n / GROUPS)],
+  }));
   while (jobs.length > 0) await api("queues/ordered/jobs", { jobs: jobs.splice(0, 1000) });
   const startPusher = () => work(t, ["ordered", "--url", url, "--concurrency", "10", "--timeout", "3s", "--lease-ms", "5000"]);
   let pusher = startPusher();

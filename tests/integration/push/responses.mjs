@@ -34,11 +34,15 @@ for (const [name, handle, expected, args] of [
 ]) {
   test(name, async (t) => {
     const job = await deliver(t, handle, { args });
-    for (const [field, value] of Object.entries(expected)) (value instanceof RegExp ? assert.match : assert.deepEqual)(job[field], value);
+    for (const [field, value] of Object.entries(expected))
+      (value instanceof RegExp ? assert.match : assert.deepEqual)(job[field], value);
   });
 }
 
-for (const [status, retryAfter] of [[429, "3600"], [503, "Mon, 01 Jan 2024 01:00:00 GMT"]]) {
+for (const [status, retryAfter] of [
+  [429, "3600"],
+  [503, "Mon, 01 Jan 2024 01:00:00 GMT"],
+]) {
   test(`${status} releases the job for Retry-After`, async (t) => {
     const job = await deliver(t, reply(status, "", { "Retry-After": retryAfter, Date: "Mon, 01 Jan 2024 00:00:00 GMT" }));
     assert.deepEqual([job.attempt, Date.parse(job.runAt) - Date.parse(job.attempts[0].endedAt)], [0, 3_600_000]);
@@ -50,13 +54,27 @@ test("the request describes the job, and no secret is logged or stored", async (
   writeFileSync("secret", `${secret}\n`);
   const traceparent = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
   let seen;
-  const job = await deliver(t, (response, payload, headers) => reply(500, JSON.stringify((seen = { ...headers, ...payload })))(response), {
-    job: { type: "mail", headers: { traceparent } },
-    args: ["--headers-file", "headers"],
-    env: { RAFTQUEUE_WEBHOOK_HEADERS: "Key: private-two", RAFTQUEUE_WEBHOOK_SECRET: undefined, RAFTQUEUE_WEBHOOK_SECRET_FILE: "secret" },
-  });
-  assert.deepEqual(["job-id", "queue", "type", "attempt"].map((name) => seen[`raftqueue-${name}`]), [job.id, job.queue, "mail", "1"]);
-  assert.deepEqual([seen.name, seen.traceparent, seen.authorization, seen.key], ["Zoë", traceparent, "Bearer private-one", "private-two"]);
+  const job = await deliver(
+    t,
+    (response, payload, headers) => reply(500, JSON.stringify((seen = { ...headers, ...payload })))(response),
+    {
+      job: { type: "mail", headers: { traceparent } },
+      args: ["--headers-file", "headers"],
+      env: {
+        RAFTQUEUE_WEBHOOK_HEADERS: "Key: private-two",
+        RAFTQUEUE_WEBHOOK_SECRET: undefined,
+        RAFTQUEUE_WEBHOOK_SECRET_FILE: "secret",
+      },
+    },
+  );
+  assert.deepEqual(
+    ["job-id", "queue", "type", "attempt"].map((name) => seen[`raftqueue-${name}`]),
+    [job.id, job.queue, "mail", "1"],
+  );
+  assert.deepEqual(
+    [seen.name, seen.traceparent, seen.authorization, seen.key],
+    ["Zoë", traceparent, "Bearer private-one", "private-two"],
+  );
   assert.doesNotMatch(job.error + job.output, /private-/);
 });
 
@@ -98,11 +116,6 @@ test("an error does not repeat a secret in the path", async (t) => {
   assert.match(await outputOf(work(t, [queue, "--url", `${url}/private-path`, "--once"])), /No \/jobs\/\*\*\*/);
 });
 
-test("a job's own timeout replaces the default", async (t) => {
-  const job = await deliver(t, (response) => setTimeout(() => response.end(), 32_000), { job: { timeoutMs: 600_000 } });
-  assert.equal(job.state, "succeeded");
-});
-
 test("a shutdown releases a request that outlasts the grace period", async (t) => {
   const job = await enqueue({ maxAttempts: 1 });
   await listen(t, () => pusher.kill());
@@ -125,7 +138,10 @@ test("invalid settings fail at startup without being repeated", async (t) => {
     ["--timeout 1s -- cat"],
     ...["-- cat", "--max-prefetch 5", "--timeout 0s", "--url-ca ca.pem"].map((more) => [`--url ${url} ${more}`]),
     ...["", "whsec_private=", "private!"].map((value) => [`--url ${url}`, { RAFTQUEUE_WEBHOOK_SECRET: value }]),
-    ...["private", "a b: private", "Content-Length: 1", "A: 1\na: 2"].map((value) => [`--url ${url}`, { RAFTQUEUE_WEBHOOK_HEADERS: value }]),
+    ...["private", "a b: private", "Content-Length: 1", "A: 1\na: 2"].map((value) => [
+      `--url ${url}`,
+      { RAFTQUEUE_WEBHOOK_HEADERS: value },
+    ]),
   ]) {
     const pusher = work(t, ["none", "--drain", ...args.split(" ")], env);
     assert.equal(await pusher.exited, 2, `${args} ${JSON.stringify(env)}`);

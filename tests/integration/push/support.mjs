@@ -22,7 +22,8 @@ export async function api(path, body) {
 }
 
 export async function until(condition) {
-  for (const deadline = Date.now() + 180_000; !(await condition()); await sleep(20)) assert.ok(Date.now() < deadline, `${condition}`);
+  for (const deadline = Date.now() + 180_000; !(await condition()); await sleep(20))
+    assert.ok(Date.now() < deadline, `${condition}`);
 }
 
 /** A request with an invalid signature fails the test. */

@@ -9,7 +9,7 @@ public sealed partial class RaftQueueClient
 {
     /// <summary>The maximum number of jobs in one request.</summary>
     internal const int MaxJobs = 1000;
-    internal const int MaxBytes = 7 << 20;
+    internal int MaxBatchBytes => _options.MaxBatchBytes;
 
     private static readonly TimeSpan DefaultEnqueueWait = TimeSpan.FromSeconds(10);
     private readonly ConcurrentDictionary<string, RequestBatcher<NewJob, EnqueuedJob>> _enqueues = new(StringComparer.Ordinal);
@@ -206,7 +206,7 @@ public sealed partial class RaftQueueClient
         _enqueues.GetOrAdd(
             queue,
             static (name, client) =>
-                new(MaxJobs, MaxBytes, client._options.MaxBatchWait, Length, (jobs, elapsed) =>
+                new(MaxJobs, client.MaxBatchBytes, client._options.MaxBatchWait, Length, (jobs, elapsed) =>
                     client.SendSharedRequestAsync(name, jobs, elapsed)
                 ),
             this

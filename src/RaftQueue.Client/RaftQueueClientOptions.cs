@@ -79,6 +79,9 @@ public sealed record RaftQueueClientOptions
     /// </summary>
     internal TimeSpan MaxBatchWait { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>The size above which jobs are split over several requests. It must be below the nodes' limit.</summary>
+    internal int MaxBatchBytes { get; init; } = 7 << 20;
+
     /// <summary>
     /// Runs the middleware around each enqueue. Its second argument is a function that sends the jobs currently in the
     /// context.

@@ -19,6 +19,8 @@ namespace RaftQueue.Embedded;
 /// </summary>
 internal sealed class EmbeddedNode : IDisposable
 {
+    public const int MaxBodyBytes = 3 << 20;
+
     private const string Loopback = "http://127.0.0.1:0";
     private static readonly TimeSpan ReadyPollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
@@ -44,7 +46,7 @@ internal sealed class EmbeddedNode : IDisposable
             MemoryBudgetMiB = memoryBudgetMiB,
             // The log keeps at least four segments, and a request must fit in one.
             WalSegmentBytes = 4 << 20,
-            Limits = new RequestLimits { BodyBytes = 3 << 20 },
+            Limits = new RequestLimits { BodyBytes = MaxBodyBytes },
         };
         ILogger logger = loggers.CreateLogger("RaftQueue.Node");
         var clock = new SystemClock();

@@ -37,6 +37,7 @@ internal sealed partial class NodeLifetime(
             lock (_starting)
                 _node ??= Start();
             (settings.Servers, settings.Token) = ([_node.Address], _node.Token);
+            settings.MaxBatchBytes = EmbeddedNode.MaxBodyBytes / 8 * 7;
         }
         else if (settings.Servers.Count > 0 && HasData)
         {

@@ -85,7 +85,7 @@ internal sealed class BatchSender(RaftQueueClient client)
         }
     }
 
-    private static List<List<NewJob>> SplitIntoRequests(IReadOnlyList<NewJob> jobs)
+    private List<List<NewJob>> SplitIntoRequests(IReadOnlyList<NewJob> jobs)
     {
         var parts = new List<List<NewJob>>();
         long bytes = 0;
@@ -93,7 +93,7 @@ internal sealed class BatchSender(RaftQueueClient client)
         {
             int length = JsonSerializer.SerializeToUtf8Bytes(job, ClientJson.Relaxed.NewJob).Length;
             bytes += length;
-            if (parts.Count == 0 || parts[^1].Count == RaftQueueClient.MaxJobs || bytes > RaftQueueClient.MaxBytes)
+            if (parts.Count == 0 || parts[^1].Count == RaftQueueClient.MaxJobs || bytes > client.MaxBatchBytes)
             {
                 parts.Add([]);
                 bytes = length;

@@ -53,6 +53,9 @@ public sealed class RaftQueueClientSettings
     /// <inheritdoc cref="RaftQueueClientOptions.Handler"/>
     public HttpMessageHandler? Handler { get; set; }
 
+    /// <inheritdoc cref="RaftQueueClientOptions.MaxBatchBytes"/>
+    internal int MaxBatchBytes { get; set; } = Defaults.MaxBatchBytes;
+
     /// <summary>The mistakes that were found in the configuration. They are reported with those of the final values.</summary>
     internal List<string> Errors { get; } = [];
 }

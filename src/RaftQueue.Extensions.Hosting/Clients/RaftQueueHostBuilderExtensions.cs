@@ -117,6 +117,7 @@ public static class RaftQueueHostBuilderExtensions
             RetryFor = settings.RetryFor,
             WorkerRetryFor = settings.WorkerRetryFor,
             Json = settings.Json,
+            MaxBatchBytes = settings.MaxBatchBytes,
             Handler = settings.Handler,
         };
 }

@@ -102,7 +102,8 @@ public sealed class EmbeddedNodeTests : IDisposable
         await Parallel.ForAsync(0, 150, new ParallelOptions { MaxDegreeOfParallelism = 10 }, async (_, token) =>
             await ClientOf(host).EnqueueAsync("mail", payload, cancellationToken: token)
         );
-        Assert.Equal(150, (await ClientOf(host).GetQueueAsync("mail"))!.EnqueuedTotal);
+        await ClientOf(host).EnqueueManyAsync("mail", Enumerable.Repeat(payload, 10));
+        Assert.Equal(160, (await ClientOf(host).GetQueueAsync("mail"))!.EnqueuedTotal);
     }
 
     private static RaftQueueClient ClientOf(IHost host) => host.Services.GetRequiredService<RaftQueueClient>();

@@ -35,8 +35,6 @@ public static class RaftQueueServer
             IConfiguration configuration = ConfigurationSources.Build(args);
             ServerOptions options = SettingsReader.Read(configuration, memoryLimitMiB: CgroupMemory.ReadLimitMiB());
             RaftQueueHost host = await RaftQueueHost.StartAsync(options, configuration);
-            // An idle node allocates so little that it would keep the garbage of its startup for a long time.
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
             return await RunAsync(host, stopRequest);
         }
         catch (Exception exception) when (exception is SettingsException or NodeStartException)

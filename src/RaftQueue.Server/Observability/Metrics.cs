@@ -25,7 +25,10 @@ internal static class Metrics
             .AddView(instrument =>
                 instrument.Meter.Scope is { } other && other != scope
                     ? MetricStreamConfiguration.Drop
-                    : new MetricStreamConfiguration { CardinalityLimit = MaxSeriesOf(instrument.Name, options.Shards) }
+                    : new MetricStreamConfiguration
+                    {
+                        CardinalityLimit = MaxSeriesOf(instrument.Meter, instrument.Name, options.Shards),
+                    }
             )
             .AddPrometheusExporter(prometheus =>
             {
@@ -42,15 +45,15 @@ internal static class Metrics
     /// Returns the maximum number of time series (label combinations) for an instrument. Memory for all series is allocated up
     /// front. Series over the limit get the label <c>otel_metric_overflow</c> instead of their own.
     /// </summary>
-    private static int MaxSeriesOf(string instrument, int shards)
+    private static int MaxSeriesOf(Meter meter, string instrument, int shards)
     {
-        if (instrument == QueueMetrics.Jobs)
-            return QueueMetrics.MaxNames * JobStates.Count;
+        if (meter is QueueMetrics.SizedMeter queues)
+            return queues.Capacity * (instrument == QueueMetrics.Jobs ? JobStates.Count : 1);
         if (instrument == MemberMetrics.Problem)
             return MemberMetrics.MaxProblemSeries;
         if (StartsWithAny("raftqueue.quota."))
             return QuotaMetrics.MaxSeries;
-        if (StartsWithAny("raftqueue.queue.", "raftqueue.job.", "http.server.request."))
+        if (StartsWithAny("raftqueue.job.", "http.server.request."))
             return QueueMetrics.MaxNames;
         // These have one series per shard, loop, bound or generation of the garbage collector. Others are labeled by error type.
         return instrument != "dotnet.exceptions" && StartsWithAny("raftqueue.", "dotnet.") ? Math.Max(shards, 32) : 200;

@@ -26,6 +26,9 @@ internal sealed class QueueMetrics : IDisposable
     /// </summary>
     public const int MaxNames = 2 * MaxQueues;
 
+    /// <summary>OpenTelemetry allocates 3 MiB for <see cref="MaxNames"/> labels, which most clusters never need.</summary>
+    public const int InitialNames = 100;
+
     private const int QueuesPerRead = 1_000;
 
     /// <summary>
@@ -36,14 +39,14 @@ internal sealed class QueueMetrics : IDisposable
     private readonly ServerContext _server;
     private readonly IMeterFactory _scope;
     private readonly HashSet<string> _names = [];
-    private Meter _meter;
+    private SizedMeter _meter;
     private List<Row> _rows = [];
 
     public QueueMetrics(ServerContext server, IMeterFactory scope)
     {
         _server = server;
         _scope = scope;
-        _meter = NewMeter();
+        _meter = NewMeter(InitialNames);
     }
 
     public void Dispose() => _meter.Dispose();
@@ -52,9 +55,9 @@ internal sealed class QueueMetrics : IDisposable
     /// Creates the metric instruments. Their callbacks run in creation order, so the first callback reads the queue statistics
     /// and the others reuse them.
     /// </summary>
-    private Meter NewMeter()
+    private SizedMeter NewMeter(int capacity)
     {
-        var meter = new Meter(new MeterOptions("RaftQueue") { Scope = _scope });
+        var meter = new SizedMeter(_scope, capacity);
         meter.CreateObservableGauge(Jobs, ReadJobs, "{job}", "Number of jobs by state.");
         meter.CreateObservableGauge(
             "raftqueue.queue.retrying_jobs",
@@ -116,13 +119,12 @@ internal sealed class QueueMetrics : IDisposable
     {
         _rows = Choose(Read(), _server.Node.AccessTokens);
         _names.UnionWith(_rows.Select(row => row.Queue));
-        if (_names.Count > MaxNames)
+        if (_names.Count > _meter.Capacity)
         {
             _names.Clear();
             _meter.Dispose();
-            _meter = NewMeter();
-            // The meter was replaced in order to drop the series of deleted queues. The new meter's instruments report the
-            // current values later in this metrics collection.
+            _meter = NewMeter(MaxNames);
+            // The new meter has no series of deleted queues. Its instruments report the current values later in this collection.
             return [];
         }
 
@@ -232,6 +234,12 @@ internal sealed class QueueMetrics : IDisposable
     }
 
     private double? SecondsSince(long? unixMs) => unixMs is { } at ? Math.Max(0, _server.Clock.WallUnixMs - at) / 1000.0 : null;
+
+    /// <summary>A meter whose instruments each hold <paramref name="capacity"/> queue labels.</summary>
+    internal sealed class SizedMeter(IMeterFactory scope, int capacity) : Meter(new MeterOptions("RaftQueue") { Scope = scope })
+    {
+        public int Capacity => capacity;
+    }
 
     private sealed record Row(
         string Queue,

@@ -36,12 +36,7 @@ internal sealed class DirectWriter(string path, SafeFileHandle file) : IDisposab
     private static Span<byte> AlignedBuffer()
     {
         if (_buffer.IsEmpty)
-        {
-            byte[] array = GC.AllocateUninitializedArray<byte>(BufferBytes + IDiskFile.DirectBlockBytes, pinned: true);
-            nint address = Marshal.UnsafeAddrOfPinnedArrayElement(array, 0);
-            _buffer = array.AsMemory((int)(-address & (IDiskFile.DirectBlockBytes - 1)), BufferBytes);
-        }
-
+            _buffer = AlignedMemory.Allocate(BufferBytes);
         return _buffer.Span;
     }
 
@@ -61,6 +56,8 @@ internal sealed class DirectWriter(string path, SafeFileHandle file) : IDisposab
 
     private bool TryWriteParts(long offset, IReadOnlyList<ReadOnlyMemory<byte>> parts)
     {
+        if (parts is [var only] && AlignedMemory.Zeros.Span.Overlaps(only.Span))
+            return TryWriteBlocks(offset, AlignedMemory.Zeros.Span[..only.Length]);
         Span<byte> buffer = AlignedBuffer();
         int filled = 0;
         for (int part = 0; part < parts.Count; part++)

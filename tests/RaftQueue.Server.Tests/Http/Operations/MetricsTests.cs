@@ -175,6 +175,28 @@ public sealed class MetricsTests(TestNode node) : IClassFixture<TestNode>
 
     [Fact]
     [Trait("Category", "Long")]
+    public async Task NoScrapeMissesAQueueWhileTheInstrumentsGrow()
+    {
+        var other = new TestNode();
+        try
+        {
+            await other.InitializeAsync();
+            for (int queues = 1; queues <= QueueMetrics.InitialNames + 3; queues++)
+            {
+                await other.Http.PostAsync($"/v1/queues/q{queues}/jobs", "{}");
+                string page = await other.Http.GetStringAsync("/metrics");
+                Assert.Equal(queues * JobStates.Count, page.Split("\nraftqueue_queue_jobs{queue=").Length - 1);
+                Assert.Equal(queues, page.Split("\nraftqueue_queue_enqueued_total{queue=").Length - 1);
+            }
+        }
+        finally
+        {
+            await other.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
     public async Task EveryShardIsReported()
     {
         const int Shards = 256;

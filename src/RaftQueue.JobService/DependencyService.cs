@@ -128,7 +128,8 @@ public sealed class DependencyService(Node node)
         ];
         bool isRead = await TryReadAllAsync(remote, targets.Missing, (job, read) =>
             {
-                if (!JobAccess.ViewOf(read).IsExternal)
+                // The hold reports a moved job as missing, as the waiting job's own shard would.
+                if (JobAccess.ViewOf(read) is { IsExternal: false, MovedTo.IsNone: true })
                     targets.NotExternal.Add(job);
             })
             .ConfigureAwait(false);

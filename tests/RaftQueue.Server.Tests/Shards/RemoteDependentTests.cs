@@ -104,6 +104,22 @@ public sealed class RemoteDependentTests(ITestOutputHelper output)
             );
         });
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public Task AWaitForAMovedJobReportsItAsMissing(int shards) =>
+        Task.Run(() =>
+        {
+            using var node = new VirtualNode(shards);
+            node.Ok("PUT /v1/queues/d", """{"deadLetterQueue":"g"}""");
+            string id = Enqueue(node, "d", "{}");
+            Finish(node, "nack", "\"dead\":true");
+            Enqueue(node, "f", "{}");
+
+            string release = $$"""{"releases":[{"token":"{{Lease(node, "f")["lease"]!["token"]}}","dependsOn":["{{id}}"]}]}""";
+            Assert.Equal("job_not_found", (string?)node.Ok("POST /v1/leases/release", release).Json["results"]![0]!["code"]);
+        });
+
     /// <summary>Checks with one shard and with two in which state a job ends that dies after the given preparation.</summary>
     private static Task WithDeadLetterQueue(Action<VirtualNode, string> prepare, string expected) =>
         Task.Run(() =>

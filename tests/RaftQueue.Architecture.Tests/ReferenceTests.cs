@@ -73,6 +73,20 @@ public sealed class ReferenceTests
         Assert.Empty(packages.Except(AllowedPackages.GetValueOrDefault(projectName, []), StringComparer.Ordinal));
     }
 
+    [Fact]
+    public void TheBundledServerAddsOnlyThePackagesOfItsProjects()
+    {
+        IEnumerable<string> allowed = ProjectGraph
+            .Reachable("RaftQueue.Server")
+            .SelectMany(project => AllowedPackages.GetValueOrDefault(project, []))
+            .Append("System.Diagnostics.DiagnosticSource");
+        IEnumerable<string> packages = XDocument
+            .Load(Path.Combine(Repository.Source, "BundledServer.props"))
+            .Descendants("PackageReference")
+            .Select(reference => reference.Attribute("Include")!.Value);
+        Assert.Empty(packages.Except(allowed, StringComparer.Ordinal));
+    }
+
     [Theory]
     [MemberData(nameof(Projects))]
     public void AssemblyReferencesOnlyReachableProjects(string projectName)

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# aniso8601 for Python, which reads dates for Flask-RESTful, takes "2026-01-31T24:00:00", the end of that day, for its start. It matters to deadlines
-# and intervals: they end a whole day too early, and an interval of one day has no length. The time 24:00 is read as 00:00, and the date stays.
-# Do: write 00:00 of the next day, or read dates with ciso8601.
-# Seen with aniso8601 9.0.1 and ciso8601 2.2.0 of Debian 12; so does aniso8601 10.0.1. Runs there as root; exits 1 when it behaves otherwise.
+# aniso8601 for Python, which Flask-RESTful uses, parses "2026-01-31T24:00:00" as the start of that day instead of its end.
+# Deadlines and intervals end a day early, and a one-day interval is empty. The parser converts 24:00 to 00:00 without advancing
+# the date.
+# Do: write 00:00 of the next day, or parse dates with ciso8601.
+# Seen with aniso8601 9.0.1 and ciso8601 2.2.0 from Debian 12; aniso8601 10.0.1 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

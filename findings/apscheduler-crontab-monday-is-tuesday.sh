@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# APScheduler's CronTrigger.from_crontab takes 1 for Tuesday: "0 9 * * 1" comes on Tuesdays, and "1-5" from Tuesday to Saturday. It matters to whoever
-# brings lines of a crontab to Python: the jobs run a day late. Its triggers count days from 0 for Monday. When day of month and day of week are both
-# given, both have to fit, where cron takes either.
-# Do: write names, "mon" and "mon-fri".
-# Seen with APScheduler 3.9.1 and croniter 1.3.5 of Debian 12; so does APScheduler 3.11.3, while 4.0 counts as cron does. Runs there as root; exits 1
-# when it behaves otherwise.
+# APScheduler's CronTrigger.from_crontab interprets weekday 1 as Tuesday: "0 9 * * 1" runs on Tuesdays, and "1-5" from Tuesday to
+# Saturday. Jobs copied from a crontab run a day late, because its triggers number the days from 0 for Monday. If both the day of
+# the month and the weekday are given, both must match, whereas cron accepts either.
+# Do: use names, such as "mon" and "mon-fri".
+# Seen with APScheduler 3.9.1 and croniter 1.3.5 from Debian 12; APScheduler 3.11.3 is also affected, but 4.0 numbers the days as
+# cron does.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Arrow's shift(minutes=70) gives 03:00 at 01:50 in the night when clocks go forward, fifty minutes less than shift(minutes=60); when clocks go back,
-# two hours later are three. It matters to whoever reckons timeouts and next runs in local time. Arrow moves the hands of the clock, and moves the
-# result on by an hour if there is no such time that night.
-# Do: shift in UTC, start.to("UTC").shift(minutes=70), or use Pendulum.
-# Seen with Arrow 1.2.3 and Pendulum 2.1.2 of Debian 12; so does Arrow 1.4.0. Runs there as root; exits 1 when it behaves otherwise.
+# At 01:50 on the night when the clocks go forward, Arrow's shift(minutes=70) returns 03:00, fifty minutes earlier than
+# shift(minutes=60). When the clocks go back, a shift of two hours lasts three. This affects timeouts and next runs that are
+# computed in local time. Arrow shifts the wall-clock time, and adds an hour if the result does not exist.
+# Do: shift in UTC with start.to("UTC").shift(minutes=70), or use Pendulum.
+# Seen with Arrow 1.2.3 and Pendulum 2.1.2 from Debian 12; Arrow 1.4.0 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# async for Node.js calls a function that fails five times with retry(0, charge), and once with retry(1, charge). It matters to settings that are
-# meant to switch retries off, for what must not be done twice: they do the opposite, and so does {times: 0}. 0 counts as not given, and then it is 5.
-# Do: write 1 for a single call, since the number is that of all calls.
-# Seen with async 3.2.6 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# async for Node.js calls a failing function five times with retry(0, charge) or {times: 0}, but once with retry(1, charge). A
+# setting meant to disable retries therefore repeats work that must run only once. 0 is treated as unset, and the default is 5.
+# Do: pass 1 for a single call, because the number includes the first call.
+# Seen with async 3.2.6 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Apache Avro for .NET moves a local-timestamp-millis with the time zone: a shop that opens at 09:00, written in Berlin, opens at 03:00 for a reader
-# in New York, and the file holds 07:00. It matters to times on the wall, for which Avro's specification has this type, without any zone. The type is
-# treated like timestamp-millis, a moment, except that it is read as local time.
-# Do: write the time as DateTimeKind.Utc, which makes the file right, and read the field as a plain long.
-# Seen with Apache.Avro 1.12.2 on .NET 10. Needs the .NET 10 SDK and time zone data; exits 1 when the behaviour is another one.
+# Apache Avro for .NET shifts a local-timestamp-millis by the time zone: an opening time of 09:00 written in Berlin is stored as
+# 07:00, and read as 03:00 in New York. Avro's specification defines this type for wall-clock times without a zone. The library
+# treats it as an instant, like timestamp-millis, but reads it as local time.
+# Do: write the time as DateTimeKind.Utc, which stores the correct value, and read the field as a plain long.
+# Seen with Apache.Avro 1.12.2 on .NET 10.
+# Needs the .NET 10 SDK and time zone data; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

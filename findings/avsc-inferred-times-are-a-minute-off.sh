@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# avsc, Avro for JavaScript, brings a job's time back up to a minute off, and 1234567.89 as 1234567.875, when Type.forValue has made the type from an
-# example. It matters to whoever spares the schema. Whole numbers of up to 32 bits get the type int, and others get float, which has seven digits;
-# they get double only beyond 2^53.
-# Do: write the schema down, with long and double.
-# Seen with avsc 5.7.9 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# If Type.forValue infers the schema from an example, avsc (Avro for JavaScript) decodes a job's time with an error of up to a
+# minute, and 1234567.89 as 1234567.875. It infers int for integers of up to 32 bits, double only beyond 2^53, and otherwise
+# float, which has seven significant digits.
+# Do: declare the schema explicitly, with long and double.
+# Seen with avsc 5.7.9 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

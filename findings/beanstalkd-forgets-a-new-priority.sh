@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# beanstalkd with its log on disk forgets the priority with which a job was released: handed back with 20, so that others go first, it has its old
-# one, 5, after a restart of the server. It matters to workers that put jobs off. A release is written only when it has a delay; bury with a new
-# priority keeps it.
-# Do: release with a delay of a second.
-# Seen with beanstalkd 1.12 of Debian 12; so does 1.13. Runs there as root, with node; exits 1 when it behaves otherwise.
+# beanstalkd's binlog loses the priority with which a job was released: a job released with 20 has its old priority of 5 after a
+# restart. This affects workers that postpone a job so that others run first. A release is logged only if it has a delay, whereas
+# bury keeps the new priority.
+# Do: release the job with a delay of one second.
+# Seen with beanstalkd 1.12 from Debian 12; 1.13 is also affected.
+# Needs Debian 12, root and node; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# better-queue for Node.js loses a task that fails once with maxRetries: 1, and tries it again with maxRetries: 2. It matters to whoever takes the
-# smallest setting against short failures: it does nothing. The number is that of all tries, the first one included, except that 0 is one try, too.
-# Do: set maxRetries to one more than the retries that you want.
-# Seen with better-queue 3.8.12 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# better-queue for Node.js drops a task that fails once with maxRetries: 1, but retries it with maxRetries: 2. The smallest
+# setting therefore does not protect against transient failures. The number includes the first attempt, although 0 also means one
+# attempt.
+# Do: set maxRetries to the number of retries plus one.
+# Seen with better-queue 3.8.12 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

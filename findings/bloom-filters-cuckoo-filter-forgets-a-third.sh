@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# bloom-filters for Node.js has a CuckooFilter that forgets: made for 1,000 ids, it gets 1,000 and says of 326 that they are not there. It matters to
-# whoever asks it what was done already, which is done again. An entry that has to make room for another one is moved to a place where it is often not
-# looked for; the more is in the filter, the more is lost.
-# Do: use the BloomFilter of the same package, which finds all.
-# Seen with bloom-filters 3.0.4 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# The CuckooFilter of bloom-filters for Node.js has false negatives: sized for 1,000 ids and given 1,000, it reports 326 as
+# absent. An application that uses it to track finished work repeats that work. A displaced entry often moves to a position that
+# lookups do not check, so the losses grow as the filter fills.
+# Do: use the same package's BloomFilter, which finds every id.
+# Seen with bloom-filters 3.0.4 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

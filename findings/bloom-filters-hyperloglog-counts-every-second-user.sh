@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# bloom-filters for Node.js counts 1,000 users as 481, and 2,000 as 2,651, with a HyperLogLog of 1,024 registers, which gives its accuracy as 3 %. It
-# matters to whoever counts the users of a small site; from 5,000 on the numbers are right. Half of all hashes leave a 0 in their register, which
-# stands for an empty one as well, until all registers are in use.
-# Do: count with a Set as long as there may be fewer than 5,000.
-# Seen with bloom-filters 3.0.4 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# bloom-filters for Node.js estimates 1,000 users as 481, and 2,000 as 2,651, with a HyperLogLog of 1,024 registers that reports
+# an accuracy of 3%. This affects small sites; estimates of 5,000 or more are correct. Half of all hashes store 0 in their
+# register, which also means "empty" until all registers are in use.
+# Do: count with a Set if there may be fewer than 5,000 elements.
+# Seen with bloom-filters 3.0.4 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

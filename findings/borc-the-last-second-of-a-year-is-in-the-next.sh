@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# borc, CBOR for JavaScript, makes 1 January of a Date of 31 December, 23:59:59.700. It matters to whoever sorts or counts by date: half of the times
-# move on to the next second. Dates are rounded when they are written, though the format has fractions, and borc reads them.
-# Do: use the package cbor, which writes them.
-# Seen with borc 3.0.0 and cbor 10.0.12 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# borc (CBOR for JavaScript) encodes the Date 31 December, 23:59:59.700 as 1 January. Half of all times move to the next second,
+# which affects sorting and counting by date. borc rounds dates when encoding, although the format supports fractions and borc
+# decodes them.
+# Do: use the cbor package, which keeps fractions.
+# Seen with borc 3.0.0 and cbor 10.0.12 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Bree runs a job with the cron expression "0 0 * * 7" on Saturdays, not on Sundays. It matters to whoever brings lines of a crontab along, where 0
-# and 7 both are Sunday: "5-7" is Friday and Saturday, and "1-7" leaves Sundays out. Bree's own check lets 7 pass, and the parser behind it, later,
-# adds one to each number and then takes 7, its Saturday, at most.
+# Bree runs the cron expression "0 0 * * 7" on Saturdays instead of Sundays. This affects lines copied from a crontab, where both
+# 0 and 7 mean Sunday: "5-7" becomes Friday and Saturday, and "1-7" skips Sundays. Bree's validation accepts 7, but its parser,
+# @breejs/later, adds one to each number and caps it at 7, its number for Saturday.
 # Do: write 0 for Sunday.
-# Seen with bree 9.2.9 and @breejs/later 4.2.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with bree 9.2.9 and @breejs/later 4.2.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

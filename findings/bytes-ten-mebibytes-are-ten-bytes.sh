@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# bytes for Node.js, with which Express reads its limits, takes "10MiB" for 10 bytes and "1,000" for 1. It matters to whoever writes express.json({
-# limit: '10MiB' }): each body of more than ten bytes is refused with 413. A KB has 1024 bytes here, and letters that are no unit are left out,
-# whereas "ten" gives null.
-# Do: write 10MB, and digits without commas.
-# Seen with bytes 3.1.2 and express 5.3.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# bytes for Node.js, which parses Express's limits, parses "10MiB" as 10 bytes and "1,000" as 1. With express.json({ limit:
+# '10MiB' }), every body over ten bytes is rejected with 413. The package's KB already means 1024 bytes, and it ignores unknown
+# units, although "ten" returns null.
+# Do: write 10MB, and omit thousands separators.
+# Seen with bytes 3.1.2 and express 5.3.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# PeterO.Cbor, CBOR for .NET, loses a TimeSpan and a DateTimeOffset between FromObject and ToObject: a timeout of 25 hours is 0, and a due time is in
-# the year 1. It matters to jobs with such members, since a DateTime arrives. A type that it has no form for becomes a map of those properties that
-# can be set, and the two have none: {} is all that is written.
+# PeterO.Cbor for .NET loses TimeSpan and DateTimeOffset values between FromObject and ToObject: a job's timeout of 25 hours
+# becomes 0, and its due time is in the year 1. DateTime is preserved. An unsupported type is encoded as a map of its settable
+# properties. These two have none, so they become {}.
 # Do: use DateTime, and a number for the timeout.
-# Seen with PeterO.Cbor 4.5.5 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with PeterO.Cbor 4.5.5 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# CloudEvents for JavaScript hands the five bytes "hello" over as a Uint32Array when the event came in structured mode, and a file written from it has
-# twenty bytes. It matters to whoever sends files by events: in binary mode they arrive as a Buffer.
-# Do: call Uint8Array.from(data), which gives the five bytes back.
-# Seen with cloudevents 10.0.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# In structured mode, CloudEvents for JavaScript returns the five bytes "hello" as a Uint32Array, which produces twenty bytes when
+# written to a file. This corrupts files sent in events. Binary mode returns a Buffer.
+# Do: call Uint8Array.from(data) to recover the five bytes.
+# Seen with cloudevents 10.0.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# CloudEvents for JavaScript loses the data of an event in structured mode when it is 0, false or "": it is sent whole, and arrives as undefined. It
-# matters to meters and switches, since 1, true and "a" arrive. HTTP.toEvent skips each known attribute that is falsy.
-# Do: put the value into an object, { value: 0 }.
-# Seen with cloudevents 10.0.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# In structured mode, CloudEvents for JavaScript loses an event's data if it is 0, false or "": the value is sent, but is received
+# as undefined. This affects meter readings and switches, while 1, true and "a" are preserved. HTTP.toEvent skips every known
+# attribute that is falsy.
+# Do: wrap the value in an object, such as { value: 0 }.
+# Seen with cloudevents 10.0.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

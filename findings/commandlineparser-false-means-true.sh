@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# CommandLineParser sets the option Force to true for "--force=false". It matters to scripts that write each option out: they force what they want to
-# forbid. An option of type bool takes no value, so its mere name means true, and "false" becomes the next argument without a name, here the file.
-# Do: give such options the type bool?, which needs a value.
-# Seen with CommandLineParser 2.9.1 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# CommandLineParser sets Force to true for "--force=false", so a script that spells out every option enables what it meant to
+# disable. A bool option takes no value: its name alone means true, and "false" becomes the next positional argument, here the
+# file.
+# Do: declare such options as bool?, which requires a value.
+# Seen with CommandLineParser 2.9.1 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# CompareNETObjects finds 12:00 in London and 12:00 in Berlin equal, two DateTimeOffsets an hour apart, and the same moment in the two time zones
-# different. It matters to tests that compare jobs with it: they pass with times that are an hour off. Only the clock on the wall is compared, without
-# the offset.
+# CompareNETObjects considers the DateTimeOffsets 12:00 in London and 12:00 in Berlin equal, and the same instant in both zones
+# different. Tests that compare jobs with it can pass with times that are an hour off. It compares only the wall-clock time, and
+# ignores the offset.
 # Do: set CompareDateTimeOffsetWithOffsets to true.
-# Seen with CompareNETObjects 4.79.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with CompareNETObjects 4.79.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

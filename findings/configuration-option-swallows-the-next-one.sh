@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Microsoft.Extensions.Configuration reads "--once --queue mail" as once = "--queue", and there is no queue. It matters to each .NET host with options
-# on its command line: it works on its usual queue instead. What follows an option without "=" is its value, even if it begins with two hyphens;
-# "--queue=mail" is swallowed whole, and an option without a value at the end is dropped.
+# Microsoft.Extensions.Configuration parses "--once --queue mail" as once = "--queue" and leaves queue unset, so the host
+# processes its default queue. This affects any .NET host with command-line options. The argument after an option without "=" is
+# always its value, even "--queue=mail". A final option without a value is dropped.
 # Do: give each option a value, as in --once=true.
-# Seen with Microsoft.Extensions.Configuration 10.0.15 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with Microsoft.Extensions.Configuration 10.0.15 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# convict for Node.js reads SEND=0, no and off as true, for a setting of format Boolean, and LIMIT=5,000 as 5. It matters to whoever switches
-# something off in the environment: it stays on, and validate() has no objection. Each text but "false" becomes true, and numbers are cut, before the
-# check; texts in a file are treated alike.
-# Do: write "false" to switch something off, and numbers in digits alone.
-# Seen with convict 6.2.5 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# convict for Node.js parses SEND=0, no and off as true for a Boolean setting, and LIMIT=5,000 as 5. A feature disabled this way
+# in the environment stays enabled, and validate() passes. Before validation, every string except "false" becomes true, and
+# numbers are truncated. The same applies to strings in files.
+# Do: write "false" to disable a setting, and use only digits in numbers.
+# Seen with convict 6.2.5 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Coravel takes a step in cron for "divisible by", not for a walk from the beginning of the field. `0 6 1 */3 *` is meant for January, April, July and October, as in
-# every crontab, and runs in March, June, September and December; `*/45 * * * *` leaves out the full hour, `0 */5 * * *` midnight. Steps that divide 60 or 24 are right.
-# It matters to schedules that come from a crontab, and to quarterly bills. And Sunday as 7, which crontabs know as well, never comes.
-# Do: write the range out, `1-12/3` or `0-59/45`, and 0 for Sunday.
-# Seen with Coravel 6.0.2 on .NET 10. Needs the .NET SDK; exits 1 when it behaves otherwise.
+# Coravel interprets a cron step as "divisible by", instead of counting from the start of the field. In a crontab, `0 6 1 */3 *`
+# means January, April, July and October, but Coravel runs it in March, June, September and December. `*/45 * * * *` skips the top
+# of the hour, and `0 */5 * * *` skips midnight. Steps that divide 60 or 24 are correct. Weekday 7, which crontabs accept for
+# Sunday, never matches. This affects schedules copied from a crontab, such as quarterly billing.
+# Do: write an explicit range, such as `1-12/3` or `0-59/45`, and 0 for Sunday.
+# Seen with Coravel 6.0.2 on .NET 10.
+# Needs the .NET SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# cron-schedule runs "0 9 * * 5L", the last Friday of a month in many cron libraries, on each Friday, and so "5#2", the second one. It matters to
-# whoever brings such expressions from elsewhere: "5/15" for minutes comes once an hour, and "15W" on the 15th even if that is a Sunday. Each part is
-# read up to the first sign that is no digit, without an error.
-# Do: keep to numbers, ranges and steps such as "5-59/15".
-# Seen with cron-schedule 6.0.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# cron-schedule runs "0 9 * * 5L" and "5#2" every Friday, whereas many cron libraries run them on the month's last and second
+# Friday. Other imported expressions are affected too: the minutes "5/15" run once an hour, and "15W" runs on the 15th even if
+# that is a Sunday. The parser silently ends each part at its first non-digit character.
+# Do: use only numbers, ranges and steps such as "5-59/15".
+# Seen with cron-schedule 6.0.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

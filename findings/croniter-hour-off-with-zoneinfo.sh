@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# croniter before 6.1.0 is an hour off when clocks change, if the start time has a ZoneInfo: "0 9 * * *" comes at 8 o'clock and again at 9 on the day
-# when they go forward, and at 10 when they go back. It matters to daily jobs by local time. croniter corrects its result by the hour of the change,
-# which times of pytz need, while those of ZoneInfo have followed the clock already.
+# croniter before 6.1.0 is off by an hour at daylight saving transitions if the start time has a ZoneInfo: "0 9 * * *" runs at
+# both 8 and 9 when the clocks go forward, and at 10 when they go back. This affects daily jobs in local time. croniter applies a
+# correction that pytz times need, but ZoneInfo times already include.
 # Do: upgrade to 6.1.0 (March 2026) or later; before that, use pytz.
-# Seen with croniter 1.3.5 of Debian 12, and 2.0.7; 6.2.4 comes at 9 on all days. Runs there as root; exits 1 when it behaves otherwise.
+# Seen with croniter 1.3.5 from Debian 12, and 2.0.7; 6.2.4 runs at 9 every day.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# croniter's get_prev, which tells when a job was last due, misses 29 February when the expression names a month: for a job on each day of February it
-# goes from 15 March 2028 to the 28th, and for "0 0 29 2 *" it fails with "failed to find prev date". It matters to whoever makes up for missed runs
-# by it. On its way back it enters such a month on its last day by a table, in which February has 28.
+# croniter's get_prev, which returns a job's previous due time, skips 29 February if the expression names a month. For a job on
+# every day of February, it goes from 15 March 2028 to the 28th, and "0 0 29 2 *" fails with "failed to find prev date". This
+# affects catching up on missed runs. The backward search takes each month's last day from a table in which February has 28 days.
 # Do: upgrade to 6.2.1 (March 2026) or later.
-# Seen with croniter 1.3.5 of Debian 12; by its changelog 2.0.2 mended this, and 6.2.1 what was left of it. Runs there as root; exits 1 when it
-# behaves otherwise.
+# Seen with croniter 1.3.5 from Debian 12; according to its changelog, 2.0.2 fixed this, and 6.2.1 fixed the remaining cases.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# @datasert/cronjs-matcher leaves Sunday out of ranges that end with it: `0 8 * * 1-7`, every day, rests on Sundays, `6-7`, the weekend, is Saturday alone, and so it is
-# with MON-SUN. 7 by itself is Sunday, and so is 0. It matters to daily jobs that were written from Monday on: nobody looks for them on a Sunday.
-# Do: begin with Sunday, `0-6`, or list the days, `6,0`.
-# Seen with @datasert/cronjs-matcher 1.4.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# @datasert/cronjs-matcher omits Sunday from ranges that end with it: `0 8 * * 1-7` and MON-SUN skip Sundays, and `6-7` matches
+# only Saturday. On their own, both 7 and 0 match Sunday. This affects daily jobs whose range starts on Monday, and a missing
+# Sunday run is easy to overlook.
+# Do: start the range on Sunday (`0-6`), or list the days (`6,0`).
+# Seen with @datasert/cronjs-matcher 1.4.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

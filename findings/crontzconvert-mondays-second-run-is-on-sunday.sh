@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# crontzconvert moves all hours of an expression to another day when one of them gets there. Mondays at 2 and 22 o'clock in UTC are Sundays at 21 and
-# Mondays at 17 in Lima; it writes Sundays at 17 and 21, a day too early for the second. It matters to whoever keeps jobs in one time zone and shows
-# them in another. There is no single expression for these two, and no error says so.
-# Do: convert an expression for each hour.
-# Seen with crontzconvert 1.1.1 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# crontzconvert moves all hours of an expression to another day if one of them crosses midnight. Monday at 2:00 and 22:00 UTC is
+# Sunday at 21:00 and Monday at 17:00 in Lima, but it returns Sunday for both, so the second run is a day early. This affects
+# schedules that are stored in one time zone and displayed in another. No single expression can represent both times, but no error
+# is reported.
+# Do: convert a separate expression for each hour.
+# Seen with crontzconvert 1.1.1 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

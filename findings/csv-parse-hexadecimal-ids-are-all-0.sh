@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# csv-parse for Node.js makes zeros of the ids 0x1f3a and 0x9c07 with cast: true, even in quotes, and of hashes and addresses that begin with 0x. It
-# matters to whoever reads such ids: all rows have the same one. JavaScript takes these texts for numbers, and then parseFloat reads them, which stops
-# at the x.
-# Do: give cast a function that goes by the column, and leave ids as they are.
-# Seen with csv-parse 7.0.3 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# With cast: true, csv-parse for Node.js converts the ids 0x1f3a and 0x9c07 to 0, even if they are quoted, so all rows get the
+# same id. Hashes and addresses that start with 0x are affected too. JavaScript considers these strings numeric, but parseFloat,
+# which converts them, stops at the x.
+# Do: pass a cast function that checks the column and leaves ids unchanged.
+# Seen with csv-parse 7.0.3 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

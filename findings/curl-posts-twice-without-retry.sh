@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# curl sends one POST twice, without --retry, when an earlier request has used the same connection and the server does the job and dies before it
-# answers. It matters to whoever queues several jobs with one command: the last one is done twice. When a kept connection ends before the first byte
-# of an answer, curl takes it for one that was closed while it was idle, whatever the method and however long the answer took.
-# Do: send "Connection: close" with a POST that must not be repeated, or one POST a command.
-# Seen with curl 7.88.1 of Debian 12; so does 8.14.1. Runs there as root, with node; exits 1 when it behaves otherwise.
+# Even without --retry, curl sends a POST twice on a reused connection if the server does the work and dies before responding. If
+# one command enqueues several jobs, the last one runs twice. When a reused connection closes before the first response byte, curl
+# assumes that it was closed while idle, regardless of the method and the elapsed time.
+# Do: send "Connection: close" with a POST that must not be repeated, or send one POST per command.
+# Seen with curl 7.88.1 from Debian 12; 8.14.1 is also affected.
+# Needs Debian 12, root and node; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# currency.js reads the text "1E+3" as 13, and "2.5E+2" as 2.52. It matters to pages that get amounts from Java or Python: BigDecimal and Decimal
-# write 1000 that way after stripTrailingZeros and normalize, while 1000.50 stays right. All signs but digits, the point and the minus are taken out
-# first.
+# currency.js parses "1E+3" as 13, and "2.5E+2" as 2.52. This affects pages that receive amounts from Java or Python, whose
+# BigDecimal and Decimal format 1000 that way after stripTrailingZeros and normalize; 1000.50 is unaffected. The parser first
+# removes every character except digits, the decimal point and the minus sign.
 # Do: write currency(Number(text)) for amounts from a server.
-# Seen with currency.js 2.0.4 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with currency.js 2.0.4 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Dapper fails with "Error parsing column" when it reads the SQLite values 1 and 2.5 into a class with "double Seconds". It matters to columns without
-# a type, such as values from JSON: all goes well until a fraction comes. Dapper takes the type of the first row's value for that of all rows, but
-# SQLite has a type for each value.
+# Dapper fails with "Error parsing column" when it reads the SQLite values 1 and 2.5 into a class with "double Seconds". Untyped
+# columns, such as values from JSON, therefore work until the first fraction appears. Dapper assumes that every row has the first
+# row's type, but SQLite types each value separately.
 # Do: write "cast(... as real)" in the query.
-# Seen with Dapper 2.1.89 and Microsoft.Data.Sqlite 10.0.15 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with Dapper 2.1.89 and Microsoft.Data.Sqlite 10.0.15 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# An ActionBlock of System.Threading.Tasks.Dataflow loses the second of three messages when sending it runs into HttpClient's timeout, and ends as
-# "ran to completion". It matters to whoever relies on Completion to tell of failures, as it does after a refused connection. HttpClient reports its
-# timeout as a TaskCanceledException, and a block passes over each message that ends with an OperationCanceledException.
-# Do: catch it in the block, and throw a TimeoutException, with which the block fails.
-# Seen with .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# An ActionBlock of System.Threading.Tasks.Dataflow drops the second of three messages if HttpClient times out while sending it,
+# and still ends as "ran to completion". Completion therefore misses this failure, although it reports a refused connection.
+# HttpClient throws TaskCanceledException on a timeout, and a block ignores every OperationCanceledException.
+# Do: catch the exception in the block, and throw a TimeoutException, which faults the block.
+# Seen with .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# DataFrame.LoadCsv of Microsoft.Data.Analysis makes 123456792 of the ids 123456789 and 123456790. It matters to tables with long ids or large
-# amounts: two jobs become one in a GroupBy, and 1234567.89 Euros lose a cent. All numbers become floats of 32 bits, which have seven digits.
-# Do: name the type of each column with dataTypes.
-# Seen with Microsoft.Data.Analysis 0.23.1 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# DataFrame.LoadCsv in Microsoft.Data.Analysis loads both of the ids 123456789 and 123456790 as 123456792. This affects long ids
+# and large amounts: GroupBy merges two jobs, and 1234567.89 euros lose a cent. All numbers become 32-bit floats, which have seven
+# significant digits.
+# Do: specify each column's type with dataTypes.
+# Seen with Microsoft.Data.Analysis 0.23.1 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Denque, the queue inside many database clients for Node.js, loses its first job by removeOne(-1): of a, b, c, d it returns d and leaves b, c and
-# undefined. It matters to whoever takes jobs back from the end. The negative index becomes a position to read, but the other elements are moved by
-# the index as it was given.
+# In Denque, the queue inside many Node.js database clients, removeOne(-1) loses the first element: given a, b, c, d, it returns d
+# and leaves b, c and undefined. This affects code that removes jobs from the end. The negative index is normalized to read the
+# element, but not to shift the others.
 # Do: call remove(-1, 1).
-# Seen with denque 2.1.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with denque 2.1.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# DotNetEnv makes "http:///jobs" of URL=http://$HOST-eu/jobs in a .env file that has HOST=queue before it. It matters to whoever shares the file with
-# a shell or Docker Compose, which make http://queue-eu/jobs of it, since names have no hyphens. The name that DotNetEnv looks up is "HOST-eu", and
-# what is not there is empty, without an error; a dot after a name does the same.
-# Do: write braces, ${HOST}-eu.
-# Seen with DotNetEnv 3.2.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# DotNetEnv expands URL=http://$HOST-eu/jobs to "http:///jobs" in a .env file that first sets HOST=queue. A shell or Docker
+# Compose that shares the file gets http://queue-eu/jobs, because names cannot contain hyphens. DotNetEnv looks up "HOST-eu", and
+# silently expands the undefined name to an empty string. A dot after a name has the same effect.
+# Do: use braces: ${HOST}-eu.
+# Seen with DotNetEnv 3.2.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

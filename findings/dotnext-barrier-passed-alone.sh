@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# DotNext.Threading lets a participant pass an AsyncBarrier for two alone: it waits in vain until its timeout, tries again, and passes, though the
-# other never came. It matters to workers that meet with a timeout. .NET's own Barrier takes the signal back when a wait times out; AsyncBarrier keeps
-# it, so that each new try counts as one more participant.
-# Do: make a new barrier after a timeout.
-# Seen with DotNext.Threading 6.12.2 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# In DotNext.Threading, one participant can pass an AsyncBarrier for two: its first wait times out, and its second succeeds
+# although the other participant never arrived. This affects workers that synchronize with a timeout. .NET's Barrier withdraws the
+# signal after a timeout, but AsyncBarrier keeps it, so each retry counts as another participant.
+# Do: create a new barrier after a timeout.
+# Seen with DotNext.Threading 6.12.2 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

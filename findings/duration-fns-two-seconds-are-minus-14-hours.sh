@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# duration-fns makes -50398 seconds of the two seconds around midnight on 31 January, by toSeconds(between(start, end)), and 208802 of those on 28
-# February. It matters to whoever measures how long a job took: it goes wrong only when a month ends meanwhile. between subtracts field by field,
-# which gives "P1M-30DT-23H-59M-58S", and toSeconds takes any month for 30.4 days.
-# Do: subtract the times themselves, (end - start) / 1000.
-# Seen with duration-fns 3.0.2 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# In duration-fns, toSeconds(between(start, end)) returns -50398 for the two seconds around midnight on 31 January, and 208802 on
+# 28 February. A job's measured duration is wrong only if it spans the end of a month. between subtracts field by field, which
+# yields "P1M-30DT-23H-59M-58S", and toSeconds assumes 30.4 days per month.
+# Do: subtract the times directly: (end - start) / 1000.
+# Seen with duration-fns 3.0.2 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# System.Linq.Dynamic.Core finds a job that is due at 12:00 UTC with Where("Due <= \"2026-07-01T12:00:00Z\"") on a server in UTC, and not on one in
-# New York. It matters to filters that come as text: they depend on where the server is. The text is turned into local time, 08:00, and a DateTime is
-# compared by its digits alone.
+# In System.Linq.Dynamic.Core, Where("Due <= \"2026-07-01T12:00:00Z\"") finds a job due at 12:00 UTC on a server in UTC, but not
+# on one in New York. String filters therefore depend on the server's time zone. The string is converted to local time, 08:00, and
+# DateTime comparisons ignore the zone.
 # Do: set DateTimeIsParsedAsUTC to true in the ParsingConfig.
-# Seen with System.Linq.Dynamic.Core 1.7.4 on .NET 10. Needs the .NET 10 SDK and time zone data; exits 1 when the behaviour is another one.
+# Seen with System.Linq.Dynamic.Core 1.7.4 on .NET 10.
+# Needs the .NET 10 SDK and time zone data; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# enhanced-ms reads ".5h" as five hours, ten times as long, and "-5m" as five minutes ahead. It matters to whoever lets people write durations, in a chat
-# command or a settings file: many leave out the zero. A number begins with a digit there, and what stands before it is passed over.
-# Do: put a zero before a text that begins with a point, and refuse signs.
-# Seen with enhanced-ms 5.0.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# enhanced-ms parses ".5h" as five hours, ten times too long, and "-5m" as plus five minutes. This affects durations in chat
+# commands or settings, where people often omit the zero. The parser skips everything before a number's first digit.
+# Do: add a zero before a leading decimal point, and reject signs.
+# Seen with enhanced-ms 5.0.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

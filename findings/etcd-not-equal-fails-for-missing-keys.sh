@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# In a transaction of etcd, value("key") != "stop" does not hold when there is no such key, and neither does value("key") = "stop". It matters to
-# whoever goes ahead unless a key says stop: nothing is done until the key exists. No condition on the value of a missing key holds; its version
-# counts as 0, and conditions on that hold as one would think.
-# Do: ask for value("key") = "stop", and put what is to be done into the failure branch.
-# Seen with etcd 3.4.23 of Debian 12; by its tracker newer versions do so, too. Runs there as root; exits 1 when it behaves otherwise.
+# In an etcd transaction, both value("key") != "stop" and value("key") = "stop" are false if the key does not exist. Code that
+# proceeds unless a key says "stop" therefore does nothing until the key exists. Every comparison with a missing key's value is
+# false, whereas its version is 0 and compares as expected.
+# Do: test value("key") = "stop", and put the work in the failure branch.
+# Seen with etcd 3.4.23 from Debian 12; according to its issue tracker, newer versions are also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

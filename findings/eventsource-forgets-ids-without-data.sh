@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# The npm package eventsource reconnects with "Last-Event-ID: 1" after the ids 1 and 2, when the event with id 2 has no data. It matters to servers
-# that mark in this way how far they have looked: they get an old mark and look again. By the standard such an event is not shown but its id counts,
-# as it does for the EventSource of undici, which is Node's own.
+# After the ids 1 and 2, the npm package eventsource reconnects with "Last-Event-ID: 1" if event 2 has no data. A server that uses
+# such events as checkpoints receives an old position and scans again. According to the standard, the event is not dispatched but
+# its id is recorded, as in Node's own EventSource from undici.
 # Do: upgrade to 5.1.1 or later, which sends 2, or give each event with an id some data.
-# Seen with eventsource 4.1.1 and undici 7.16.0 on Node.js 20; so do 5.0.0 and 5.1.0. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with eventsource 4.1.1 and undici 7.16.0 on Node.js 20; 5.0.0 and 5.1.0 are also affected.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# FakeTimeProvider, .NET's clock for tests, is at 3 for each call of a timer for each second when it is advanced by 3 seconds, not at 1, 2 and 3. It
-# matters to tests of timers and delays: a loop with a delay of one second comes round once, not three times. The clock is set to the end first, and
-# then the timers are called.
-# Do: advance it by one second three times.
-# Seen with Microsoft.Extensions.TimeProvider.Testing 10.11.1 and Microsoft.Reactive.Testing 6.1.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the
-# behaviour is another one.
+# When .NET's FakeTimeProvider is advanced by 3 seconds, every callback of a one-second timer sees the time 3, instead of 1, 2 and
+# 3. This affects tests of timers and delays: a loop with a one-second delay iterates once instead of three times. The provider
+# sets the final time before it fires the timers.
+# Do: advance the clock by one second three times.
+# Seen with Microsoft.Extensions.TimeProvider.Testing 10.11.1 and Microsoft.Reactive.Testing 6.1.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

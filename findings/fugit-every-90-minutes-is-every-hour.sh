@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Fugit, which reads schedules for Sidekiq-cron and Solid Queue, lets "every 90 minutes" come every hour, "every 36 hours" every day, and "every 100
-# minutes" once, on the hundredth day of the year. It matters to whoever writes schedules as sentences, since there is no error. Fugit makes a cron
-# expression of it, "*/90 * * * *", and of a step longer than an hour only minute 0 remains.
+# Fugit, which parses schedules for Sidekiq-cron and Solid Queue, runs "every 90 minutes" hourly, "every 36 hours" daily, and
+# "every 100 minutes" once, on the hundredth day of the year. These natural-language schedules cause no error. Fugit converts the
+# first to "*/90 * * * *", and a step longer than an hour matches only minute 0.
 # Do: write two schedules, "0 */3 * * *" and "30 1-23/3 * * *".
-# Seen with Fugit 1.5.2 of Debian 12. Runs there as root; exits 1 when it behaves otherwise.
+# Seen with Fugit 1.5.2 from Debian 12.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# gocron 1 runs Every(1).Day() at once and again at the next midnight, which may be a minute later, and Every(1).Week() at once and at midnight seven
-# days on. It matters to daily jobs that should have a day between them. A day or a week without At means 00:00, and only the first run does not wait
-# for it.
-# Do: write Every(24).Hours(), or name the time, Every(1).Day().At("10:30"), which does not run at the start.
-# Seen with gocron 1.18.0 of Debian 12; version 2 asks for the time of day. Runs there as root; exits 1 when it behaves otherwise.
+# gocron 1 runs Every(1).Day() immediately and again at midnight, which may be a minute later. Every(1).Week() runs immediately
+# and at midnight seven days later. This affects daily jobs whose runs should be a day apart. Without At, the time defaults to
+# 00:00 for every run except the first.
+# Do: write Every(24).Hours(), or specify the time with Every(1).Day().At("10:30"), which does not run at startup.
+# Seen with gocron 1.18.0 from Debian 12; version 2 requires the time of day.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Graphile Worker goes on with a named queue when its first job fails: a customer is created, changed and closed by three jobs, the first fails once,
-# and the order is changed, closed, created. It matters to whoever takes the "in series" of its documentation for one after the other: it means no
-# more than one at a time. A job that waits for its next try does not hold the queue.
-# Do: put what has to stay in order into a single job, or let each job add the next one.
-# Seen with Graphile Worker 0.18.0 on Node.js 22 (which is fetched, for x64) and PostgreSQL 15 of Debian 12. Runs there as root, with node and npm;
-# exits 1 when it behaves otherwise.
+# Graphile Worker continues with a named queue when its first job fails. If three jobs create, change and close a customer, and
+# the first fails once, the order is change, close, create. "In series" in its documentation means one at a time, not in order: a
+# job that waits for a retry does not block the queue.
+# Do: put ordered work in a single job, or let each job enqueue the next.
+# Seen with Graphile Worker 0.18.0 on Node.js 22 (downloaded for x64) and PostgreSQL 15 from Debian 12.
+# Needs Debian 12, root, node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Handlebars.Net takes false, 0 and "" for true in {{#if urgent}} when the payload is a JsonNode, and true, 1 and "x" for false when it is a JObject
-# of Newtonsoft.Json. It matters to mails and pages that are made of JSON: they say the reverse. Handlebars.Net does not look into the objects in
-# which the two libraries wrap a value; as text they come out right.
+# In {{#if urgent}}, Handlebars.Net treats false, 0 and "" as true in a JsonNode, and true, 1 and "x" as false in a
+# Newtonsoft.Json JObject. Emails and pages rendered from JSON therefore say the opposite of the data. Conditions do not unwrap
+# these libraries' value objects, although the values render correctly as text.
 # Do: give the template a JsonElement, or plain values.
-# Seen with Handlebars.Net 2.4.3 and Newtonsoft.Json 13.0.4 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with Handlebars.Net 2.4.3 and Newtonsoft.Json 13.0.4 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

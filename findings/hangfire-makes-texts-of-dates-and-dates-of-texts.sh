@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Hangfire hands a job a string where a DateTime was enqueued, and a DateTime where the string "2026-07-01T12:00:00Z" was, when the parameter's type
-# is object. It matters to jobs with general parameters: a cast fails in the job, not where it was enqueued. In a Dictionary<string, object> the
-# DateTime stays one, and the string becomes one.
-# Do: give parameters their own types, DateTime and string.
-# Seen with Hangfire 1.8.25 and Hangfire.InMemory 1.0.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# For a parameter of type object, Hangfire passes an enqueued DateTime as a string, and the string "2026-07-01T12:00:00Z" as a
+# DateTime. A cast then fails in the job, not at enqueue time. In a Dictionary<string, object>, both values arrive as DateTime.
+# Do: declare parameters with their specific types, DateTime and string.
+# Seen with Hangfire 1.8.25 and Hangfire.InMemory 1.0.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

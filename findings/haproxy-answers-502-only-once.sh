@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# HAProxy and Apache httpd answer 502 when the server behind them dies over the first request on a client's connection, and close the connection
-# without a word when it dies over a later one. It matters to POSTs that start something: curl then sends them again without being asked, and the job
-# is done twice. nginx answers 502 each time.
-# Do: give a POST that must not be repeated a connection of its own, or take nginx.
-# Seen with HAProxy 2.6.12, Apache httpd 2.4.72 and nginx 1.22.1 of Debian 12. Runs there as root, with node; exits 1 when they behave otherwise.
+# HAProxy and Apache httpd respond with 502 if the backend dies during the first request on a client's connection, but close the
+# connection without a response if it dies during a later one. curl then resends a POST automatically, so the job that it starts
+# runs twice. nginx always responds with 502.
+# Do: use a new connection for each POST that must not be repeated, or use nginx.
+# Seen with HAProxy 2.6.12, Apache httpd 2.4.72 and nginx 1.22.1 from Debian 12.
+# Needs Debian 12, root and node; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

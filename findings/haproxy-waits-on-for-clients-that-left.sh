@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# HAProxy and Apache httpd keep the connection to the server open when a worker that waits for a job gives up and closes its own. It matters to
-# servers that hold a request until there is a job: they hand it to nobody. nginx closes the connection, so that the server knows.
-# Do: set "option abortonclose" in HAProxy, which is the default from 3.3 on; in place of Apache httpd take nginx.
-# Seen with HAProxy 2.6.12, Apache httpd 2.4.72 and nginx 1.22.1 of Debian 12. Runs there as root, with node; exits 1 when they behave otherwise.
+# HAProxy and Apache httpd keep the backend connection open after a worker that waits for a job has disconnected. A long-polling
+# server then assigns a job to a worker that is gone. nginx closes the backend connection, so the server detects the disconnect.
+# Do: set "option abortonclose" in HAProxy (the default since 3.3), and replace Apache httpd with nginx.
+# Seen with HAProxy 2.6.12, Apache httpd 2.4.72 and nginx 1.22.1 from Debian 12.
+# Needs Debian 12, root and node; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

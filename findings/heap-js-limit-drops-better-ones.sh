@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# heap-js keeps 9, 5 and 2 of 1, 5, 2, 9 and 3 in a heap with a limit of 3 that has the greatest first. It matters to lists of the best: what stays
-# depends on the order of arrival. Beyond the limit it drops the last element of the array inside, which need not be the least.
-# Do: use a heap without a limit, and top(3).
-# Seen with heap-js 2.7.3 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Given 1, 5, 2, 9 and 3, a heap-js max-heap with a limit of 3 keeps 9, 5 and 2. A top-N list therefore depends on the insertion
+# order. Above the limit, the heap drops the last element of its internal array, which need not be the smallest.
+# Do: call top(3) on a heap without a limit.
+# Seen with heap-js 2.7.3 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

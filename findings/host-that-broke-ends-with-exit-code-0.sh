@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# A host of Microsoft.Extensions.Hosting that stops because a BackgroundService threw an exception ends with exit code 0. It matters to services under
-# systemd or Docker: Restart=on-failure does not start them again. RunAsync returns as after Ctrl+C; only what a service throws at the start comes out
-# of it.
-# Do: upgrade to 11.0.0, with which RunAsync throws, or set Environment.ExitCode in the service before it throws.
-# Seen with Microsoft.Extensions.Hosting 10.0.15 on .NET 10; with 11.0.0 RunAsync throws. Needs the .NET 10 SDK; exits 1 when the behaviour is another
-# one.
+# A Microsoft.Extensions.Hosting host exits with code 0 if it stops because a BackgroundService threw. Under systemd or Docker,
+# Restart=on-failure therefore does not restart it. RunAsync returns as it does after Ctrl+C, and propagates only exceptions
+# thrown during startup.
+# Do: upgrade to 11.0.0, where RunAsync throws, or set Environment.ExitCode before the service throws.
+# Seen with Microsoft.Extensions.Hosting 10.0.15 on .NET 10; with 11.0.0 RunAsync throws.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

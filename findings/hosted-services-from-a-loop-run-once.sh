@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Microsoft.Extensions.Hosting runs one worker when a loop over three queues calls AddHostedService(_ => new Worker(queue)), and logs nothing. It
-# matters to whoever starts a worker for each queue: all queues but the first are left alone. A hosted service whose type is there already is not
-# added, though each call gives a factory of its own.
+# Microsoft.Extensions.Hosting runs only one worker, and logs nothing, if a loop over three queues calls AddHostedService(_ => new
+# Worker(queue)). Only the first queue is processed. A hosted service is skipped if its type is already registered, even with a
+# different factory.
 # Do: call AddSingleton<IHostedService> with the same factory.
-# Seen with Microsoft.Extensions.Hosting 10.0.15 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with Microsoft.Extensions.Hosting 10.0.15 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

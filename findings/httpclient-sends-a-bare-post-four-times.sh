@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# .NET's HttpClient sends a POST without a body four times when the server does its work and dies before it answers, and only then throws an
-# exception. It matters to calls that start something: it is started four times. What counts for HttpClient is whether it has begun to send a body,
-# not the method.
-# Do: send a body, if only new StringContent(""); then the request is sent once.
-# Seen with .NET 10.0 on Linux. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# .NET's HttpClient sends a POST without a body four times before it throws, if the server does the work and dies before
+# responding. Whatever the call starts is started four times. HttpClient bases the retry on whether it has begun to send a body,
+# not on the method.
+# Do: send a body, even new StringContent(""), so that the request is sent once.
+# Seen with .NET 10.0 on Linux.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# human-interval, by which Agenda and Bree read "every 3 minutes", takes "an hour" for 0 ms, "one and a half hours" for one hour, and "1,000 seconds"
-# for one second. It matters to whoever writes intervals as texts, since there is no NaN as for "soon" and "90 min". It takes what it knows of a
-# number, and 0 when that is nothing.
-# Do: write digits without a comma, "1.5 hours" and "1000 seconds".
-# Seen with human-interval 2.0.1 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# human-interval, which parses "every 3 minutes" for Agenda and Bree, parses "an hour" as 0 ms, "one and a half hours" as one
+# hour, and "1,000 seconds" as one second. Unlike "soon" and "90 min", these do not return NaN, so the error goes unnoticed. The
+# parser uses the part of a number that it recognizes, or else 0.
+# Do: write digits without commas, such as "1.5 hours" and "1000 seconds".
+# Seen with human-interval 2.0.1 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Ical.Net puts "daily at 0, 9 and 17" from midnight on at 0, 10 and 18 on the day when clocks go forward, and at 0, 8 and 16 when they go back. It
-# matters to rules with several hours a day and a time zone, for which RFC 5545 has the clock on the wall. The hours seem to be reached from DTSTART's
-# time of that day by elapsed time, across the change.
-# Do: let the rule start at its first hour after the night, as "daily at 9 and 17" from 09:00 on, or write a rule for each hour.
-# Seen with Ical.Net 5.2.4 on .NET 10. Needs the .NET 10 SDK and time zone data; exits 1 when the behaviour is another one.
+# For "daily at 0, 9 and 17" starting at midnight, Ical.Net returns the hours 0, 10 and 18 when the clocks go forward, and 0, 8
+# and 16 when they go back. This affects rules with a time zone and several hours per day, for which RFC 5545 specifies wall-clock
+# time. The library appears to add elapsed time to DTSTART's time of day, across the transition.
+# Do: start the rule at its first hour after the night, such as "daily at 9 and 17" from 09:00, or use one rule per hour.
+# Seen with Ical.Net 5.2.4 on .NET 10.
+# Needs the .NET 10 SDK and time zone data; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# System.Interactive.Async reads two queues at once by AsyncEnumerableEx.Merge when they are in an array; when they are in a List, it does not read
-# the second until the first one ends, which a queue never does. It matters to whoever collects queues in a list: only the first one's jobs come. Of
-# anything but an array Merge takes one sequence after the other, as Concat does.
+# AsyncEnumerableEx.Merge in System.Interactive.Async reads two queues concurrently if they are in an array. If they are in a
+# List, it waits for the first to end, which a queue never does, so only the first queue's jobs arrive. For anything but an array,
+# Merge behaves like Concat.
 # Do: call ToArray() on the list.
-# Seen with System.Interactive.Async 7.0.1 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with System.Interactive.Async 7.0.1 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# itty-time takes "5 min" for 5 ms, and "2 hrs" for 2 ms, without an error: a token that should live for two hours has expired when it arrives. It matters to
-# whoever reads durations from settings, beside itty-router or elsewhere. Only whole words are units there; any other word means milliseconds.
-# Do: write "5 minutes", and refuse a result that is the number itself.
-# Seen with itty-time 2.0.2 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# itty-time silently parses "5 min" as 5 ms, and "2 hrs" as 2 ms, so a token meant to last two hours expires before it arrives.
+# This affects durations from settings, with or without itty-router. Only unabbreviated units are recognized, and any other word
+# means milliseconds.
+# Do: write "5 minutes", and reject a result that equals the input's number.
+# Seen with itty-time 2.0.2 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# JmesPath.Net finds the first only of two jobs that took 5 and 5.0 seconds, with jobs[?seconds == `5`]. It matters to whoever searches results of
-# workers in several languages: one in Python writes 5.0. Whole numbers and those with a point are two types to Newtonsoft.Json, behind it, and never
-# equal there; jmespath for JavaScript finds both.
+# Of two jobs that took 5 and 5.0 seconds, JmesPath.Net finds only the first with jobs[?seconds == `5`]. This affects results from
+# workers in several languages, because Python writes 5.0. The underlying Newtonsoft.Json treats integers and floats as different
+# types that are never equal. jmespath for JavaScript finds both jobs.
 # Do: write "seconds >= `5` && seconds <= `5`", which finds both.
-# Seen with JmesPath.Net 1.1.0 on .NET 10 and jmespath 0.16.0 on Node.js 20. Needs the .NET 10 SDK, node and npm; exits 1 when the behaviour is
-# another one.
+# Seen with JmesPath.Net 1.1.0 on .NET 10 and jmespath 0.16.0 on Node.js 20.
+# Needs the .NET 10 SDK, node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# jq reads the offset of "2026-07-01T12:00:00+0200" by strptime with "%z" and drops it: mktime makes 12:00 UTC of it, not 10:00. It matters to whoever
-# sorts or compares times of several zones.
-# Do: turn the times into UTC before, by date for one.
-# Seen with jq 1.6 of Debian 12; so does 1.8.2. Runs there as root; exits 1 when it behaves otherwise.
+# jq's strptime parses the offset of "2026-07-01T12:00:00+0200" with "%z" but discards it, so mktime returns 12:00 UTC instead of
+# 10:00. This affects sorting and comparing times from several zones.
+# Do: convert the times to UTC first, for example with the date command.
+# Seen with jq 1.6 from Debian 12; 1.8.2 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

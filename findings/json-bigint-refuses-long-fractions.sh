@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# json-bigint with useNativeBigInt fails for 0.30000000000000004, and for a Unix time of Python such as 1766372400.123456: "Cannot convert
-# 0.30000000000000004 to a BigInt". It matters to JSON that has both long ids and fractions. Whatever has more than 15 characters counts as a big
-# integer; without the option such a fraction is a BigNumber object, and adding 1 to it gives a string.
-# Do: send long fractions as texts.
-# Seen with json-bigint 1.0.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# With useNativeBigInt, json-bigint fails on long fractions, including Python timestamps such as 1766372400.123456: "Cannot
+# convert 0.30000000000000004 to a BigInt". This affects JSON with both long ids and fractions. Any number longer than 15
+# characters is treated as a big integer. Without the option, such a fraction becomes a BigNumber object, and adding 1 to it
+# yields a string.
+# Do: send long fractions as strings.
+# Seen with json-bigint 1.0.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

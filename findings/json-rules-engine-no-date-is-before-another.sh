@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# In json-rules-engine neither lessThan nor greaterThan ever holds between two Date objects. It matters to rules such as "due before now": they never
-# fire, and there is no error. The operators first see whether the fact is a number by reading its text, and the text of a Date starts with the day's
-# name, "Sun".
-# Do: compare milliseconds, date.getTime(), or texts, date.toISOString().
-# Seen with json-rules-engine 7.3.1 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# In json-rules-engine, lessThan and greaterThan are always false for two Date objects, so a rule such as "due before now"
+# silently never fires. The operators first check that the fact's string form parses as a number, but a Date's starts with the
+# weekday, such as "Sun".
+# Do: compare date.getTime() or date.toISOString().
+# Seen with json-rules-engine 7.3.1 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# JSON Schema's format "duration" refuses "PT0.5S", half a second, which is how Luxon, .NET's XmlConvert and Java's Duration write 500 ms. It matters
-# to an API with such a field: it goes well until somebody sends 1.5 seconds. The format follows the grammar in appendix A of RFC 3339, which has
-# whole numbers only, though ISO 8601 has fractions.
-# Do: give the field a pattern of its own in place of the format.
-# Seen with ajv 8.20.0 and ajv-formats 3.0.1, @cfworker/json-schema 4.1.8, jsonschema 1.5.0 and luxon 3.7.2 on Node.js 20. Needs node and npm; exits 1
-# when it behaves otherwise.
+# JSON Schema's "duration" format rejects "PT0.5S", which is how Luxon, .NET's XmlConvert and Java's Duration write 500 ms. An API
+# with such a field works until a client sends 1.5 seconds. The format follows appendix A of RFC 3339, which allows only integers,
+# although ISO 8601 allows fractions.
+# Do: validate the field with your own pattern instead of the format.
+# Seen with ajv 8.20.0 and ajv-formats 3.0.1, @cfworker/json-schema 4.1.8, jsonschema 1.5.0 and luxon 3.7.2 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# jsondiffpatch deletes an object whose member "_t" has changed: that is what patch makes of the very difference that diff noted. It matters to
-# documents of MongoDB's driver for .NET, which keeps an object's type there. In a difference "_t" is the sign of an array, and the object's own
-# member is taken for it.
-# Do: give the member another name before diff, and its own again after patch.
-# Seen with jsondiffpatch 0.7.7 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# jsondiffpatch deletes an object whose member "_t" has changed, when patch applies the delta that diff produced. This affects
+# documents from MongoDB's .NET driver, which stores the type in that member. In a delta, "_t" marks an array, and the object's
+# member is mistaken for that marker.
+# Do: rename the member before diff, and restore its name after patch.
+# Seen with jsondiffpatch 0.7.7 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

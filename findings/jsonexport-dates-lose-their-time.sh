@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# jsonexport writes "2/1/2026" into the CSV for a job's start at 8:15 and for its end at 17:40, and "1.2.2026" on a machine in Germany. It matters to
-# whoever exports objects with dates: the time is gone, and the order of day and month is the machine's. Dates are written by toLocaleDateString.
-# Do: export JSON.parse(JSON.stringify(jobs)), whose dates are texts and keep all.
-# Seen with jsonexport 3.2.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# jsonexport writes "2/1/2026" to the CSV for both a job's start at 8:15 and its end at 17:40, or "1.2.2026" on a German machine.
+# Exported dates lose their time, and the order of day and month depends on the locale, because they are formatted with
+# toLocaleDateString.
+# Do: export JSON.parse(JSON.stringify(jobs)), in which dates are complete strings.
+# Seen with jsonexport 3.2.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

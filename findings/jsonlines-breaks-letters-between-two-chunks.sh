@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# jsonlines for Node.js makes "Z??rich", with a sign for a broken letter in place of each question mark, of some of 100,000 orders from Zürich. It
-# matters to files of more than 64 KiB, so a test with a small one does not show it. A file comes in chunks of that size, each is made text by itself,
-# and a letter of two or more bytes that lies across a border is lost.
+# jsonlines for Node.js corrupts some of 100,000 orders from Zürich to "Z??rich", where each question mark is a replacement
+# character. Only files over 64 KiB are affected, so small tests pass. Each chunk of that size is decoded separately, which
+# destroys a multibyte character that spans two chunks.
 # Do: call setEncoding('utf8') on the file, or use ndjson.
-# Seen with jsonlines 0.1.1 and ndjson 2.0.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with jsonlines 0.1.1 and ndjson 2.0.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Kestrel logs requests as finished with status 200 whose clients reset the connection in the middle of the body, when the handler catches the
-# IOException of BodyReader.ReadAsync: of ten mostly several, and the others as 499, "client closed request". It matters to whoever counts broken
-# uploads in the log. Each 200 is followed by the error "automatic draining of the request body failed ... Reading is already in progress".
-# Do: call HttpContext.Abort() in the catch block; then all are 499.
-# Seen with ASP.NET Core 10.0.12 on Linux. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# If a client resets the connection during the request body and the handler catches the IOException from BodyReader.ReadAsync,
+# Kestrel may log status 200. Usually several of ten such requests get 200, and the rest 499, "client closed request", so the log
+# undercounts failed uploads. Each 200 is followed by the error "automatic draining of the request body failed ... Reading is
+# already in progress".
+# Do: call HttpContext.Abort() in the catch block, so that all are logged as 499.
+# Seen with ASP.NET Core 10.0.12 on Linux.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# LazyCache returns null from GetOrAdd<IEnumerable<string>> when GetOrAddAsync has cached a List<string> under the same key, and does not call the
-# given function. It matters where two parts of a program share a key: it stays so until the entry expires. An int that is asked for as a long is 0;
-# with GetOrAddAsync for both types the function is called, although the list is there.
-# Do: ask for a key with one and the same type everywhere.
-# Seen with LazyCache 2.4.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# LazyCache's GetOrAdd<IEnumerable<string>> returns null without calling the factory if GetOrAddAsync has cached a List<string>
+# under that key. This affects components that share a key, until the entry expires. An int requested as a long is returned as 0.
+# If both types use GetOrAddAsync, the factory is called although the list is cached.
+# Do: always request a key with the same type.
+# Seen with LazyCache 2.4.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# linq2db with SQLite writes a TimeSpan of an hour and reads it as more than two thousand years, from a table that it made itself. It matters to
-# whoever keeps how long something took. The column holds "01:00:00", which is read as that time of today, and what has passed since the year 1 is
-# taken for the TimeSpan; Microsoft.Data.Sqlite reads the hour from the same table.
-# Do: keep it as a number, with [Column(DataType = DataType.Int64)].
-# Seen with linq2db 6.6.0 and Microsoft.Data.Sqlite 10.0.15 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# linq2db with SQLite writes a TimeSpan of one hour and reads it as more than two thousand years, from a table that it created
+# itself. This affects stored durations. It parses the column's "01:00:00" as that time today, and returns the time elapsed since
+# the year 1. Microsoft.Data.Sqlite reads the same table correctly.
+# Do: store the duration as a number, with [Column(DataType = DataType.Int64)].
+# Seen with linq2db 6.6.0 and Microsoft.Data.Sqlite 10.0.15 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# LiteDB takes the ids "aX3" and "ax3" for the same: the second upsert replaces the first job, and FindById("AX3") finds it. It matters to short ids
-# of letters in both cases: jobs are lost without an error. LiteDB compares all text without regard to case, unlike MongoDB, which it is modelled on.
-# Do: make the database with Collation.Binary.
-# Seen with LiteDB 5.0.21 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# LiteDB treats the ids "aX3" and "ax3" as equal: the second upsert replaces the first job, and FindById("AX3") finds it. With
+# short mixed-case ids, jobs are silently lost. LiteDB compares all strings case-insensitively, unlike MongoDB, on which it is
+# modeled.
+# Do: create the database with Collation.Binary.
+# Seen with LiteDB 5.0.21 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

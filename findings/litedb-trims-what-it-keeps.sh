@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# LiteDB stores the texts "  indented", "line\n" and "" as "indented", "line" and null. It matters to whoever keeps texts as they came: a search for
-# Text == "" finds nothing, and an object whose id is " a" is not found by that id. The mapper does it; a BsonDocument is kept as it is.
+# LiteDB stores the strings "  indented", "line\n" and "" as "indented", "line" and null. This affects strings that must be stored
+# verbatim: a query for Text == "" finds nothing, and neither does a lookup of the id " a". The mapper makes these changes; a
+# BsonDocument is stored unchanged.
 # Do: set TrimWhitespace and EmptyStringToNull of the BsonMapper to false.
-# Seen with LiteDB 5.0.21 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with LiteDB 5.0.21 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

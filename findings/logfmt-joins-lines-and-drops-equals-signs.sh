@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# logfmt for Node.js reads msg="panic: no queue\nmain.go:12" as "panic: no queuenmain.go:12", and path=/jobs?queue=mail as "/jobs?queuemail". It
-# matters to whoever reads logs of Go programs, which write line ends in that way: addresses and Base64 texts are spoilt, too. A backslash is dropped
-# with its meaning, so that the letter n stays, and so is each equals sign in a value without quotes.
-# Do: write values with equals signs in quotes; where texts have line ends, take another reader.
-# Seen with logfmt 1.4.0 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# logfmt for Node.js parses msg="panic: no queue\nmain.go:12" as "panic: no queuenmain.go:12", and path=/jobs?queue=mail as
+# "/jobs?queuemail". This corrupts URLs, Base64 strings and the logs of Go programs, which escape line breaks this way. The parser
+# drops backslashes without interpreting them, and drops equals signs in unquoted values.
+# Do: quote values that contain equals signs, and use another parser if values contain line breaks.
+# Seen with logfmt 1.4.0 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# MassTransit publishes "new { Due = DateTime.UtcNow, Price = 9.5 }" with the year 1 and the price 0 when the contract has a DateTimeOffset and a
-# decimal. It matters to whoever publishes objects without a class, since there is no error. It converts strings, and a DateTimeOffset to a DateTime;
-# what it has no conversion for is left out.
-# Do: give the values the contract's types, new DateTimeOffset(due) and 9.5m.
-# Seen with MassTransit 8.5.12 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# MassTransit publishes "new { Due = DateTime.UtcNow, Price = 9.5 }" with the year 1 and the price 0 if the contract declares a
+# DateTimeOffset and a decimal. This affects anonymous objects. MassTransit converts strings, and DateTimeOffset to DateTime, but
+# silently omits values that it cannot convert.
+# Do: use the contract's types: new DateTimeOffset(due) and 9.5m.
+# Seen with MassTransit 8.5.12 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

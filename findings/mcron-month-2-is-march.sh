@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# mcron, GNU's cron, runs "0 9 15 2 *" of a crontab on 15 March, and "0 9 15 12 *" on 15 January. It matters to whoever moves a crontab to it: each
-# job that names its month by a number comes a month late. mcron counts the months from 0 and takes the number as it stands.
-# Do: write names, "feb" and "dec".
-# Seen with mcron 1.0.8 of Debian 12, by a clock set to 1 January 2026; by its source 1.1.2 does so, too. Runs there as root; exits 1 when it behaves
-# otherwise.
+# GNU mcron runs the crontab entry "0 9 15 2 *" on 15 March, and "0 9 15 12 *" on 15 January. In a migrated crontab, every job
+# with a numeric month runs a month late. mcron numbers months from 0, and does not convert the crontab's numbers.
+# Do: use names, such as "feb" and "dec".
+# Seen with mcron 1.0.8 from Debian 12, with the clock set to 1 January 2026; according to its source, 1.1.2 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

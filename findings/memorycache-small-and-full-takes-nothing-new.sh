@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# MemoryCache with a SizeLimit of 10 keeps its first ten entries until they expire and stores no other one, while one of 100 takes new ones after the
-# first refusal. It matters to small caches of big things: from then on each new one is made again and again. A full cache refuses what is new and
-# only drops 5 % of its size for those that come later, and 5 % of less than 20 is rounded down to nothing.
-# Do: set CompactionPercentage so that it makes one entry at least, such as 0.2 for a limit of 10.
-# Seen with Microsoft.Extensions.Caching.Memory 10.0.15 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# A MemoryCache with a SizeLimit of 10 keeps its first ten entries and stores no others until they expire. With a limit of 100, it
+# accepts new entries after the first rejection. A small cache of large objects therefore recomputes every new object repeatedly.
+# A full cache rejects the new entry and evicts 5% of its size, which rounds down to zero below 20.
+# Do: set CompactionPercentage to cover at least one entry, such as 0.2 for a limit of 10.
+# Seen with Microsoft.Extensions.Caching.Memory 10.0.15 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

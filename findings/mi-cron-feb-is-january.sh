@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# mi-cron for Node.js takes `feb` for January, and `jan` for the December before, a time in the past: a program that sleeps until then starts the job at
-# once, again and again. Numbers are right. So are names of days. A job for the 31st comes on 3 March in years with a short February. It matters to
-# whoever chose it for its size. Names are looked up in a list that begins with 0.
-# Do: write months as numbers, and no day after the 28th.
-# Seen with @cheap-glitch/mi-cron 1.0.1 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# mi-cron, a minimal parser for Node.js, interprets `feb` as January, and `jan` as the previous December. That time is in the
+# past, so a program that sleeps until then runs the job in a tight loop. Month names are looked up in a zero-based list; numeric
+# months and weekday names are correct. Also, a job for the 31st runs on 3 March in non-leap years.
+# Do: write months as numbers, and avoid days after the 28th.
+# Seen with @cheap-glitch/mi-cron 1.0.1 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

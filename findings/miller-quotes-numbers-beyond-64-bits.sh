@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Miller copies the id 9223372036854775807 with "mlr --json cat" as it is, and makes the string "9223372036854775808" of the next number. It matters
-# to JSON with unsigned 64-bit ids or hashes: the next reader fails, for some of the records only. What does not fit into a signed number of 64 bits
-# is text to it, though a sum that is too big becomes a float, and just as long numbers with a fraction are copied as they are.
-# Do: copy such records with jq from 1.7 on, which keeps the number.
-# Seen with Miller 6.6.0 of Debian 12; so does 6.13.0. Runs there as root; exits 1 when it behaves otherwise.
+# Miller's "mlr --json cat" copies the id 9223372036854775807 unchanged, but converts the next integer to the string
+# "9223372036854775808". With unsigned 64-bit ids or hashes, the next reader fails on only some records. Miller treats integers
+# outside the signed 64-bit range as strings, although an overflowing sum becomes a float, and equally long fractions are copied
+# unchanged.
+# Do: copy such records with jq 1.7 or later, which preserves the number.
+# Seen with Miller 6.6.0 from Debian 12; 6.13.0 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Minion, the job queue of Mojolicious, runs a job although its parent expired before a worker came and never ran. It matters to chains such as export
-# and upload; after a parent that failed the child waits. Minion counts a parent that is gone as one that is done, and so a failed parent that is
-# removed lets its child run, too.
-# Do: let the child look whether its parent's work is there.
-# Seen with Minion 10.25 and its SQLite backend 5.0.7 of Debian 12; so does Minion 12.0. Runs there as root; exits 1 when it behaves otherwise.
+# Minion, the job queue of Mojolicious, runs a job whose parent expired without running, whereas the child of a failed parent
+# waits. This affects chains such as export and upload. Minion treats a missing parent as finished, so removing a failed parent
+# also releases its child.
+# Do: check in the child that the parent's work was done.
+# Seen with Minion 10.25 and its SQLite backend 5.0.7 from Debian 12; Minion 12.0 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

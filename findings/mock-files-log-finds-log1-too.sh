@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# The MockFileSystem of System.IO.Abstractions finds job.log, job.log1 and job.logs with "*.log", and no file without a dot with "*.*"; on the disk
-# "*.log" is job.log alone, and "*.*" is every file. It matters to tests of jobs that delete or send files: they pass, and the job does otherwise.
-# Longer endings counted too in the old .NET Framework on Windows.
+# In the MockFileSystem of System.IO.Abstractions, "*.log" matches job.log, job.log1 and job.logs, and "*.*" misses files without
+# a dot. On disk, "*.log" matches only job.log, and "*.*" matches every file. Jobs that delete or send files can thus pass their
+# tests and behave differently in production. .NET Framework on Windows also matched longer extensions.
 # Do: test such patterns with the real FileSystem, in a temporary folder.
-# Seen with TestableIO.System.IO.Abstractions 23.1.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with TestableIO.System.IO.Abstractions 23.1.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

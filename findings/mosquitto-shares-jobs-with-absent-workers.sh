@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Mosquitto gives half of the messages of a shared subscription to a worker that has left but keeps its session: of six the one that is there gets
-# three. It matters to whoever shares jobs out by $share/workers/jobs: with QoS 1 the other three wait for the absent worker, with QoS 0 they are
-# lost. Mosquitto goes on taking turns.
-# Do: let workers keep no session; then the one that is there gets all six.
-# Seen with Mosquitto 2.0.11 of Debian 12; so does 2.1.2. Runs there as root; exits 1 when it behaves otherwise.
+# Mosquitto assigns half of a shared subscription's messages to a disconnected worker with a persistent session, so the connected
+# worker receives three of six. This affects jobs distributed through $share/workers/jobs: the other three wait for the absent
+# worker with QoS 1, and are lost with QoS 0. Mosquitto keeps that worker in its rotation.
+# Do: do not use persistent sessions for workers. The connected worker then receives all six.
+# Seen with Mosquitto 2.0.11 from Debian 12; 2.1.2 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

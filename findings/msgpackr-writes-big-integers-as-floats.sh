@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# msgpackr writes integers from 2^32 on, and below -2^31, as float64, though MessagePack has uint64 and int64. It matters to readers in other
-# languages: a counter that went well for years, or Date.now(), fails in MessagePack for .NET with "Unexpected msgpack code 203 (float 64)
-# encountered", where a long is asked for.
-# Do: write such a number as a BigInt, 4294967296n, or use @msgpack/msgpack.
-# Seen with msgpackr 2.1.4 on Node.js 20 and MessagePack 3.1.12 on .NET 10. Needs node, npm and the .NET 10 SDK; exits 1 when it behaves otherwise.
+# msgpackr encodes integers of 2^32 or more, or below -2^31, as float64, although MessagePack has uint64 and int64. This affects
+# readers in other languages: reading Date.now(), or a counter that worked for years, as a long fails in MessagePack for .NET with
+# "Unexpected msgpack code 203 (float 64) encountered".
+# Do: pass a BigInt, such as 4294967296n, or use @msgpack/msgpack.
+# Seen with msgpackr 2.1.4 on Node.js 20 and MessagePack 3.1.12 on .NET 10.
+# Needs node, npm and the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# NATS JetStream delivers a message again at once after nak(), though its consumer has a back-off of 500 ms and 1 s. It matters to workers that hand
-# back what they cannot do yet: with at most three deliveries all are used up in a few milliseconds, and the message stays in its work queue,
-# delivered to nobody. The back-off counts only for a message about which the worker says nothing.
-# Do: call nak(MILLISECONDS), which waits.
-# Seen with nats-server 2.9.10 of Debian 12 and nats 2.29.3 on Node.js 20; by its tracker newer servers do so, too. Runs there as root, with node and
-# npm; exits 1 when it behaves otherwise.
+# NATS JetStream redelivers a message immediately after nak(), although its consumer has a backoff of 500 ms and 1 s. A worker
+# that rejects work it cannot do yet exhausts a limit of three deliveries in milliseconds, and the message stays in the work queue
+# undelivered. The backoff applies only if the worker does not respond at all.
+# Do: call nak(MILLISECONDS), which delays the redelivery.
+# Seen with nats-server 2.9.10 from Debian 12 and nats 2.29.3 on Node.js 20; according to its issue tracker, newer servers are
+# also affected.
+# Needs Debian 12, root, node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

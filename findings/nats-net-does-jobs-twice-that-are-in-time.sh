@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# NATS.Net does some of six jobs twice, though a worker needs 0.4 seconds for each and has a second to acknowledge it, AckWait. It matters with the
-# usual 30 seconds, too: a second worker gets what the first one has not begun. ConsumeAsync fetches up to a thousand jobs ahead, and their time runs
-# while they wait in the client.
+# NATS.Net runs some of six jobs twice, although each takes 0.4 seconds and AckWait is one second. The default of 30 seconds is
+# affected too: a second worker receives jobs that the first has not started. ConsumeAsync prefetches up to a thousand jobs, whose
+# timeouts run while they wait in the client.
 # Do: set MaxMsgs = 1 in NatsJSConsumeOpts.
-# Seen with NATS.Net 3.4.0 on .NET 10 and nats-server 2.9.10 of Debian 12. Runs there as root, with the .NET 10 SDK; exits 1 when it behaves
-# otherwise.
+# Seen with NATS.Net 3.4.0 on .NET 10 and nats-server 2.9.10 from Debian 12.
+# Needs Debian 12, root and the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

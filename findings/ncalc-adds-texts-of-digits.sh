@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# NCalc makes the number 0 of "queue + id" for the texts "007" and "-7", and "mail-7" for "mail" and "-7". It matters to whoever joins texts that may
-# be digits alone: "12" and "34" are 46. Texts that can be read as numbers are added, but not compared as such, so "10" > "9" is false.
-# Do: set ExpressionOptions.StringConcat, which joins all texts.
-# Seen with NCalcSync 7.4.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# NCalc evaluates "queue + id" to the number 0 for the strings "007" and "-7", but to "mail-7" for "mail" and "-7". This affects
+# concatenating strings that may contain only digits: "12" plus "34" is 46. Numeric strings are added as numbers but compared as
+# strings, so "10" > "9" is false.
+# Do: set ExpressionOptions.StringConcat, which always concatenates strings.
+# Seen with NCalcSync 7.4.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# NCrontab, which reads the schedules of Azure Functions, takes "0 22-2 * * *", from ten at night to two, for 02:00 to 22:00, and "0 0 * * 5-1",
-# Friday to Monday, for Monday to Friday. It matters to jobs for the night, which run all day. When the first number of a range is the greater one,
-# NCrontab swaps the two.
+# NCrontab, which parses the schedules of Azure Functions, interprets "0 22-2 * * *" (22:00 to 02:00) as 02:00 to 22:00, and
+# "0 0 * * 5-1" (Friday to Monday) as Monday to Friday. Nightly jobs therefore run all day. NCrontab swaps the bounds of a range
+# if the first is greater.
 # Do: write "0-2,22-23" and "0,1,5,6".
-# Seen with NCrontab 3.4.0 and Cronos 0.13.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with NCrontab 3.4.0 and Cronos 0.13.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

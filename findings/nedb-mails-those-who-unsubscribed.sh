@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# NeDB finds a customer with the tags "vip" and "unsubscribed" by { tags: { $ne: 'unsubscribed' } }, and not the one without any tags. It matters to
-# whoever picks the recipients of a mail so, as in MongoDB, whose API NeDB offers a part of: there, and in mingo, it is the other way round. A
-# condition on a list holds when it holds for one of the entries, and "vip" is not "unsubscribed"; $nin does the same.
-# Do: write { $not: { tags: 'unsubscribed' } }, which finds the right ones.
-# Seen with @seald-io/nedb 4.1.2 and mingo 7.2.7 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# In NeDB, { tags: { $ne: 'unsubscribed' } } matches a customer with the tags "vip" and "unsubscribed", but not one without tags,
+# so a mailing selects the wrong recipients. MongoDB, whose API NeDB partly implements, and mingo do the opposite. In NeDB, a
+# condition matches an array if it matches any element, here "vip". $nin behaves the same way.
+# Do: write { $not: { tags: 'unsubscribed' } }.
+# Seen with @seald-io/nedb 4.1.2 and mingo 7.2.7 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Node.js finds any two Headers equal by assert.deepStrictEqual, whatever they hold, any two URLSearchParams, and Blobs of the same length. It matters
-# to tests of a request, which cannot fail. These classes keep what they hold in private fields, and only what can be enumerated is compared.
+# In Node.js, assert.deepStrictEqual considers any two Headers equal, as well as any two URLSearchParams, and Blobs of the same
+# length. Such assertions about a request cannot fail. These classes store their contents in private fields, and only enumerable
+# properties are compared.
 # Do: compare [...headers].
-# Seen with Node.js 20.20; so does 26.15. Needs node; exits 1 when it behaves otherwise.
+# Seen with Node.js 20.20; 26.15 is also affected.
+# Needs node; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# node-object-hash as it comes gives one hash to the list "blue", "red" and to a list with the one text "blue,red", and also to objects where a comma and a
-# colon in a text look like the next field. It matters to whoever takes the hash of a job's data for its unique key: another job counts as a repeat. Texts go
-# into what is hashed without quotes while `coerce` is on, which is the default; the manual tells of numbers and texts that are equal, not of this.
-# Do: hasher({ coerce: false }).
-# Seen with node-object-hash 3.1.1 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# By default, node-object-hash returns the same hash for ["blue", "red"] and ["blue,red"]. Objects collide too if a comma and a
+# colon in a string look like the next field. If the hash is a job's unique key, a different job counts as a duplicate. The
+# default `coerce` option hashes strings without quotes. The manual mentions that numbers equal strings, but not these collisions.
+# Do: use hasher({ coerce: false }).
+# Seen with node-object-hash 3.1.1 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

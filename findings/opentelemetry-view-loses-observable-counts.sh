@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# OpenTelemetry .NET makes 20 of 10 jobs done and 20 failed when a view keeps only the tag "queue" of an observable counter, and 30 of those of a
-# plain Counter. It matters to whoever leaves out tags to save memory: the counts are too low, and nothing is logged. The last measurement of the
-# callback is kept, so that in another order it is 10.
-# Do: add up in the callback, or leave observable counters their tags.
-# Seen with OpenTelemetry 1.21.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# If a view keeps only the tag "queue", OpenTelemetry .NET aggregates 10 finished and 20 failed jobs to 20 for an observable
+# counter, but to 30 for a plain Counter. Dropping tags to save memory therefore undercounts, and nothing is logged. Only the
+# callback's last measurement is kept, so the opposite order yields 10.
+# Do: sum the values in the callback, or keep all tags of observable counters.
+# Seen with OpenTelemetry 1.21.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Parquet.Net reads the list ["a", null, "c"] as ["a", "c"], and an empty list as null, though the file holds them whole, as DuckDB shows. It matters
-# to lists that belong together: the third result stands in second place. In a plain column null comes back.
-# Do: write a value that means none in place of null, or read the file with DuckDB.
-# Seen with Parquet.Net 6.1.0 and DuckDB.NET 1.5.6.1 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Parquet.Net reads the list ["a", null, "c"] as ["a", "c"], and an empty list as null, although DuckDB shows that the file is
+# correct. This misaligns parallel lists: the third result moves to the second position. Nulls in plain columns are preserved.
+# Do: store a sentinel value instead of null, or read the file with DuckDB.
+# Seen with Parquet.Net 6.1.0 and DuckDB.NET 1.5.6.1 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

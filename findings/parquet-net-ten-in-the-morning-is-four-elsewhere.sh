@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Parquet.Net writes ten in the morning, a TimeOnly, so that DuckDB reads 04:00, and reads one in the morning where DuckDB wrote ten. It matters to
-# whoever shares such files with other programs; its own it reads as they were meant. The column says that it counts microseconds, but Parquet.Net
-# counts ticks, of which a microsecond has ten.
-# Do: write the time as a text or a number.
-# Seen with Parquet.Net 6.1.0 and DuckDB.NET 1.5.6.1 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# DuckDB reads the TimeOnly 10:00 from Parquet.Net as 04:00, and Parquet.Net reads DuckDB's 10:00 as 01:00. This affects files
+# shared with other programs; Parquet.Net reads its own files correctly. The column declares microseconds, but Parquet.Net uses
+# ticks, which are a tenth of a microsecond.
+# Do: store the time as a string or a number.
+# Seen with Parquet.Net 6.1.0 and DuckDB.NET 1.5.6.1 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

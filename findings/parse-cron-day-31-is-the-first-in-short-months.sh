@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# parse-cron for Ruby lets "0 0 31 * *" come on the 31st, and also on the first of February, April, June, September and November; "0 0 29 2 *" comes
-# on 1 February in years without a 29th. It matters to jobs for the end of a month. Where a month has no such day the gem keeps none, and Ruby's
-# Time.local takes that for the first.
-# Do: name the months, "0 0 31 1,3,5,7,8,10,12 *", or use Fugit.
-# Seen with parse-cron 0.1.4 and Fugit 1.5.2 of Debian 12. Runs there as root; exits 1 when it behaves otherwise.
+# parse-cron for Ruby runs "0 0 31 * *" on the 31st, and also on the first of February, April, June, September and November.
+# "0 0 29 2 *" runs on 1 February in non-leap years. This affects month-end jobs. If a month has no such day, the gem leaves the
+# day unset, and Ruby's Time.local defaults to the first.
+# Do: list the months, as in "0 0 31 1,3,5,7,8,10,12 *", or use Fugit.
+# Seen with parse-cron 0.1.4 and Fugit 1.5.2 from Debian 12.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

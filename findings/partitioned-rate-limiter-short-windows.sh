@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# System.Threading.RateLimiting lets 100 calls a second through a FixedWindowRateLimiter with one permit for each 10 ms, and 10 through a
-# PartitionedRateLimiter with the same options. It matters to limits for each user or queue, also in ASP.NET Core's middleware, which takes the second
-# kind. Partitions have no timers of their own: one timer for all looks after them every 100 ms, so that no window is shorter.
-# Do: give partitions longer windows with more permits; with windows of a second both let as many through.
-# Seen with System.Threading.RateLimiting 11.0.0 and 10.0.15 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# In System.Threading.RateLimiting, a FixedWindowRateLimiter with one permit per 10 ms admits 100 calls per second, but a
+# PartitionedRateLimiter with the same options admits 10. This affects per-user or per-queue limits, including ASP.NET Core's
+# middleware. One shared timer replenishes all partitions every 100 ms, so no window can be shorter.
+# Do: use longer windows with more permits. With one-second windows, both limiters admit the same number.
+# Seen with System.Threading.RateLimiting 11.0.0 and 10.0.15 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Time::ParseDate for Perl takes "2026-01-02T10:30:00-05:00" for midnight in the machine's own time zone, while the same text with "+02:00" is read as
-# it stands. It matters to whoever gets times from America: the time of day is lost, without an error. It takes the date and leaves the rest, which
-# only a caller who asks for a list gets to see.
-# Do: pass WHOLE => 1, which gives undef for such a text.
-# Seen with Time::ParseDate 2015.103 of Debian 12, where a "Z" at the end does the same; 2026.0219 reads the "Z", but not "-05:00". Runs there as
-# root; exits 1 when it behaves otherwise.
+# Time::ParseDate for Perl parses "2026-01-02T10:30:00-05:00" as local midnight, but parses the same string with "+02:00"
+# correctly. Timestamps from the Americas silently lose their time of day. The parser consumes only the date, and returns the
+# remainder only in list context.
+# Do: pass WHOLE => 1, which returns undef for such a string.
+# Seen with Time::ParseDate 2015.103 from Debian 12, where a trailing "Z" has the same effect; 2026.0219 reads the "Z", but not
+# "-05:00".
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

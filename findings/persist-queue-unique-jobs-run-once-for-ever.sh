@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# persist-queue for Python drops a job in a UniqueAckQ that was done before: put("report") on the next day does nothing, without an error. It matters
-# to daily jobs; UniqueQ, the same without acknowledgements, takes the job again once it was fetched. Jobs that were done stay in the table, whose
-# payloads must differ, and clear_acked_data leaves the latest 1000 of them there.
+# UniqueAckQ in persist-queue for Python drops a job that has completed before: put("report") on the next day silently does
+# nothing. This affects daily jobs. UniqueQ, which has no acknowledgments, accepts the job again once it has been fetched.
+# Completed jobs stay in a table whose payloads must be unique, and clear_acked_data keeps the latest 1000.
 # Do: put the date into the payload.
-# Seen with persist-queue 0.5.1 of Debian 12; so does 1.0.0. Runs there as root; exits 1 when it behaves otherwise.
+# Seen with persist-queue 0.5.1 from Debian 12; 1.0.0 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# pg-boss hands over the jobs of a batch in any order, another one each time, whatever their priorities. It matters to whoever works a batch off from
-# its first job on: "paid" is handled before "ordered", and a batch that breaks off has not done the urgent ones. The right jobs are chosen, but the
-# statement that marks them as taken returns them as the database found them.
+# pg-boss delivers the jobs of a batch in a different order each time, regardless of priority. A handler that processes them
+# sequentially may see "paid" before "ordered", and an interrupted batch may leave urgent jobs undone. The correct jobs are
+# selected, but the statement that claims them returns them in the order in which the database found them.
 # Do: number the jobs and sort each batch, or fetch them one by one.
-# Seen with pg-boss 12.40.0 on Node.js 22 (which is fetched, for x64) and PostgreSQL 15 of Debian 12. Runs there as root, with node and npm; exits 1
-# when it behaves otherwise.
+# Seen with pg-boss 12.40.0 on Node.js 22 (downloaded for x64) and PostgreSQL 15 from Debian 12.
+# Needs Debian 12, root, node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

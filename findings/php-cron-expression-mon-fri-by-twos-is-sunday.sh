@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# cron-expression for PHP, which Laravel's scheduler uses, runs "MON-FRI/2" on Sundays alone, and "MON-SUN" on each day but Sunday. It matters to
-# whoever writes days by name: "1-5/2" is Monday, Wednesday and Friday, and "1-7" all seven. Before a step the names are not looked up and count as 0,
-# which is Sunday; at the end of a range SUN is 7, while the day that it is compared with is 0.
+# cron-expression for PHP, which Laravel's scheduler uses, runs "MON-FRI/2" only on Sundays, and "MON-SUN" on every day except
+# Sunday. Numeric weekdays work: "1-5/2" is Monday, Wednesday and Friday, and "1-7" is every day. Names before a step are not
+# resolved and become 0, which is Sunday. At the end of a range, SUN is 7, but is compared with 0.
 # Do: write days as numbers.
-# Seen with dragonmantank/cron-expression 3.3.1 of Debian 12; so does 3.6.1. Runs there as root; exits 1 when it behaves otherwise.
+# Seen with dragonmantank/cron-expression 3.3.1 from Debian 12; 3.6.1 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

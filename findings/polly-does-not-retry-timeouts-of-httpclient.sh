@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Polly's retry strategy tries once when HttpClient runs into its timeout, and four times when the connection is refused. It matters to whoever calls
-# slow servers with the defaults. HttpClient reports its timeout as a TaskCanceledException, which is an OperationCanceledException, the one kind that
-# the strategy leaves alone.
-# Do: set the timeout with Polly's own AddTimeout, after AddRetry; it is tried again.
-# Seen with Polly.Core 8.9.1 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Polly's retry strategy makes one attempt if HttpClient times out, but four if the connection is refused. This affects calls to
+# slow servers with the default options. HttpClient throws TaskCanceledException on a timeout. That is an
+# OperationCanceledException, the only type that the strategy does not retry.
+# Do: call Polly's AddTimeout after AddRetry, because its timeouts are retried.
+# Seen with Polly.Core 8.9.1 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# prom-client says that the median is 60 ms when three workers of a Node.js cluster measure 10, 20 and 30 ms in a summary. It matters to alerts on
-# such times: they grow with the number of workers. Quantiles are summed like any other value; with the aggregator "average" the median is 20, but the
-# number of measurements is 1 in place of 3.
-# Do: take a histogram, which comes out right.
-# Seen with prom-client 15.1.3 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# prom-client reports a median of 60 ms if three workers of a Node.js cluster record 10, 20 and 30 ms in a summary. This affects
+# latency alerts, because the value grows with the number of workers. Quantiles are summed like any other value. With the
+# "average" aggregator, the median is 20, but the count is 1 instead of 3.
+# Do: use a histogram, which aggregates correctly.
+# Seen with prom-client 15.1.3 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

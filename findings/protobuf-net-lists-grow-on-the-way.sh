@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# protobuf-net adds what it reads to the first value of a list: a job with "List<int> Waits { get; set; } = [1, 2]" that is sent on as it is arrives
-# with [1, 2, 1, 2], and one with [5] with [1, 2, 5]. It matters to messages that go through several services: the list grows with each.
-# Do: give lists no first value, or set OverwriteList.
-# Seen with protobuf-net 3.4.40 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# protobuf-net appends decoded items to a list's initial value: a job with "List<int> Waits { get; set; } = [1, 2]" arrives with
+# [1, 2, 1, 2] if unchanged, and with [1, 2, 5] if set to [5]. The list grows with every service that a message passes through.
+# Do: do not give lists initial items, or set OverwriteList.
+# Seen with protobuf-net 3.4.40 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

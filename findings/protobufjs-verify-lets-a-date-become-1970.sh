@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# protobufjs makes 1 January 1970 of a Date for a google.protobuf.Timestamp, and verify, which the documentation has to see whether an object fits the
-# message, finds nothing wrong. It matters to whoever sends times by fromObject. A Date has no member "seconds", so that it is an empty Timestamp.
+# protobufjs encodes a Date for a google.protobuf.Timestamp as 1 January 1970, and verify, the documented way to validate an
+# object, reports no error. This affects times passed to fromObject. A Date has no "seconds" member, so it becomes an empty
+# Timestamp.
 # Do: pass { seconds, nanos }.
-# Seen with protobufjs 8.8.1 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with protobufjs 8.8.1 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

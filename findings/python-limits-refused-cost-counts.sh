@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# limits for Python, the package behind Flask-Limiter, counts the cost of what it refuses, too: of ten an hour a job that costs 8 passes, one that
-# costs 5 is refused, and then one that costs 1 is refused as well. It matters to whoever gives big jobs a higher cost: one that is refused shuts out
-# the small ones until the hour is over. It is so with a fixed window; with a moving one the last job passes.
-# Do: use MovingWindowRateLimiter where costs differ.
-# Seen with limits 2.8.0 of Debian 12; so does 4.4.1. Runs there as root; exits 1 when it behaves otherwise.
+# limits for Python, which Flask-Limiter uses, also counts the cost of rejected requests. With ten per hour, a job that costs 8 is
+# admitted, one that costs 5 is rejected, and then so is one that costs 1. One rejected large job thus blocks small ones for the
+# rest of the hour. This happens with a fixed window; a moving window admits the last job.
+# Do: use MovingWindowRateLimiter if costs differ.
+# Seen with limits 2.8.0 from Debian 12; 4.4.1 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# retry for Python waits 1, 1.5, 2, 2.5 seconds and so on with delay=1 and jitter=(0.5, 0.5), and not 1.5 each time. It matters to jobs with many
-# tries: the waits grow without end, and with random jitter as well. Each jitter is added to the delay for good, and a back-off doubles it along with
-# the delay.
+# With delay=1 and jitter=(0.5, 0.5), retry for Python waits 1, 1.5, 2, 2.5 seconds and so on, instead of 1.5 each time. For jobs
+# with many attempts, the delay grows without bound, even with random jitter. Each jitter is added to the delay permanently, and a
+# backoff doubles both.
 # Do: set max_delay whenever you set jitter.
-# Seen with retry 0.9.2 of Debian 12, which Debian 13 has too. Runs there as root; exits 1 when it behaves otherwise.
+# Seen with retry 0.9.2 from Debian 12, the same version as in Debian 13.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

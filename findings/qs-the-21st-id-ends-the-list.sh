@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# qs, which reads query strings for Express 4 and others, makes a list of "id=1&id=2" and so on up to 20 ids, and of 21 an object with the members "0"
-# to "20". It matters to handlers that take many ids: from the 21st on ids.map is not a function. The limit was made for positions in brackets, such
-# as id[999999], but since 6.14.1 it counts for plain repeats too.
+# qs, which parses query strings for Express 4 and others, parses "id=1&id=2" as an array for up to 20 ids, but 21 ids as an
+# object with the keys "0" to "20". A handler then fails because ids.map is not a function. The limit was designed for indexes
+# such as id[999999], but since 6.14.1 it also applies to repeated parameters.
 # Do: set the option arrayLimit to the number of ids that you allow.
-# Seen with qs 6.17.2 on Node.js 20; with 6.13.0 all are lists. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with qs 6.17.2 on Node.js 20; 6.13.0 always returns arrays.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

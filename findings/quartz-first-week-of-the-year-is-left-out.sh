@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Quartz.NET leaves out the first week of a year when it begins in December: "FREQ=YEARLY;BYWEEKNO=1;BYDAY=MO" does not come from 2030 to 2032. It
-# matters to yearly jobs by the number of a week; Friday of week 53 is lost in the same way when it falls on 1 January. Quartz looks for the days of a
-# week only within the year itself.
-# Do: take the dates from Ical.Net, which has them all.
-# Seen with Quartz 4.7.3 and Ical.Net 5.2.4 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Quartz.NET skips the first week of a year if it begins in December: "FREQ=YEARLY;BYWEEKNO=1;BYDAY=MO" does not fire from 2030 to
+# 2032. This affects yearly jobs scheduled by week number. Friday of week 53 is also skipped if it falls on 1 January. Quartz
+# searches for a week's days only within the calendar year.
+# Do: compute the dates with Ical.Net, which returns all of them.
+# Seen with Quartz 4.7.3 and Ical.Net 5.2.4 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

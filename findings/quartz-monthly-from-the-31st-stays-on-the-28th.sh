@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Quartz.NET lets a calendar interval of one month from 31 January on come on 28 February, and from then on always on the 28th; a yearly one from 29
-# February 2028 never sees that day again. It matters to reports and bills for the end of a month. Each time is reckoned from the one before it, not
-# from the start.
+# In Quartz.NET, a one-month calendar interval that starts on 31 January fires on 28 February, and stays on the 28th afterward. A
+# yearly interval from 29 February 2028 never returns to that day. This affects month-end reports and billing. Each time is
+# computed from the previous one, not from the start.
 # Do: use a cron expression with L, the last day: "0 0 9 L * ?".
-# Seen with Quartz 4.7.3 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with Quartz 4.7.3 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

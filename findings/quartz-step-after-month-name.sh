@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Quartz.NET drops the step after the name of a month, without an error: "0 0 0 1 JAN/3 ?" comes once a year, not each quarter, and "JAN-DEC/3" each
-# month. It matters to whoever writes months by name; for days of the week "MON/2" is the same as "2/2".
-# Do: write months as numbers before a step, "1/3" and "1-12/3".
-# Seen with Quartz 4.7.3 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Quartz.NET silently ignores a step after a month name: "0 0 0 1 JAN/3 ?" fires yearly instead of quarterly, and "JAN-DEC/3"
+# fires monthly. Weekday names are unaffected: "MON/2" equals "2/2".
+# Do: use numeric months before a step, such as "1/3" and "1-12/3".
+# Seen with Quartz 4.7.3 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

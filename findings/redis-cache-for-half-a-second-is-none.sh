@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Microsoft's RedisCache, the IDistributedCache for Redis, never has an entry that expires after half a second, and one for 5.9 seconds is gone after
-# 5. It matters to marks against doing a thing twice in a row: they work on a developer's machine, with the cache in memory, and not in production.
-# RedisCache cuts the time to whole seconds, here to none, and Redis deletes what has none left.
+# Microsoft's RedisCache, the IDistributedCache for Redis, never keeps an entry that expires after half a second, and expires a
+# 5.9-second entry after 5. Short-lived deduplication markers therefore work with a developer's in-memory cache, but not in
+# production. RedisCache truncates the expiry to whole seconds, and Redis deletes a key whose expiry is zero.
 # Do: round the time up to whole seconds, or set the key with StackExchange.Redis, which keeps the half second.
-# Seen with Microsoft.Extensions.Caching.StackExchangeRedis 11.0.0 on .NET 10 and Redis 7.0.15 of Debian 12. Runs there as root, with the .NET 10 SDK;
-# exits 1 when it behaves otherwise.
+# Seen with Microsoft.Extensions.Caching.StackExchangeRedis 11.0.0 on .NET 10 and Redis 7.0.15 from Debian 12.
+# Needs Debian 12, root and the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# RestSharp sends a POST with AddJsonBody and AddParameter as multipart/form-data, in which the JSON is a part named "application/json". It matters to
-# whoever wants a query parameter beside the body, as AddParameter gives in a GET: a server that takes JSON refuses the request. In a POST a parameter
-# counts as a field of a form.
-# Do: call AddQueryParameter, which leaves the body alone.
-# Seen with RestSharp 114.1.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# RestSharp sends a POST with both AddJsonBody and AddParameter as multipart/form-data, with the JSON in a part named
+# "application/json". A server that expects JSON rejects the request. AddParameter adds a query parameter to a GET, but a form
+# field to a POST.
+# Do: call AddQueryParameter, which does not change the body.
+# Seen with RestSharp 114.1.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

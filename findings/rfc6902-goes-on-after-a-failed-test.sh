@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# rfc6902 for Node.js carries out the rest of a JSON Patch whose test failed: the patch is for version 1, the version is 2 by now, and the state is
-# set all the same. It matters to whoever guards others' changes by "test": by RFC 6902 a patch with a failed operation is not applied at all. The
-# failed test is only an error in the list that applyPatch returns.
-# Do: apply the patch to a copy, and keep the copy if the list has nothing but null.
-# Seen with rfc6902 5.4.0 and fast-json-patch 3.1.2 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# rfc6902 for Node.js applies the rest of a JSON Patch after a failed test: a patch for version 1 still sets the state of version
+# 2. This defeats "test" as a guard against concurrent changes. According to RFC 6902, a patch with a failed operation is not
+# applied at all, but applyPatch only adds an error to the list that it returns.
+# Do: apply the patch to a copy, and keep the copy only if every result is null.
+# Seen with rfc6902 5.4.0 and fast-json-patch 3.1.2 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# RQ runs the second of two jobs with the same job_id twice, and the first never. It matters to whoever makes ids of names, one for each customer for
-# example. The queue is a list of ids, which holds the id twice now, and what is to be done stands under the id, where it was written over.
-# Do: pass unique=True, which refuses the second one (from 2.8.0, April 2026); before that, make the ids differ.
-# Seen with RQ 1.13.0 of Debian 12; so does 2.12 without unique=True. Runs there as root; exits 1 when it behaves otherwise.
+# Given two jobs with the same job_id, RQ runs the second twice and never runs the first. This affects ids derived from names,
+# such as one per customer. The queue is a list that now contains the id twice, while the job data stored under that id has been
+# overwritten.
+# Do: pass unique=True (since 2.8.0, April 2026), which rejects the second job. In older versions, use distinct ids.
+# Seen with RQ 1.13.0 from Debian 12; 2.12 without unique=True is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

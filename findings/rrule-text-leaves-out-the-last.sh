@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# rrule describes the last weekday of each month as "every month on weekdays", and isFullyConvertibleToText says that this tells it all. It matters to
-# whoever shows the text to people: BYSETPOS=-1 is missing, and 9 and 17 o'clock are "every hour". The parts after FREQ, which mostly comes first, are
-# not looked at.
+# rrule describes the last weekday of each month as "every month on weekdays", and isFullyConvertibleToText reports that the
+# description is complete. This misleads users who see it: BYSETPOS=-1 is omitted, and the hours 9 and 17 become "every hour". The
+# parts after FREQ, which usually comes first, are not checked.
 # Do: put FREQ last in the rule; then the text is marked as "(~ approximate)".
-# Seen with rrule 2.8.1 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with rrule 2.8.1 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

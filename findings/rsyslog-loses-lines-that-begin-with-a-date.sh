@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# rsyslog loses the line "2026-07-01 12:00:00 mail is up" when it comes by TCP as plain text, and makes "jobs are lef" and "t" of "12 jobs are left".
-# It matters to whoever sends a program's own log to it, as "program | nc" does. A number at the beginning of a line counts as the length of a
-# message, in the frames of RFC 6587, whether it is followed by a space or not.
-# Do: set supportOctetCountedFraming="off" for that input; then all lines are there.
-# Seen with rsyslog 8.2302.0 of Debian 12; so does 8.2504.0. Runs there as root; exits 1 when it behaves otherwise.
+# Over plain TCP, rsyslog loses the line "2026-07-01 12:00:00 mail is up", and splits "12 jobs are left" into "jobs are lef" and
+# "t". This affects logs that are sent directly, as with "program | nc". A leading number is interpreted as an RFC 6587 frame
+# length, even if no space follows it.
+# Do: set supportOctetCountedFraming="off" for that input, which preserves all lines.
+# Seen with rsyslog 8.2302.0 from Debian 12; 8.2504.0 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

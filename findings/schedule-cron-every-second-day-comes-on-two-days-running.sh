@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Schedule::Cron for Perl runs "0 9 */2 * *" on the 1st, 2nd, 4th and 6th, and "0 0 1 */3 *" in January, March, June, September and December. It
-# matters to jobs for each second day or each quarter. It counts days and months from 0, and then takes 0 for 1.
-# Do: write the range out, "1-31/2" and "1-12/3".
-# Seen with Schedule::Cron 1.05 of Debian 12; so does 1.07. Runs there as root; exits 1 when it behaves otherwise.
+# Schedule::Cron for Perl runs "0 9 */2 * *" on the 1st, 2nd, 4th and 6th, and "0 0 1 */3 *" in January, March, June, September
+# and December. This affects jobs that should run every other day or quarterly. The module counts days and months from 0, and then
+# treats 0 as 1.
+# Do: write an explicit range, such as "1-31/2" or "1-12/3".
+# Seen with Schedule::Cron 1.05 from Debian 12; 1.07 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

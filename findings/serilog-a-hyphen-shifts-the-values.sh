@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Serilog logs "Job {job-id} of 17 done" for "Job {job-id} of {queue} done" with the values 17 and "mail". It matters to whoever searches the log by
-# its fields: "queue" holds the id. A name has letters, digits, underscores and dots only, so {job-id} is plain text, and its value goes to the next
-# name; Microsoft.Extensions.Logging takes hyphens.
+# Serilog logs "Job {job-id} of 17 done" for "Job {job-id} of {queue} done" with the values 17 and "mail". This breaks searches by
+# field, because "queue" contains the id. Names may contain only letters, digits, underscores and dots, so {job-id} is literal
+# text, and its value goes to the next placeholder. Microsoft.Extensions.Logging accepts hyphens.
 # Do: write {job_id}.
-# Seen with Serilog 4.4.0 and Microsoft.Extensions.Logging 10.0.15 on .NET 10; so does 4.4.2. Needs the .NET 10 SDK; exits 1 when the behaviour is
-# another one.
+# Seen with Serilog 4.4.0 and Microsoft.Extensions.Logging 10.0.15 on .NET 10; 4.4.2 is also affected.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Serilog logs "JsonElement { ValueKind: Object }" for "{@Payload}" when the payload is a JsonElement, also deep in another object. It matters to
-# whoever logs payloads that are any JSON: what they hold is not in the log. Serilog goes by the public properties, and ValueKind is the only one.
-# Do: write "{Payload}" without the @, which gives the JSON; a JsonNode comes out as "[to, ann]" that way.
-# Seen with Serilog 4.4.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Serilog logs "JsonElement { ValueKind: Object }" for "{@Payload}" if the payload is a JsonElement, even one nested in another
+# object. The contents of untyped JSON payloads are therefore missing from the log. Serilog logs public properties, and ValueKind
+# is the only one.
+# Do: write "{Payload}" without the @ to log the JSON. A JsonNode, however, is then logged as "[to, ann]".
+# Seen with Serilog 4.4.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# SharpCompress reads only the first hour of a log to which each hour is added as a gzip stream of its own, as "gzip >>" and "cat a.gz b.gz" do, and
-# reports no error. It matters to whoever reads such logs, and files of pbzip2: with bzip2 SharpZipLib does so, too. gunzip and .NET's GZipStream read
-# all.
+# SharpCompress silently reads only the first hour of a log in which each hour is a separate gzip stream, as produced by "gzip >>"
+# or "cat a.gz b.gz". Files from pbzip2 are affected too, and SharpZipLib has the same behavior for bzip2. gunzip and .NET's
+# GZipStream read all streams.
 # Do: read gzip with .NET's GZipStream, and bzip2 with SharpCompress's BZip2Stream, with true as its last argument.
-# Seen with SharpCompress 1.0.0 and SharpZipLib 1.4.2 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with SharpCompress 1.0.0 and SharpZipLib 1.4.2 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# SmartFormat fails for "{0:HH:mm}" with "No suitable Formatter could be found", while "{0:HH.mm}" gives 17.30. It matters to whoever puts it in the
-# place of string.Format, as it is meant to be. What stands between two colons is the name of a formatter, so HH is taken for one.
-# Do: name the usual formatter, as in "{0:d:HH:mm}".
-# Seen with SmartFormat.NET 3.6.1 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# SmartFormat fails on "{0:HH:mm}" with "No suitable Formatter could be found", whereas "{0:HH.mm}" returns 17.30. This affects
+# its intended use as a replacement for string.Format. The text between two colons, here HH, is interpreted as the name of a
+# formatter.
+# Do: name the default formatter, as in "{0:d:HH:mm}".
+# Seen with SmartFormat.NET 3.6.1 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

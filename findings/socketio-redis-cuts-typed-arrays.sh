@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Socket.IO with its Redis adapter sends the eight bytes of a Float32Array to clients of the same server, and two bytes to clients of the other one:
-# 1.5 arrives as 01 and 300 as 2c. It matters to whoever emits measurements to everybody from more than one server. The adapter packs with
-# notepack.io, which copies a typed array element by element into a Buffer and so cuts each to a byte.
-# Do: emit the typed array's own .buffer, or a Uint8Array of it; both arrive whole everywhere.
-# Seen with socket.io 4.8.4, @socket.io/redis-adapter 8.3.0, notepack.io 3.0.1 and Redis 7.0.15 of Debian 12 on Node.js 20. Runs there as root, with
-# node and npm; exits 1 when it behaves otherwise.
+# With its Redis adapter, Socket.IO sends all eight bytes of a Float32Array to clients of the same server, but only two bytes to
+# clients of another: 1.5 arrives as 01, and 300 as 2c. This affects measurements that are broadcast across servers. The adapter
+# encodes with notepack.io, which copies each element into a Buffer and so truncates it to a byte.
+# Do: emit the typed array's .buffer, or a Uint8Array of that buffer. Both arrive intact on every server.
+# Seen with socket.io 4.8.4, @socket.io/redis-adapter 8.3.0, notepack.io 3.0.1 and Redis 7.0.15 from Debian 12 on Node.js 20.
+# Needs Debian 12, root, node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Microsoft.Data.Sqlite finds no customer with "having sum(price) > $limit" when the limit is the decimal 5m and his orders are 10 and 20; with the
-# double 5.0 it finds him. It matters to whoever counts money in decimals. A decimal is sent as text, and to SQLite any text is greater than any
-# number; only beside a plain column of numbers does SQLite make a number of it.
+# With Microsoft.Data.Sqlite, "having sum(price) > $limit" misses a customer with orders of 10 and 20 if the limit is the decimal
+# 5m, but not if it is the double 5.0. This affects money represented as decimals. A decimal is bound as text, which SQLite
+# considers greater than any number. SQLite converts the text only when comparing it with a plain numeric column.
 # Do: pass the limit as a double.
-# Seen with Microsoft.Data.Sqlite 10.0.15 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with Microsoft.Data.Sqlite 10.0.15 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# sqlite-net counts 0 jobs with Table<Job>().Skip(2).Count() where there are five, and 5 with Take(2).Count(). It matters to pages that ask whether
-# more follow: they hear that there is nothing. SQLite counts first, which makes one row, and skips or takes after that; a Where after Take is done
-# before it, too, so that "the first two, if they are dead" are the first two dead ones.
-# Do: count the list, with ToList().Count, and write Where before Take only.
-# Seen with sqlite-net-pcl 1.11.285 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# With five jobs, sqlite-net returns 0 for Table<Job>().Skip(2).Count(), and 5 for Take(2).Count(). Pagination code therefore
+# concludes that no more rows follow. SQLite counts first, and then skips or takes from the single result row. A Where after Take
+# is also applied first, so "the first two, if they are dead" returns the first two dead jobs.
+# Do: use ToList().Count, and always put Where before Take.
+# Seen with sqlite-net-pcl 1.11.285 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

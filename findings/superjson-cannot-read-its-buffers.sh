@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# SuperJSON writes a Buffer by stringify, alone or deep in a payload, and parse then fails with "Trying to deserialize unknown typed array". It
-# matters to whoever reads the payload later, since nothing fails when it is written; an ArrayBuffer comes back as {}. The text names the class,
-# "Buffer", which the reader does not know.
+# SuperJSON's stringify accepts a Buffer, alone or nested in a payload, but parse then fails with
+# "Trying to deserialize unknown typed array". The error appears only when the payload is read, because the output names the class
+# "Buffer", which the parser does not recognize. An ArrayBuffer is deserialized as {}.
 # Do: pass Uint8Array.from(buffer).
-# Seen with superjson 2.2.7 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with superjson 2.2.7 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

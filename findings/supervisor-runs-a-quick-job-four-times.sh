@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Supervisor runs a program with autorestart=false four times when it takes less than a second and ends with exit code 0. It matters to quick jobs:
-# one that sends mails sends them four times. Whatever ends before startsecs, a second unless told otherwise, counts as a start that failed, and those
-# are repeated by startretries, three times.
+# Supervisor runs a program with autorestart=false four times if it exits with code 0 in less than a second, so a quick job sends
+# its emails four times. Any exit before startsecs (one second by default) counts as a failed start, which is retried startretries
+# (three) times.
 # Do: set startsecs=0.
-# Seen with Supervisor 4.2.5 of Debian 12; startsecs is 5 here, so that the outcome does not hang on the speed of the machine. Runs there as root;
-# exits 1 when it behaves otherwise.
+# Seen with Supervisor 4.2.5 from Debian 12; startsecs is 5 here, so that the outcome does not depend on the speed of the machine.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

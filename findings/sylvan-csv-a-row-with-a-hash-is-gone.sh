@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Sylvan.Data.Csv reads one row of "#sales,3", "general,7" and "#support,5": those that begin with # are passed over. It matters to lists of channels
-# or tickets. There are no comments in CSV by RFC 4180, and with quotes around "#sales" the row is there. DuckDB does it too, but only where the rest
-# of the column are numbers: of the tickets 17, #18 and 19 it reads two.
+# Sylvan.Data.Csv reads only one of the rows "#sales,3", "general,7" and "#support,5", because it skips rows that begin with #.
+# This affects lists of channels or tickets. RFC 4180 defines no comments, and a quoted "#sales" is read correctly. DuckDB skips
+# such rows only if the rest of the column is numeric: it reads two of the tickets 17, #18 and 19.
 # Do: set Comment = '\0' in Sylvan's options, and comment = '' in DuckDB's.
-# Seen with Sylvan.Data.Csv 1.4.4 and DuckDB.NET 1.5.6.1 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with Sylvan.Data.Csv 1.4.4 and DuckDB.NET 1.5.6.1 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# System.CommandLine reads "--type= mail" as the type "mail" and no argument, and "--type= --force" as the type "--force". It matters to scripts that
-# write --type="$TYPE" with a variable that may be empty: the option takes the next argument or option, without an error. "--type:" and "-t=" do the
-# same; getopt has an empty value there.
+# System.CommandLine parses "--type= mail" as the type "mail" with no argument, and "--type= --force" as the type "--force". If a
+# script passes --type="$TYPE" with an empty variable, the option silently consumes the next argument or option. "--type:" and
+# "-t=" behave the same way, whereas getopt returns an empty value.
 # Do: write --type "$TYPE", without the equals sign; then an empty value stays empty.
-# Seen with System.CommandLine 3.0.0 and 2.0.15 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with System.CommandLine 3.0.0 and 2.0.15 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

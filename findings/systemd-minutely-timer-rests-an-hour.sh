@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# systemd lets a timer with OnCalendar=minutely rest in the night when clocks go back: the run after 02:59 comes at 03:00, which is an hour and a
-# minute later. It matters to whoever counts on a run each minute; "hourly" and "*:0/30" rest, too.
-# Do: name UTC in the expression, "*:0/1 UTC".
-# Seen with systemd 252 of Debian 12 and 262.1, whose own calculator is asked, in Europe/Berlin. Runs there as root; exits 1 when it behaves
-# otherwise.
+# A systemd timer with OnCalendar=minutely pauses when the clocks go back: the run after 02:59 is at 03:00, an hour and a minute
+# later. This affects jobs that must run every minute. "hourly" and "*:0/30" pause too.
+# Do: specify UTC in the expression: "*:0/1 UTC".
+# Seen with systemd 252 from Debian 12 and 262.1, using its own calendar calculation, in Europe/Berlin.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Task Spooler skips a job that was queued with -D 0, to run if job 0 ends well, when job 0 did so and the list of finished jobs was cleared with -C
-# since. It matters to chains of jobs: the server forgets finished jobs by itself, too, once there are more than TS_MAXFINISHED.
-# Do: use -d, which means the job before, and runs in spite of -C.
-# Seen with Task Spooler 1.0.1 of Debian 12; so does 1.0.3. Runs there as root; exits 1 when it behaves otherwise.
+# Task Spooler skips a job queued with -D 0 (run if job 0 succeeds) if job 0 succeeded but -C has since cleared the finished jobs.
+# Chains of jobs are affected even without -C, because the server discards finished jobs beyond TS_MAXFINISHED.
+# Do: use -d, which depends on the previous job and works after -C.
+# Seen with Task Spooler 1.0.1 from Debian 12; 1.0.3 is also affected.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

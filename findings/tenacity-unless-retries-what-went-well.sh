@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Tenacity for Python calls a function that went well again and again with retry=retry_unless_exception_type(KeyError), and fails with RetryError in
-# the end. It matters to whoever wants to try again after any exception but KeyError: a job that sends a mail sends it as often as there are attempts.
-# "Unless" stands for until: it goes on until a KeyError comes.
+# With retry=retry_unless_exception_type(KeyError), Tenacity for Python repeats a successful call, and finally raises RetryError.
+# A job meant to retry on any exception except KeyError therefore sends its email once per attempt. "Unless" means "until": the
+# retries continue until a KeyError is raised.
 # Do: write retry_if_not_exception_type(KeyError).
-# Seen with Tenacity 8.2.1 of Debian 12. Runs there as root; exits 1 when it behaves otherwise.
+# Seen with Tenacity 8.2.1 from Debian 12.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

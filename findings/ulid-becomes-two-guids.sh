@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Ulid and NUlid, two libraries for .NET, make two Guids of the same ULID by ToGuid, which differ in the first eight bytes. It matters when two
-# services share a column of Guids: the one does not find the other's job. .NET takes the bytes of a Guid's first three groups in reverse; Ulid allows
-# for that, and its Guids are in the order of time, while those of NUlid are not.
-# Do: use one of the two everywhere, or keep the id as a text.
-# Seen with Ulid 1.4.1 and NUlid 1.7.3 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# In the .NET libraries Ulid and NUlid, ToGuid converts the same ULID to Guids that differ in the first eight bytes. Two services
+# that share a Guid column then cannot find each other's jobs. .NET reverses the bytes of a Guid's first three groups. Ulid
+# compensates for that, so its Guids sort by time, whereas NUlid's do not.
+# Do: use the same library everywhere, or store the id as a string.
+# Seen with Ulid 1.4.1 and NUlid 1.7.3 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# url-template for Node.js makes /jobs?since=&queue=mail of /jobs{?since,queue} when "since" is a Date. It matters to clients of servers that take an
-# empty value for none: they get all jobs since the beginning. A Date counts as an object, whose members are listed, and it has none; a Set is lost in
-# the same way.
+# url-template for Node.js expands /jobs{?since,queue} to /jobs?since=&queue=mail if "since" is a Date. A server that treats an
+# empty value as absent then returns all jobs. A Date is expanded as an object, and has no members to list. A Set is lost in the
+# same way.
 # Do: pass date.toISOString() or date.getTime().
-# Seen with url-template 3.1.1 on Node.js 20. Needs node and npm; exits 1 when it behaves otherwise.
+# Seen with url-template 3.1.1 on Node.js 20.
+# Needs node and npm; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

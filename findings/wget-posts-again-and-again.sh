@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# wget sends a POST up to 20 times, with longer and longer pauses, when the server does its work and dies before it answers. It matters to cron jobs
-# and scripts that start something with wget: it is started as often. wget takes this for a download that broke off; an answer that takes longer than
-# --timeout is repeated as well, one with status 503 is not.
-# Do: give --tries=1 with each POST.
-# Seen with GNU Wget 1.21.3 of Debian 12; so does 1.25.0. Runs there as root, with node; exits 1 when it behaves otherwise.
+# wget sends a POST up to 20 times, with growing delays, if the server does the work and dies before responding. Whatever a cron
+# job or script starts this way is started that many times. wget treats the failure as an interrupted download. It also retries
+# after --timeout, but not after status 503.
+# Do: pass --tries=1 with every POST.
+# Seen with GNU Wget 1.21.3 from Debian 12; 1.25.0 is also affected.
+# Needs Debian 12, root and node; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 cd "$work"

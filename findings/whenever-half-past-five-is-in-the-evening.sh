@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Whenever, which writes crontabs for Ruby projects, makes "30 17 * * *" of "every 1.day, at: '5:30'". It matters to jobs for the night: from '1:00'
-# to '5:59' the afternoon is meant, while '0:30', '05:30' and '6:30' are taken as they stand. Chronic, the parser behind it, guesses the half of the
-# day.
+# Whenever, which generates crontabs for Ruby projects, converts "every 1.day, at: '5:30'" to "30 17 * * *". This affects nightly
+# jobs: '1:00' to '5:59' are interpreted as afternoon times, whereas '0:30', '05:30' and '6:30' are taken literally. Its parser,
+# Chronic, guesses between a.m. and p.m.
 # Do: write '05:30', or "set :chronic_options, hours24: true".
-# Seen with whenever 1.0.0 and chronic 0.10.5 of Debian 12. Runs there as root; exits 1 when it behaves otherwise.
+# Seen with whenever 1.0.0 and chronic 0.10.5 from Debian 12.
+# Needs Debian 12 and root; exits with 1 if the behavior has changed.
 set -euo pipefail
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# YamlDotNet writes the texts "null" and "~" without quotes, and reads them as null. It matters to whatever people may type. "007" and "true" are
-# written bare, too: the object gets them back, but other readers take them for a number and a boolean.
+# YamlDotNet writes the strings "null" and "~" without quotes, and reads them back as null. This can affect any user input. "007"
+# and "true" are also unquoted: the object gets them back intact, but other parsers read a number and a boolean.
 # Do: call WithQuotingNecessaryStrings() on the SerializerBuilder.
-# Seen with YamlDotNet 18.1.0 on .NET 10. Needs the .NET 10 SDK; exits 1 when the behaviour is another one.
+# Seen with YamlDotNet 18.1.0 on .NET 10.
+# Needs the .NET 10 SDK; exits with 1 if the behavior has changed.
 set -euo pipefail
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 work="$(mktemp -d)"

@@ -9,7 +9,7 @@ namespace RaftQueue.Failover;
 /// <summary>Helpers that fill a queue with many jobs, and later lease the jobs to check which of them still exist.</summary>
 internal static class Jobs
 {
-    private const int Batch = 1000;
+    public const int Batch = 1000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Enqueues jobs of 100 bytes.</summary>

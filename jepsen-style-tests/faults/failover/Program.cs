@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using RaftQueue.Failover;
 using RaftQueue.Harness;
@@ -21,7 +20,7 @@ try
     if (faults > 0)
         RunChecked();
     if (waiting > 0)
-        MeasureMemory();
+        new Restarts(program, Path.Combine(directory, "waiting"), port, waiting, verdict).Run();
 }
 catch (Exception exception) when (exception is IOException or SocketException)
 {
@@ -59,30 +58,6 @@ void RunChecked()
     );
     cluster.Start();
     new CheckedRun(cluster, verdict, Path.Combine(directory, "checked"), seed).Run(faults);
-}
-
-void MeasureMemory()
-{
-    using var cluster = new Cluster(program, Path.Combine(directory, "waiting"), port);
-    cluster.Start();
-    Jobs.Fill(cluster.WaitUntilCaughtUp(), "waiting", waiting);
-    cluster.WaitUntilCaughtUp();
-    PrintResidentMemory(cluster, $"{waiting:N0} waiting jobs of 100 bytes");
-    cluster.KillAll();
-    TimeSpan ready = cluster.Start();
-    Console.WriteLine($"all three killed and restarted with these jobs, until all are ready: {ready.TotalMilliseconds:0} ms");
-    ClusterNode leader = cluster.WaitUntilCaughtUp();
-    long found = Jobs.CountReady(leader, "waiting");
-    verdict.Check($"all {waiting:N0} waiting jobs survive the restart (found {found:N0})", found == waiting);
-    PrintResidentMemory(cluster, "after the restart");
-}
-
-void PrintResidentMemory(Cluster cluster, string label)
-{
-    IEnumerable<string> sizes = cluster.All.Select(node =>
-        $"node {node.Id} {Process.GetProcessById(node.ProcessId).WorkingSet64 / 1048576.0:0} MiB"
-    );
-    Console.WriteLine($"resident memory, {label}: {string.Join(", ", sizes)}");
 }
 
 int Option(string name, int fallback) => Array.IndexOf(args, name) is var at and >= 0 ? int.Parse(args[at + 1]) : fallback;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Repeatedly removes the leader of a real three-process cluster with kill -9, SIGTERM or SIGSTOP. Measures how long it takes until
-# enqueues are confirmed again and until the node is back, and the cost of a million waiting jobs. Times are printed but not
+# enqueues are confirmed again and until the node is back, and eight restarts with a million jobs. Times are printed but not
 # checked; a missing confirmed job is a failure. Then clients run a mixed load against all nodes while nodes are killed, paused
 # or out of capacity for new work. The simulator's checkers (../../Checkers) check the history and every node's jobs and log.
 #

@@ -176,18 +176,19 @@ internal sealed class ScaleRun
         int kills = (int)Math.Clamp(_options.Seconds / SecondsBetweenKills, 1, MaxKills);
         int between = (int)Math.Min(SecondsBetweenKills, _options.Seconds);
         using Process load = _bench.StartRescheduling(Queue, kills * (between + SecondsForStart), _options.Rate);
-        var starts = new List<string>();
+        var starts = new List<RestartResult>();
         for (int i = 0; i < kills; i++)
         {
             Thread.Sleep(TimeSpan.FromSeconds(between));
             follower.Send(Signals.Kill);
             follower.WaitForExit();
-            starts.Add($"{Cluster.Start(follower).TotalSeconds:0.0}");
+            starts.Add(RestartResult.Measure([follower], () => Cluster.Start(follower)));
+            Console.WriteLine($"  restart {i + 1} under load: {starts[i]}");
         }
 
         JsonElement work = _bench.Result(load);
         Console.WriteLine(
-            $"one node after kill -9 during {_options.Rate:N0}/s: start to ready {string.Join(", ", starts)} s, "
+            $"one node after kill -9 during {_options.Rate:N0}/s, worst of {kills}: {starts.MaxBy(start => start.Elapsed)}, "
                 + $"meanwhile {Bench.Latencies(work, "lease")}, {Bench.Latencies(work, "reschedule")}"
         );
     }

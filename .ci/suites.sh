@@ -52,8 +52,9 @@ suite long-tests  both     "run_tests --filter Category=Long" always
 suite dashboard   program  test_dashboard                    $integration/dashboard src/RaftQueue.Server/Dashboard "${http[@]}" \
                                                              tests/RaftQueue.TestKit*
 suite embedded    program  $integration/embedded/run.sh      "${node[@]}" docs/README.md docs/guides/embedded.md
+suite examples    both     $integration/examples/run.sh      clients "${client[@]}" "${http[@]}" docs/guides docs/reference
 suite frameworks  program  $integration/frameworks/run.sh    src/RaftQueue.{Sqs,Faktory,JobService,Runtime/Leases}
-suite guides      program  $integration/guides/run.sh        "${node[@]}" docs/README.md docs/guides
+suite guides      program  $integration/guides/run.sh        "${node[@]}" docs/README.md docs/guides docs/reference
 suite import      program  $integration/import/run.sh        src/RaftQueue.{Import,Client} src/RaftQueue/Commands/Import* \
                                                              docs/guides/migrating-*
 suite outbox      program  $integration/outbox/run.sh        src/RaftQueue.{Outbox*,Testing} src/RaftQueue/{,Commands/}Relay* \

@@ -2,6 +2,7 @@
 - name: Get started
   items:
     - href: README.md
+    - href: guides/how-jobs-work.md
     - href: operations/installing.md
     - href: guides/embedded.md
     - href: guides/dashboard-in-app.md
@@ -11,8 +12,22 @@
 - name: Write workers
   items:
     - href: guides/csharp.md
+      items:
+        - href: guides/csharp/enqueue.md
+        - href: guides/csharp/handlers.md
+        - href: guides/csharp/workers.md
+        - href: guides/csharp/long-jobs.md
+        - href: guides/csharp/testing.md
+        - href: guides/csharp/configuration.md
+        - href: guides/csharp/middleware.md
     - href: guides/typescript.md
       items:
+        - href: guides/typescript/enqueue.md
+        - href: guides/typescript/handlers.md
+        - href: guides/typescript/workers.md
+        - href: guides/typescript/long-jobs.md
+        - href: guides/typescript/configuration.md
+        - href: guides/typescript/managing.md
         - href: guides/typescript/types.md
         - href: guides/typescript/middleware.md
         - href: guides/typescript/testing.md
@@ -20,11 +35,16 @@
         - href: guides/typescript/nextjs.md
     - href: guides/python.md
       items:
+        - href: guides/python/enqueue.md
+        - href: guides/python/handlers.md
+        - href: guides/python/workers.md
+        - href: guides/python/long-jobs.md
+        - href: guides/python/configuration.md
+        - href: guides/python/managing.md
         - href: guides/python/tasks.md
         - href: guides/python/processes.md
         - href: guides/python/middleware.md
         - href: guides/python/testing.md
-        - href: guides/python/managing.md
         - href: guides/python/django.md
     - href: guides/push.md
 - name: Schedule and coordinate jobs
@@ -33,9 +53,15 @@
     - href: guides/unique-jobs.md
     - href: guides/workflows.md
     - href: guides/long-jobs.md
+    - href: guides/sagas.md
+    - href: guides/waiting.md
     - href: guides/limits.md
     - href: guides/groups.md
+    - href: guides/queues.md
     - href: guides/outbox.md
+      items:
+        - href: guides/outbox/relay.md
+    - href: guides/kafka.md
 - name: Inspect jobs and handle failures
   items:
     - href: guides/dashboard.md
@@ -54,6 +80,7 @@
     - href: guides/importing-from-redis.md
 - name: Deploy a cluster
   items:
+    - href: operations/production.md
     - href: operations/docker-compose.md
     - href: operations/three-machines.md
     - href: operations/kubernetes.md
@@ -72,6 +99,7 @@
     - href: operations/upgrading.md
     - href: operations/backup.md
     - href: operations/lost-majority.md
+    - href: operations/security-questions.md
     - href: operations/troubleshooting.md
     - href: guides/fault-injection-testing.md
 - name: Reference
@@ -91,9 +119,24 @@
         - href: http-api/monitoring.md
         - href: http-api/schemas.md
     - href: workers.md
+    - href: reference/csharp.md
+    - href: reference/python.md
+    - href: reference/typescript.md
+    - href: reference/schedules.md
+    - href: reference/outbox.md
+    - href: reference/kafka.md
+    - href: reference/job-logs.md
+    - href: reference/dashboard.md
+    - href: reference/tokens.md
+    - href: reference/quotas.md
+    - href: reference/shared-cluster.md
+    - href: reference/workflows.md
+    - href: reference/long-jobs.md
+    - href: reference/job-search.md
     - href: values.md
     - href: operations/configuration.md
     - href: consistency.md
+    - href: shards.md
     - href: timeouts.md
     - href: compatibility.md
     - href: benchmarks.md
@@ -107,6 +150,7 @@
     - href: architecture.md
     - href: development.md
     - href: releasing.md
+    - href: publishing.md
     - href: formats.md
     - href: command-costs.md
     - href: decisions/README.md

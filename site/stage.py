@@ -14,6 +14,9 @@ from pathlib import Path
 
 # Code blocks and code spans are matched first, so that text in them is never treated as a link.
 CODE_OR_LINK = re.compile(r"^ *```.*?^ *```|`[^`\n]*`|\]\((?P<path>[^):# ]+)(?P<anchor>#[^) ]+)?\)", re.MULTILINE | re.DOTALL)
+# Labeled examples are readable in a repository browser, unlike docfx's syntax for tabs.
+EXAMPLE = re.compile(r"^\*\*(C#|Python|TypeScript)\*\*\n\n(```(\w+)\n(?:(?!```).*\n)*```\n)\n?", re.MULTILINE)
+EXAMPLES = re.compile(f"(?:{EXAMPLE.pattern})+", re.MULTILINE)
 NOT_SEARCHED = "---\n_noindex: true\n---\n\n"
 
 
@@ -40,6 +43,10 @@ def source_page(path: Path) -> str:
     return f"{NOT_SEARCHED}# `{path}`\n\n{fence}{language}\n{text.rstrip()}\n{fence}\n"
 
 
+def as_tabs(examples: re.Match[str]) -> str:
+    return EXAMPLE.sub(r"# [\1](#tab/\3)\n\n\2\n", examples[0]) + "---\n\n"
+
+
 def markdown_page(page: Path, pending: list[Path]) -> str:
     """Returns the page with links to the staged files, and adds the links' targets to `pending`."""
 
@@ -50,7 +57,7 @@ def markdown_page(page: Path, pending: list[Path]) -> str:
         pending.append(target)
         return f"]({os.path.relpath(staged_path(target), staged_path(page).parent)}{match['anchor'] or ''})"
 
-    return CODE_OR_LINK.sub(rewrite, page.read_text("utf-8"))
+    return EXAMPLES.sub(as_tabs, CODE_OR_LINK.sub(rewrite, page.read_text("utf-8")))
 
 
 def main(directory: Path) -> None:

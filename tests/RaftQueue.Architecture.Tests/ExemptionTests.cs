@@ -20,13 +20,13 @@ public sealed class ExemptionTests
     [Fact]
     public void EveryRowQuotesTheGuarantees()
     {
-        string guarantees = Read("docs/consistency.md");
+        string guarantees = Read("docs/consistency.md") + Read("docs/shards.md");
         IEnumerable<string> cells = Page.Where(line => line.StartsWith('|')).Select(row => row.Split('|')[^2].Trim());
         foreach (string cell in cells.Where(cell => cell is not ("Guarantee" or "---")))
         {
             Assert.StartsWith("\"", cell, StringComparison.Ordinal);
             foreach (string quotation in cell.Split('"').Where((_, position) => position % 2 == 1))
-                Assert.True(guarantees.Contains(quotation, StringComparison.Ordinal), $"consistency.md lacks: {quotation}");
+                Assert.True(guarantees.Contains(quotation, StringComparison.Ordinal), $"The guarantees lack: {quotation}");
         }
     }
 

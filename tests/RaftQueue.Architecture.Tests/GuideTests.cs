@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -14,6 +15,7 @@ public sealed class GuideTests
         using Microsoft.EntityFrameworkCore; using Microsoft.Extensions.DependencyInjection; using Microsoft.Extensions.Hosting; using Npgsql;
         using RaftQueue.Client; using RaftQueue.Extensions.Hosting; using RaftQueue.Outbox;
         using Microsoft.Extensions.Logging.Abstractions; using System.Text.Json.Serialization;
+        using RaftQueue.Testing; using Xunit;
 
         record Welcome(string To); class WelcomeHandler : Handler<Welcome>;
         record Invoice(decimal Amount); class InvoiceHandler : Handler<Invoice>;
@@ -24,6 +26,7 @@ public sealed class GuideTests
             public Task HandleAsync(T job, JobContext context, CancellationToken cancel) => Task.CompletedTask;
         }
 
+        class FakeTimeProvider : TimeProvider { public void Advance(TimeSpan delta) { } }
         public class Tenant { public string? Name { get; set; } }
 
         public record Payment(int Order, decimal Amount) { public int Id => Order; public int Customer => Order; }
@@ -65,19 +68,24 @@ public sealed class GuideTests
         """;
 
     private const string Parameters = """
-        IHostApplicationBuilder builder, RaftQueueClient queue, JobContext context, string id, string[] files, DbDataSource database,
+        IHostApplicationBuilder builder, RaftQueueClient client, JobContext context, string id, string[] files, DbDataSource database,
         JobOutbox outbox, string connectionString, DbConnection connection, DbTransaction transaction, DbContext db, Order order
         """;
 
     [Theory]
     [InlineData("csharp.md")]
-    [InlineData("workflows.md")]
     [InlineData("outbox.md")]
     [Trait("Category", "Long")]
     public void TheCodeOfAGuideCompiles(string guide)
     {
-        IReadOnlyList<string> blocks = Blocks(File.ReadAllText(Path.Combine(Repository.Root, "docs", "guides", guide)));
-        Assert.NotEmpty(blocks);
+        MatchCollection examples = Examples(string.Join('\n', Pages(guide).Select(File.ReadAllText)));
+        Assert.NotEmpty(examples);
+
+        // tests/integration/examples compiles and runs the labeled blocks.
+        List<string> blocks =
+        [
+            .. examples.Where(example => !example.Groups["label"].Success).Select(example => example.Groups["code"].Value),
+        ];
         var source = new StringBuilder(Program).AppendLine();
         List<SyntaxTree> programs = [];
         for (int number = 0; number < blocks.Count; number++)
@@ -115,7 +123,17 @@ public sealed class GuideTests
     private static string Text(Diagnostic error) =>
         $"{error.GetMessage()} {error.Location.SourceTree?.GetText().Lines[error.Location.GetLineSpan().StartLinePosition.Line]}";
 
-    /// <summary>Returns the contents of the fenced C# code blocks.</summary>
-    private static IReadOnlyList<string> Blocks(string text) =>
-        [.. text.Split("```csharp\n").Skip(1).Select(rest => rest[..rest.IndexOf("```", StringComparison.Ordinal)])];
+    /// <summary>Returns a guide's entry page, its subpages and its reference page, whose examples share types.</summary>
+    private static IEnumerable<string> Pages(string guide)
+    {
+        string entry = Path.Combine(Repository.Root, "docs", "guides", guide);
+        string folder = Path.ChangeExtension(entry, null);
+        string reference = Path.Combine(Repository.Root, "docs", "reference", guide);
+        string[] subpages = Directory.Exists(folder) ? Directory.GetFiles(folder, "*.md") : [];
+        return File.Exists(reference) ? [entry, .. subpages, reference] : [entry, .. subpages];
+    }
+
+    /// <summary>Finds the fenced C# code blocks, with the language label that precedes some of them.</summary>
+    private static MatchCollection Examples(string text) =>
+        Regex.Matches(text, @"(?<label>\*\*C#\*\*\n\n)?```csharp\n(?<code>.*?)```", RegexOptions.Singleline);
 }

@@ -93,6 +93,20 @@ impostor_is_rejected() { # the impostor has the name and settings of node 1, whi
   printed 'another ClusterSecret' && ! printed 'is connected'
 }
 
+other_project_connects() {
+  { echo 'services: { app: { image: "${RAFTQUEUE_IMAGE}", networks: [default, raftqueue_clients] } }' &&
+    grep -A1 '^networks:' "$guide"; } | sed "s/raftqueue_/${COMPOSE_PROJECT_NAME}_/" >other.yml
+  local compose=(docker compose -p "$COMPOSE_PROJECT_NAME-other" -f other.yml)
+  "${compose[@]}" run --rm -T app queues --server http://node1:8080 </dev/null >"$output" 2>&1
+  "${compose[@]}" down >>"$output" 2>&1 && printed '^mail +100 '
+}
+
+log_rotation_applies() {
+  sed -i "/^x-container:/a\\$(grep '^  logging:' "$guide")" docker-compose.cluster.yml &&
+    docker compose up -d --wait >"$output" 2>&1 && docker inspect "$(container 1)" >"$output" &&
+    output_is '.[0].HostConfig.LogConfig.Config["max-size"]' '"10m"'
+}
+
 containers() { docker ps -q --no-trunc -f "name=$COMPOSE_PROJECT_NAME-node[123]-1" | sort; }
 
 publish "$publish"
@@ -118,6 +132,13 @@ follow "use the command-line client"
 check "the first job succeeded" has_jobs succeeded 1 1
 check "100 jobs are ready" has_jobs ready 100 1
 
+follow "connect from another container"
+check "the container sees the jobs" printed '^mail +100 '
+check "a service of another project sees the jobs" other_project_connects
+follow "read the logs"
+check "the node's messages are printed" printed 'leads term'
+check "the guide's log rotation applies to the nodes" log_rotation_applies
+
 follow "kill the leader"
 check "another node leads" leader_is_not 1
 check "an impostor of the killed node is rejected" impostor_is_rejected
@@ -129,6 +150,10 @@ check "the isolated node did not confirm the job" printed '"code":"(no_leader|ou
 check "another node leads" leader_is_not 2
 follow "heal the partition"
 check "the reconnected node reports all 102 jobs" has_jobs ready 102 2
+
+follow "replace a lost volume"
+check "the node is a voter again" await 60 has_voters '[1,2,3]'
+check "it reports all 102 jobs" has_jobs ready 102 3
 
 before="$(containers)"
 follow "grow to five nodes"

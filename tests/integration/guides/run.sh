@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs every command in the ```sh blocks of docs/README.md and docs/guides against a cluster, in order, and checks that it
+# Runs every command in the ```sh blocks of docs/{README.md,guides,reference} against a cluster, in order, and checks that it
 # succeeds. If a command is followed by the comment "# => TEXT", its output must contain TEXT. A ```python block that begins with
 # "# NAME.py" is saved under that name in the commands' working directory. RAFTQUEUE_DATABASE points to a private PostgreSQL.
 #
@@ -59,7 +59,7 @@ redis-cli -p "$redis_port" lpush queue:mail \
   '{"class":"Welcome","args":["ada@example.org"],"retry":true,"queue":"mail","jid":"b4a577edbccf1d805744efa9"}' \
   >"$scratch/output"
 
-[ $# -gt 0 ] || set -- docs/README.md docs/guides/*.md
+[ $# -gt 0 ] || set -- docs/README.md docs/guides/*.md docs/reference/*.md
 for guide in "$@"; do
   echo "== $guide"
   save_files "$guide"

@@ -1,17 +1,20 @@
 #!/usr/bin/env bash
 # Runs the guides' instructions for the programs around a cluster, with three nodes from `raftqueue init`: nginx as a load
 # balancer, encrypted off-site backups with rclone, and Python's verification of the security guide's certificates.
+# Also restores one queue, and checks the answers in docs/operations/security-questions.md.
 #
-# Usage: run.sh. Needs micromamba, curl and openssl, and unpacks Debian's nginx. Ends with "N passed, N failed".
+# Usage: run.sh. Needs micromamba, curl, python3 and openssl, and unpacks Debian's nginx. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
 . tests/scripts/prometheus.sh # for unpack_package
+. tests/integration/platform/procedures.sh
 docs="$PWD/docs"
 # Each node serves HTTPS on $port of its own address. The next ports are for peers, nginx and S3.
 nginx_url="https://queue.example.org:$((port + 2))"
 output="$scratch/output"
 pids=()
+node_pids=()
 
 clean_up() {
   local pid
@@ -35,13 +38,16 @@ fenced() { section "$@" | awk '/^```/ { inside = !inside; next } inside'; } # fe
 
 indented() { section "$@" | awk '/^```/ { inside = !inside } !inside && /^    /'; } # indented GUIDE HEADING
 
+start_node() { # start_node ID
+  start "node$1" env -C "cluster/node$1" raftqueue serve --config node.json "--RaftQueue:DataDirectory=$scratch/data$1" \
+    "--RaftQueue:Http=https://127.0.0.$1:$port" "--RaftQueue:Peer=127.0.0.$1:$((port + 1))" --RaftQueue:ElectionTimeoutMs=2000
+  node_pids[$1]=$!
+}
+
 start_nodes() {
   local id
   raftqueue init 127.0.0.{1,2,3} --port "$port" --peer-port $((port + 1)) >"$output" || return 1
-  for id in 1 2 3; do
-    start "node$id" env -C "cluster/node$id" raftqueue serve --config node.json "--RaftQueue:DataDirectory=$scratch/data$id" \
-      "--RaftQueue:Http=https://127.0.0.$id:$port" "--RaftQueue:Peer=127.0.0.$id:$((port + 1))" --RaftQueue:ElectionTimeoutMs=2000
-  done
+  for id in 1 2 3; do start_node "$id"; done
   for id in 1 2 3; do await 120 runs "raftqueue health https://127.0.0.$id:$port" || return 1; done
 }
 
@@ -150,4 +156,9 @@ check "guide: Download a backup, which restores the newest complete one" restore
 check "the storage sees no plain text" is_encrypted
 
 check "Python 3.13 trusts the certificate of the security guide" python_trusts_certificate
+
+check_queue_restore
+check_deleted_payload
+check_client_certificates
+check_ca_change
 finish

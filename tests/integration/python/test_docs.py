@@ -34,6 +34,8 @@ class ExampleTests(Case):
     async def test_the_guide(self):
         """The examples with a handler continue the guide's worker, and the others continue its producer."""
         worker_code, *others = examples("docs/guides/python.md")
+        for page in ("configuration", "enqueue", "handlers", "long-jobs", "workers"):
+            others += examples(f"docs/guides/python/{page}.md")
         handlers = [code for code in others if "@worker." in code]
         worker = await self.run_program(worker_code.replace("if __name__", "\n".join([*handlers, "if __name__"])))
         output = await self.exits(await self.run_program("\n".join(code for code in others if code not in handlers)))

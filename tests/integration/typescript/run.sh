@@ -26,7 +26,8 @@ in_app openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sub
   -keyout key.pem -out ca.pem || abort "a certificate is created" "$scratch/output"
 
 examples_compile() {
-  in_app node extract-examples.mjs "$PWD"/docs/{README,guides/{typescript,typescript/middleware,final-failures}}.md \
+  in_app node extract-examples.mjs "$PWD"/docs/{README,guides/{typescript,final-failures}}.md \
+    "$PWD"/docs/guides/typescript/{configuration,enqueue,handlers,long-jobs,managing,middleware,workers}.md \
     "$package/README.md" &&
     in_app "$package/node_modules/.bin/tsc" --strict --module nodenext --types node "$app"/*.ts
 }

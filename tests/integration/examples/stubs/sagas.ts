@@ -1,0 +1,30 @@
+import { PermanentError } from "raftqueue";
+
+class AddressError extends Error {}
+
+const shopHistory: string[] = [];
+
+function record(entry: string) {
+  shopHistory.push(entry);
+  console.log(shopHistory.join(", "));
+}
+
+const shop = {
+  reserve: async (_order: unknown, _key: string) => record("reserved"),
+  restock: async (_key: string) => record("restocked"),
+  charge: async (_order: unknown, _key: string) => record("charged"),
+  refund: async (_key: string) => record("refunded"),
+  async ship(_order: unknown, _key: string, _signal: AbortSignal) {
+    const isRetry = shopHistory.includes("carrier unavailable");
+    record(isRetry ? "address unknown" : "carrier unavailable");
+    throw isRetry ? new AddressError() : new Error("The carrier is unavailable.");
+  },
+};
+
+const hotel = {
+  book: async (city: string, _key: string) => `${city}-7`,
+  async pay(_booking: string, _key: string) {
+    throw new PermanentError("No funds");
+  },
+  cancel: async (booking: string) => console.log("cancelled", booking), // => cancelled Rome-7
+};

@@ -9,9 +9,6 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
 {
-    /// <summary>A log write or the apply loop counts as stalled after at least this many election timeouts.</summary>
-    private const long HangTimeouts = 4;
-
     /// <summary>A request may take an election and this many commits, even if that exceeds the configured timeout.</summary>
     private const long CommitsPerRequest = 4;
 
@@ -27,10 +24,15 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
     private readonly ConditionTimer _withoutLeader = new();
     private readonly ConditionTimer _logBehind = new();
     private readonly ConditionTimer _applyBehind = new();
-    private NodeProblem _stall;
     private bool _hasWaitedForLeader;
     private long? _sweptAtMs;
     private long _holdsUntilMs;
+
+    /// <summary>The durations that the last sweep measured.</summary>
+    public StallSample Sample { get; private set; }
+
+    /// <summary>The verdict on <see cref="Sample"/>.</summary>
+    public StallVerdict Stall { get; private set; }
 
     /// <summary>How long a request waits for a leader.</summary>
     public long LeaderWaitMs => Math.Max(node.Options.LeaderWaitMs, ElectionMs);
@@ -45,7 +47,7 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
     /// down, because the other nodes depend on it too.
     /// </summary>
     public NotAppliedReason RejectionReason =>
-        _stall != NodeProblem.None && replica.Raft.Role != Role.Leader ? NotAppliedReason.Stalled
+        Stall.Problem != NodeProblem.None && replica.Raft.Role != Role.Leader ? NotAppliedReason.Stalled
         : _hasWaitedForLeader && replica.Raft.Leader.IsNone ? NotAppliedReason.NoLeader
         : NotAppliedReason.None;
 
@@ -63,22 +65,12 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
         if (nowMs - _sweptAtMs > PauseMs)
             _holdsUntilMs = nowMs + HoldAfterPauseMs;
         _sweptAtMs = nowMs;
-        long hangMs = HangTimeouts * node.Options.ElectionTimeoutMs;
-        long unsyncedSince = node.Wal.OldestUnsyncedMicroseconds;
-        long logMs = unsyncedSince == 0 ? 0 : (nowMicroseconds - unsyncedSince) / 1000;
         long stuckSince = replica.Loop.ApplyWatch.StuckSinceMicroseconds;
-        long applyMs = stuckSince == 0 ? 0 : (nowMicroseconds - stuckSince) / 1000;
-        raft.IsLogStalled = logMs > Math.Max(hangMs, RaftNode.StalledAfterWrites * node.Wal.WriteTimes.MaxMs);
+        Sample = Measure(stuckSince, nowMicroseconds);
+        Stall = StallVerdict.Decide(Sample, node.Options.ElectionTimeoutMs, RequestTimeoutMs);
+        raft.IsLogStalled = Stall.IsLogStalled;
         raft.ApplyStuckSinceMs = stuckSince == 0 ? null : stuckSince / 1000;
-
-        // If the next commit has waited about as long as this disk, the peers' disks are no better.
-        long logBehindMs = _logBehind.Update(raft.IsLogBehindCommit && raft.CommitWaitMs(nowMs) <= logMs / 2, nowMs);
-        long applyBehindMs = _applyBehind.Update(replica.Link.AppliedIndex < AppliedByPeers, nowMs);
-        _stall =
-            raft.IsLogStalled && IsOwnProblem(logMs, logBehindMs) ? NodeProblem.DiskStalled
-            : applyMs > hangMs && IsOwnProblem(applyMs, applyBehindMs) ? NodeProblem.ApplyStalled
-            : NodeProblem.None;
-        if (_stall == NodeProblem.ApplyStalled && node.Reads.GiveUp(replica.Shard))
+        if (Stall.Problem == NodeProblem.ApplyStalled && node.Reads.GiveUp(replica.Shard))
             replica.Apply.Post(replica.Apply.Watches.Abandon);
         _hasWaitedForLeader = _withoutLeader.Update(raft.Leader.IsNone, nowMs) >= LeaderWaitMs;
     }
@@ -89,7 +81,7 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
         RaftNode raft = replica.Raft;
         _readinessIndex.Update((raft.Leader, raft.Term), raft.KnownCommit, nowMicroseconds, AppliedByPeers);
         NodeProblem problem =
-            _stall != NodeProblem.None ? _stall
+            Stall.Problem != NodeProblem.None ? Stall.Problem
             : replica.IsStateUnconfirmed ? NodeProblem.StateUnconfirmed
             : raft.Leader.IsNone ? NodeProblem.NoLeader
             : raft.CommitWaitMs(nowMicroseconds / 1000) > RequestTimeoutMs ? NodeProblem.NotCommitting
@@ -103,7 +95,20 @@ internal sealed class ShardHealth(ShardReplica replica, NodeShared node)
 
     private LogIndex? AppliedByPeers => IsSoleVoter ? LogIndex.Zero : replica.Loop.Health.MaxAppliedIndex(replica.Shard);
 
-    /// <summary>A stall that the peers share counts only once requests time out, because no other node would do better.</summary>
-    private bool IsOwnProblem(long stalledMs, long behindPeersMs) =>
-        behindPeersMs > node.Options.ElectionTimeoutMs || stalledMs > RequestTimeoutMs;
+    private StallSample Measure(long applyStuckSinceMicroseconds, long nowMicroseconds)
+    {
+        long nowMs = nowMicroseconds / 1000;
+        long logMs = ElapsedMs(node.Wal.OldestUnsyncedMicroseconds);
+        // If the next commit has waited about as long as this disk, the peers' disks are no better.
+        bool isLogBehind = replica.Raft.IsLogBehindCommit && replica.Raft.CommitWaitMs(nowMs) <= logMs / 2;
+        return new StallSample(
+            LogMs: logMs,
+            ApplyMs: ElapsedMs(applyStuckSinceMicroseconds),
+            RecentWriteMs: node.Wal.WriteTimes.MaxMs,
+            LogBehindMs: _logBehind.Update(isLogBehind, nowMs),
+            ApplyBehindMs: _applyBehind.Update(replica.Link.AppliedIndex < AppliedByPeers, nowMs)
+        );
+
+        long ElapsedMs(long sinceMicroseconds) => sinceMicroseconds == 0 ? 0 : (nowMicroseconds - sinceMicroseconds) / 1000;
+    }
 }

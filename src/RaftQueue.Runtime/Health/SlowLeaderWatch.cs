@@ -12,9 +12,6 @@ internal sealed class SlowLeaderWatch(ShardReplica replica, NodeShared node)
 {
     private const long CooldownMs = 60_000;
 
-    /// <summary>During the cooldown, a stall counts as a hang after this many election timeouts.</summary>
-    private const long HangTimeouts = 10;
-
     /// <summary>For how many election timeouts the leader may be behind a peer in applying entries.</summary>
     private const long BehindTimeouts = 6;
 
@@ -28,29 +25,27 @@ internal sealed class SlowLeaderWatch(ShardReplica replica, NodeShared node)
     /// <summary>Records that the leader of <paramref name="term"/> is giving way because it is slow.</summary>
     public void RecordMove(Term term, long nowMs) => _lastMove = (term, nowMs);
 
-    /// <summary>Called every few dozen milliseconds, in every role.</summary>
+    /// <summary>Called every few dozen milliseconds, in every role, after <see cref="ShardHealth.Sweep"/>.</summary>
     public void Sweep(long nowMicroseconds)
     {
         long nowMs = nowMicroseconds / 1000;
         RaftNode raft = replica.Raft;
         if (raft.Role == Role.Leader)
-            StepDownIfStalled(nowMicroseconds, nowMs);
+            StepDownIfStalled(nowMs);
         bool isBehind = raft.LeaderReady && !raft.IsTransferring && replica.Link.AppliedIndex < replica.Link.View.ReadinessIndex;
         if (_behind.Update(isBehind, nowMs) >= BehindTimeouts * node.Options.ElectionTimeoutMs && !IsCoolingDown(nowMs))
             TransferToFasterVoter(nowMs);
     }
 
-    private void StepDownIfStalled(long nowMicroseconds, long nowMs)
+    private void StepDownIfStalled(long nowMs)
     {
-        long logSince = node.Wal.OldestUnsyncedMicroseconds;
-        long applySince = replica.Loop.ApplyWatch.StuckSinceMicroseconds;
-        long logMs = logSince == 0 ? 0 : (nowMicroseconds - logSince) / 1000;
-        long applyMs = applySince == 0 ? 0 : (nowMicroseconds - applySince) / 1000;
-        bool hangs = Math.Max(replica.Raft.IsLogStalled ? logMs : 0, applyMs) > HangTimeouts * node.Options.ElectionTimeoutMs;
-        if (!replica.Raft.ShouldStepDown(logMs, applyMs, nowMs, node.Wal.WriteTimes.MaxMs) || (IsCoolingDown(nowMs) && !hangs))
+        StallSample sample = replica.Health.Sample;
+        if (!replica.Raft.ShouldStepDown(sample.LogMs, sample.ApplyMs, nowMs, sample.RecentWriteMs))
+            return;
+        if (IsCoolingDown(nowMs) && !replica.Health.Stall.IsHung)
             return;
         AnnounceMove(replica.Raft.Term, nowMs);
-        replica.Raft.StepDown(logMs >= applyMs ? "its log disk is stalled" : "its apply loop is stuck", nowMs);
+        replica.Raft.StepDown(sample.LogMs >= sample.ApplyMs ? "its log disk is stalled" : "its apply loop is stuck", nowMs);
     }
 
     private void TransferToFasterVoter(long nowMs)

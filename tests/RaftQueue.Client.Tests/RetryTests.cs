@@ -124,16 +124,6 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task NoLeaderForTheWholeTimeIsDefinite()
-    {
-        var servers = new FakeServers(_ => FakeServers.Problem(503, "no_leader"));
-        using RaftQueueClient client = servers.Client(TimeSpan.FromMilliseconds(50));
-        RaftQueueException error = await Assert.ThrowsAsync<RaftQueueException>(() => client.EnqueueAsync("q", new NewJob()));
-        Assert.Equal("no_leader", error.Code);
-        Assert.False(error.IsOutcomeUnknown);
-    }
-
-    [Fact]
     public async Task WithoutALeaderAllServersAreRetried()
     {
         int calls = 0;

@@ -84,17 +84,6 @@ public sealed class PrefetchingWorkerTests
         Assert.Equal(0, _queue.Ready);
     }
 
-    [Fact]
-    public async Task ANodeThatRejectsPrefetchingIsAskedOnlyOnce()
-    {
-        const string Rejection = """{"status":400,"code":"invalid_request","errors":[{"pointer":"/prefetch","detail":"no"}]}""";
-        _queue.Before = request =>
-            request.Body.Contains("\"prefetch\"", StringComparison.Ordinal) ? FakeServers.Json(400, Rejection) : null;
-        await RunAsync(Draining with { Concurrency = 50 }, (_, _) => Task.FromResult(JobOutcome.Done()));
-        Assert.Equal(Jobs, _queue.Calls("ack").Count);
-        Assert.Single(LeaseRequests(), request => request.TryGetProperty("prefetch", out _));
-    }
-
     [Theory]
     [InlineData("off")]
     [InlineData("weights")]

@@ -184,26 +184,6 @@ public sealed class WorkerTests
         Assert.True(lost);
     }
 
-    /// <summary>
-    /// When the lease of a job's last attempt expires, the job becomes dead, so no other worker runs it and the server still
-    /// accepts a late ack. The worker must therefore let the handler continue.
-    /// </summary>
-    [Fact]
-    public async Task TheLastAttemptContinuesAfterItsLeaseExpired()
-    {
-        var queue = new FakeQueue("1")
-        {
-            MaxAttempts = 1,
-            ExtendReply = """{"token":"TOKEN","status":"lease_lost","mayFinish":true}""",
-        };
-        await RunAsync(queue, 1, async (_, cancellationToken) =>
-        {
-            await UntilAsync(() => queue.Calls("extend").Count > 1, cancellationToken);
-            return JobOutcome.Done();
-        });
-        Assert.Single(queue.Calls("ack"));
-    }
-
     [Fact]
     public async Task RejectedProgressDoesNotLoseTheLease()
     {

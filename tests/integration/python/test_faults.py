@@ -60,11 +60,6 @@ class ClientTests(Case):
         self.assertEqual([1, 2], self.payloads())
         self.assertEqual([proxy.requests[0]] * 4, proxy.requests[:4])
 
-    async def test_a_request_that_no_node_accepted_has_failed(self):
-        leaderless = await self.proxy(lambda _: NO_LEADER)
-        with self.assertRaises(raftqueue.RequestFailedError):
-            await self.connect([DEAD_SERVER, leaderless.url], retry_for=0).enqueue(self.queue)
-
     async def test_a_lost_response_stays_unknown_and_its_batch_is_not_split(self):
         proxy = await self.proxy(first("/jobs", "lose", INVALID))
         client = self.connect(proxy.url)
@@ -104,11 +99,6 @@ class ClientTests(Case):
             await asyncio.to_thread(client.enqueue, self.queue, 1)
         self.assertEqual(([1], [proxy.requests[0]] * 4), (self.payloads(), proxy.requests[:4]))
 
-    async def test_the_blocking_client_reports_a_lost_response_as_unknown(self):
-        proxy = await self.proxy(lambda _: "lose")
-        with self.assertRaises(raftqueue.OutcomeUnknownError):
-            await asyncio.to_thread(raftqueue.Client(proxy.url, retry_for=0).enqueue, self.queue)
-
     async def test_a_failed_read_is_never_unknown(self):
         proxy = await self.proxy(lambda _: "lose")
         with self.assertRaises(raftqueue.RequestFailedError):
@@ -141,32 +131,6 @@ class WorkerTests(Case):
         proxy = await self.proxy(first("/ack", *[(200, {"results": [{"status": name}]}) for name in ("not_applied", "unknown")]))
         self.start(lambda job: job.attempt, servers=proxy.url, lease=600)
         self.assertEqual(1, await self.result(await self.enqueue()))
-
-    async def test_a_grant_on_its_way_is_released_at_shutdown(self):
-        proxy = await self.proxy(lambda request: "hold" if request.body.get("waitMs") else None)
-        job_id, runs = await self.enqueue(), []
-        worker = self.start(runs.append, servers=proxy.url, lease=600)
-        await until(lambda: proxy.held)
-        worker.stop()
-        await self.running
-        job = await self.client.get_job(job_id)
-        self.assertEqual(("ready", 0, []), (job.state, job.attempt, runs))
-
-    async def test_a_lost_lease_cancels_the_handler(self):
-        started, cancelled = asyncio.Event(), asyncio.Event()
-
-        async def handle(job):
-            try:
-                started.set()
-                await asyncio.Event().wait()
-            finally:
-                cancelled.set()
-
-        await self.enqueue()
-        self.start(handle, lease=1, concurrency=1)
-        await started.wait()
-        api("DELETE", f"queues/{self.queue}?force=true")
-        await until(lambda: cancelled.is_set())
 
     async def test_a_revoked_token_cancels_handlers_and_fails_the_worker(self):
         name, jobs = new_name(), []

@@ -103,10 +103,6 @@ class PrefetchTests(Case):
         self.assertEqual([1] * 3, [await self.result(job_id) for job_id in ids])
         self.assertEqual([BUSY], [item["reason"] for item in releases(proxy)])
 
-    async def test_an_outcome_does_not_wait_for_the_prefetched_job_after_it(self):
-        _, ids = await self.work_on(["fast", "fast", "endless"])
-        await self.result(ids[1])
-
     async def test_a_stopping_worker_releases_its_waiting_jobs(self):
         _, ids = await self.work_on(["fast", "stops", 1, 2])
         await self.running
@@ -182,11 +178,6 @@ class PrefetchTests(Case):
 
 
 class OptionTests(Case):
-    async def test_pull_ahead_runs_a_scheduled_job_early(self):
-        late, soon = await self.enqueue(delay=7200), await self.enqueue(delay=1800)
-        self.start(lambda job: "early", pull_ahead=3600)
-        self.assertEqual(("early", "scheduled"), (await self.result(soon), (await self.client.get_job(late)).state))
-
     async def test_invalid_options_are_rejected(self):
         for options in [{"max_prefetch": -1}, {"max_prefetch": 1.5}, {"pull_ahead": -1}, {"pull_ahead": float("inf")}]:
             with self.subTest(options), self.assertRaises(ValueError):

@@ -4,7 +4,7 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Runtime;
 
 /// <summary>A long-polling lease request that the leader keeps open until jobs are available or its wait ends.</summary>
-internal sealed class LeaseWaiter
+internal sealed partial class LeaseWaiter
 {
     private const int OwnBytes = 400;
     private const int NodeBytes = 56;
@@ -39,9 +39,6 @@ internal sealed class LeaseWaiter
     /// <summary>Whether the request had no time left to wait when it arrived, as with <c>waitMs: 0</c>.</summary>
     public required bool IsImmediate { get; init; }
 
-    /// <summary>Whether the lease command has been proposed but not yet applied.</summary>
-    public bool InFlight { get; set; }
-
     /// <summary>
     /// While this request's lease command is proposed but not yet applied, the queue from which it is expected to lease jobs.
     /// </summary>
@@ -62,34 +59,10 @@ internal sealed class LeaseWaiter
     public int Bytes => OwnBytes + Body.Length + (QueueNodes.Length * NodeBytes) + (Key is null ? 0 : KeyBytes);
 
     /// <summary>
-    /// Whether the leader is confirming its leadership, which it must do before it reports that there are no jobs.
-    /// </summary>
-    public bool Confirming { get; set; }
-
-    /// <summary>
-    /// Whether the wait expired while the command or its permits were in flight. The request then completes if it gets no jobs.
-    /// </summary>
-    public bool IsDue { get; set; }
-
-    /// <summary>
     /// The time until which an expired request keeps waiting for another shard to provide the permits that its jobs need under a
     /// shared rate or concurrency limit. Null if the request has not waited for permits yet.
     /// </summary>
     public long? PermitDeadlineMicroseconds { get; set; }
-
-    /// <summary>Whether the client canceled the request or disconnected while its lease command was in flight.</summary>
-    public bool IsCancelled { get; set; }
-
-    /// <summary>Whether the request waits until others have been offered the permits that its outcomes free.</summary>
-    public bool IsYielding { get; set; }
-
-    /// <summary>Whether the wait has ended. Proposing the request on a guess could then postpone its response forever.</summary>
-    public bool HasExpired { get; set; }
-
-    /// <summary>Whether the request is in <see cref="PermitWaiters"/>.</summary>
-    public bool AwaitsPermits { get; set; }
-
-    public bool IsCompleted { get; set; }
 
     public WaitingQueue QueueAt(int index) => (WaitingQueue)QueueNodes[index].List!;
 }

@@ -26,7 +26,7 @@ internal sealed partial class LeaseWaiters
         if (outcomes.Bodies.Exists(body => apply.Store.Permits.FreesContendedPermit(body.Span)))
         {
             // A lease directly after the outcomes would take their permits back every time, and starve the other jobs.
-            waiter.IsYielding = true;
+            waiter.MoveTo(WaitPhase.Yielding);
             _yielding.Enqueue((waiter, outcomes.Index));
             _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + MaxPermitWaitMicroseconds);
             return;
@@ -46,6 +46,7 @@ internal sealed partial class LeaseWaiters
             {
                 if (apply.Store.AppliedIndex < first.Index)
                     return;
+                first.Waiter.MoveTo(WaitPhase.Open);
                 BeginWait(first.Waiter);
             }
 

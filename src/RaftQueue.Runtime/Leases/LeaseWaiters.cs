@@ -59,7 +59,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         // resend them to the new leader, which responds to them.
         foreach (LeaseWaiter waiter in _byRequest.Values)
         {
-            waiter.IsCompleted = true;
+            waiter.MoveTo(WaiterState.Completed);
             loop.WaitingLeaseShares.Add(waiter.ShareName, -waiter.Bytes);
         }
 
@@ -135,7 +135,6 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
 
     private void BeginWait(LeaseWaiter waiter)
     {
-        waiter.IsYielding = false;
         _byDeadline.Add(waiter, waiter.WaitUntilMicroseconds);
         if (waiter.InFlight || TryAwaitTurn(waiter) || TryPropose(waiter))
             return;
@@ -167,9 +166,9 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
             return;
         // Do not remove a request whose command is in flight, because a retry with the same idempotency key must wait for that
         // command.
-        if (waiter.InFlight)
-            waiter.IsCancelled = true;
-        else
+        if (waiter.State == WaiterState.Proposed)
+            waiter.MoveTo(WaiterState.Cancelled);
+        else if (waiter.State == WaiterState.Idle)
             Remove(waiter);
     }
 
@@ -248,14 +247,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         EndYields();
         long next = Math.Min(_pullingAhead.Scan(this, nowMicroseconds), _reserving.RenewAll(this, nowMicroseconds));
         while (_byDeadline.TryTake(nowMicroseconds, out LeaseWaiter? waiter))
-        {
-            waiter.HasExpired = true;
-            if (waiter.IsYielding)
-                BeginWait(waiter);
-            else
-                Confirm(waiter, nowMicroseconds);
-        }
-
+            Expire(waiter, nowMicroseconds);
         next = Math.Min(next, nowMicroseconds + (Turns.Renew(NowMs) * 1000) ?? long.MaxValue);
         return Math.Min(next, Math.Min(_byDeadline.Next, _permits.NextCheckMicroseconds));
     }
@@ -266,11 +258,11 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// </summary>
     public void Confirmed(LeaseWaiter waiter, LogIndex index)
     {
-        waiter.Confirming = false;
+        waiter.MoveTo(WaitPhase.Expired);
         if (waiter.IsCompleted)
             return;
         if (waiter.InFlight || waiter.AwaitsPermits || TryPropose(waiter, isLast: true))
-            waiter.IsDue = true;
+            waiter.MoveTo(WaitPhase.Deferred);
         else
             RespondEmpty(waiter, index);
     }
@@ -315,7 +307,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// </summary>
     public void Unconfirmed(LeaseWaiter waiter)
     {
-        waiter.Confirming = false;
+        waiter.MoveTo(WaitPhase.Expired);
         if (!waiter.IsCompleted)
             _byDeadline.Add(waiter, node.Clock.MonotonicMicroseconds + ConfirmationRetryMicroseconds);
     }
@@ -377,12 +369,13 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// </summary>
     private void OnCommandApplied(LeaseWaiter waiter, ResultCode code, long awaitedLimit = 0)
     {
+        bool isCancelled = waiter.State == WaiterState.Cancelled;
         ClearInFlight(waiter);
         if (awaitedLimit == 0)
             Turns.Polled(waiter, code == ResultCode.Empty ? null : waiter.InFlightQueue, NowMs);
         if (code == ResultCode.Ok && waiter.KeyNode is { } listNode)
             _wokenRetries.Add(listNode.List!);
-        if (code != ResultCode.Empty || waiter.IsCancelled)
+        if (code != ResultCode.Empty || isCancelled)
             Remove(waiter);
         else if (!_permits.TryAdd(waiter, awaitedLimit, NowMs, node.Clock.MonotonicMicroseconds))
             Continue(waiter);
@@ -391,16 +384,16 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// <summary>Proposes a request again if it can get a job, and otherwise ends it if its wait has expired.</summary>
     public void Continue(LeaseWaiter waiter)
     {
-        if (TryAwaitTurn(waiter) || TryPropose(waiter) || !waiter.IsDue)
+        if (TryAwaitTurn(waiter) || TryPropose(waiter) || waiter.Phase != WaitPhase.Deferred)
             return;
-        waiter.IsDue = false;
+        waiter.MoveTo(WaitPhase.Expired);
         _byDeadline.Add(waiter, 0);
     }
 
     private void Remove(LeaseWaiter waiter)
     {
         ClearInFlight(waiter);
-        waiter.IsCompleted = true;
+        waiter.MoveTo(WaiterState.Completed);
         _byRequest.Remove((waiter.Origin, waiter.Number));
         Charge(-waiter.Bytes);
         loop.WaitingLeaseShares.Add(waiter.ShareName, -waiter.Bytes);
@@ -501,7 +494,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     /// <param name="queue">The queue from which the command is expected to lease jobs.</param>
     public void Propose(LeaseWaiter waiter, WaitingQueue queue)
     {
-        waiter.InFlight = true;
+        waiter.MoveTo(WaiterState.Proposed);
         queue.InFlightJobs += waiter.MaxJobs;
         waiter.InFlightQueue = queue;
         PostToLeader(waiter, static (proposals, lease) => proposals.Add(lease));
@@ -538,22 +531,27 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
     {
         if (!waiter.InFlight)
             return;
-        waiter.InFlight = false;
+        waiter.MoveTo(WaiterState.Idle);
         _commandReturned = true;
         waiter.InFlightQueue!.InFlightJobs -= waiter.MaxJobs;
         _woken.Add(waiter.InFlightQueue);
     }
 
-    private void Confirm(LeaseWaiter waiter, long nowMicroseconds)
+    /// <summary>Handles a deadline. If a command or permits are in flight, the request first waits for their result.</summary>
+    private void Expire(LeaseWaiter waiter, long nowMicroseconds)
     {
-        if (waiter.Confirming)
+        if (waiter.Phase == WaitPhase.Confirming)
             return;
-        // The lease request's wait has ended. If a lease command was already proposed for the request, let that command's result
-        // complete it, even if the result has no jobs.
-        waiter.IsDue = waiter.InFlight || waiter.AwaitsPermits || _permits.TryAddExpired(waiter, NowMs, nowMicroseconds);
-        if (waiter.IsDue)
-            return;
-        waiter.Confirming = true;
-        apply.Replica.Loop.Post(_ => apply.Replica.Reads.Add(new EmptyLeaseConfirmation(apply, waiter, nowMicroseconds)));
+        bool wasYielding = waiter.IsYielding;
+        waiter.MoveTo(WaitPhase.Expired);
+        if (wasYielding)
+            BeginWait(waiter);
+        else if (waiter.InFlight || waiter.AwaitsPermits || _permits.TryAddExpired(waiter, NowMs, nowMicroseconds))
+            waiter.MoveTo(WaitPhase.Deferred);
+        else
+        {
+            waiter.MoveTo(WaitPhase.Confirming);
+            apply.Replica.Loop.Post(_ => apply.Replica.Reads.Add(new EmptyLeaseConfirmation(apply, waiter, nowMicroseconds)));
+        }
     }
 }

@@ -29,7 +29,7 @@ internal static class Evidence
             .ToList();
         List<Operation> overloaded =
         [
-            .. calls.Where(call => call is { IsFinishing: false, End: OperationEnd.NotApplied, Refusal: "Overloaded" }),
+            .. calls.Where(call => call is { IsFinishing: false, End: OperationEnd.NotApplied, Rejection: "Overloaded" }),
         ];
         return
         [
@@ -69,9 +69,9 @@ internal static class Evidence
 
     private static bool WasNodeFull(IReadOnlyList<Operation> overloaded, Operation finishing)
     {
-        bool Refused(long fromNs, long toNs) =>
+        bool Rejected(long fromNs, long toNs) =>
             overloaded.Any(call => call.Node == finishing.Node && call.ReturnedNs >= fromNs && call.ReturnedNs <= toNs);
-        return Refused(finishing.InvokedNs - StillFullNs, finishing.InvokedNs)
-            && Refused(finishing.ReturnedNs, finishing.ReturnedNs + StillFullNs);
+        return Rejected(finishing.InvokedNs - StillFullNs, finishing.InvokedNs)
+            && Rejected(finishing.ReturnedNs, finishing.ReturnedNs + StillFullNs);
     }
 }

@@ -216,7 +216,7 @@ internal sealed class HistoryCaller(int client, SharedHistory history, TimeSpan 
             }
 
             if (read.End != OperationEnd.Applied)
-                throw new IOException($"Could not read job {job} from node {node.Id}: {read.Refusal}");
+                throw new IOException($"Could not read job {job} from node {node.Id}: {read.Rejection}");
             if (read.Found is { } snapshot)
                 found.Add(job with { Slot = 0 }, snapshot);
         }

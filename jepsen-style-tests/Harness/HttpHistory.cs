@@ -99,7 +99,7 @@ internal static class HttpHistory
             "overloaded" => ResultCode.StateFull,
             _ => ResultCode.InvalidCommand,
         };
-        call.Refusal = response.Position is null ? RejectionName(code) : call.Code.ToString();
+        call.Rejection = response.Position is null ? RejectionName(code) : call.Code.ToString();
         if (call.Kind == OperationKind.Read && call.Code == ResultCode.JobNotFound)
             call.Response = "";
         if (call.Code != ResultCode.UniqueConflict)

@@ -44,7 +44,7 @@ public sealed class LimitTests
             RunVerdict verdict = RunVerdict.Of(prepared);
             Assert.False(verdict.Failed, verdict.Failed ? $"{verdict.Headline}\n{verdict.Describe()}" : "");
             rejections.UnionWith(
-                prepared.History.Operations.Where(call => call.Refusal is not null).Select(call => call.Refusal!)
+                prepared.History.Operations.Where(call => call.Rejection is not null).Select(call => call.Rejection!)
             );
         }
 

@@ -50,7 +50,7 @@ public sealed class SeedTests(ITestOutputHelper output)
             "leases with a resume state",
             "Complete",
             "waits Ok",
-            "waits Refused",
+            "waits Rejected",
             "lease requests with prefetch",
         ];
         Assert.All(longJobs, what => Assert.True(totals.Tally.Accepted.GetValueOrDefault(what) > 0, what));

@@ -45,7 +45,7 @@ internal sealed class FaktoryException(string message) : Exception(message)
             { State: LeaseVerbState.Ok or LeaseVerbState.LeaseLost } => null,
             { State: LeaseVerbState.Unknown } => Unknown,
             { Reason: not NotAppliedReason.None } => ErrorOf(result.Reason),
-            _ => ErrorOf(result.Refusal),
+            _ => ErrorOf(result.Rejection),
         };
 
     private static string ErrorOf(NotAppliedReason reason) =>

@@ -90,8 +90,8 @@ public sealed class ScheduleService(Node node)
             return new([CommandOutcome.NotApplied(home, NotAppliedReason.CannotRespond)]);
         RequireQueues(caller, copies);
         ShardId holder = node.Shards.Where((_, i) => copies[i].Found).FirstOrDefault(home);
-        if (holder != home && await CheckRoomAsync(caller, home, queue, command.Length).ConfigureAwait(false) is { } refused)
-            return new([refused]);
+        if (holder != home && await CheckRoomAsync(caller, home, queue, command.Length).ConfigureAwait(false) is { } rejected)
+            return new([rejected]);
 
         CommandOutcome put = await node.SubmitOwnedAsync(
                 holder,

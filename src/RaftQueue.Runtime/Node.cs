@@ -317,7 +317,7 @@ public sealed class Node : IAsyncDisposable
         CapacityReader.Read(_parts, _backups.Running, ofHost);
 
     /// <summary>Where the node and its host record that a bound has refused a request.</summary>
-    public RecentRefusals Refusals => _shared.Refusals;
+    public RecentRejections Rejections => _shared.Rejections;
 
     /// <summary>
     /// Returns the running hash over log entries and their results at an index, by which nodes' states can be compared. Returns
@@ -424,7 +424,7 @@ public sealed class Node : IAsyncDisposable
         if (!_shared.Reads.TryAdd(read))
         {
             if (!_shared.Replies.IsClosed)
-                Refusals.Add(Bound.PendingReads);
+                Rejections.Add(Bound.PendingReads);
             read.Undecided();
             return;
         }

@@ -43,7 +43,7 @@ internal sealed class NodeShared(NodeOptions options, NodeEnvironment environmen
 
     public StopDelays StopDelays { get; } = new();
 
-    public RecentRefusals Refusals { get; } = new(environment.Clock);
+    public RecentRejections Rejections { get; } = new(environment.Clock);
 
     /// <summary>Whether the apply code is JIT-compiled before the first entry is applied.</summary>
     public bool WarmsUpJit { get; } = environment.WarmsUpJit;

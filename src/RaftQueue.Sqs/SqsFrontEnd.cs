@@ -27,7 +27,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
     /// Creates an SQS error response: JSON if the request had an <c>X-Amz-Target</c> header (<paramref name="target"/>), and XML
     /// otherwise.
     /// </summary>
-    public static SqsReply Refuse(string? target, string requestId, SqsError error)
+    public static SqsReply Reject(string? target, string requestId, SqsError error)
     {
         SqsReply reply = target is null ? XmlReplyWriter.Write(requestId, error) : JsonReplyWriter.Write(requestId, error);
         if (error.RetryAfterMs is not { } milliseconds)
@@ -63,7 +63,7 @@ public sealed class SqsFrontEnd(RetryingRequests requests, SqsLimits limits)
         }
         catch (SqsException exception)
         {
-            return Refuse(request.Target, request.RequestId, exception.Error);
+            return Reject(request.Target, request.RequestId, exception.Error);
         }
     }
 

@@ -48,7 +48,7 @@ public sealed record TransportOptions
     public int MaxRetryMs { get; init; } = 500;
 
     /// <summary>Gets the delay after a dial that was rejected because the two nodes' settings differ.</summary>
-    public int RefusedRetryMs { get; init; } = 2_000;
+    public int RejectedRetryMs { get; init; } = 2_000;
 
     /// <summary>Gets the pause between checks that a peer can be dialed. It is longer after a successful check.</summary>
     public int ProbeIntervalMs { get; init; } = 2_000;

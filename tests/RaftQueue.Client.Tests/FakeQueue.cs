@@ -109,8 +109,8 @@ internal sealed class FakeQueue
                 if (PostponesFollowUps && item.TryGetProperty("then", out _))
                 {
                     Postponed++;
-                    const string Refusal = """ "retryAfterMs":60,"code":"quota_exceeded","detail":"The quota is full." """;
-                    results.Add($$"""{"token":"{{token}}","status":"not_applied",{{Refusal}}}""");
+                    const string Rejection = """ "retryAfterMs":60,"code":"quota_exceeded","detail":"The quota is full." """;
+                    results.Add($$"""{"token":"{{token}}","status":"not_applied",{{Rejection}}}""");
                     continue;
                 }
 

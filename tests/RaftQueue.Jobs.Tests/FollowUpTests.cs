@@ -64,7 +64,7 @@ public sealed class FollowUpTests : IDisposable
         LeaseToken lease = Lease();
         var taken = new PlainJob { Key = "k", OnConflict = ConflictChoice.Reject };
         Assert.EndsWith(
-            "Refused UniqueConflict 1",
+            "Rejected UniqueConflict 1",
             Finish(CommandType.Ack, lease, To(Next), To(Next, taken)),
             StringComparison.Ordinal
         );
@@ -76,7 +76,7 @@ public sealed class FollowUpTests : IDisposable
         );
         var twice = new PlainJob { Key = "new", OnConflict = ConflictChoice.Reject };
         Assert.EndsWith(
-            "Refused UniqueConflict 1",
+            "Rejected UniqueConflict 1",
             Finish(CommandType.Ack, lease, To(Next, twice), To(Next, twice)),
             StringComparison.Ordinal
         );
@@ -104,7 +104,7 @@ public sealed class FollowUpTests : IDisposable
             OnConflict = ConflictChoice.Reject,
         };
         Assert.EndsWith(
-            "Refused UniqueConflict 0",
+            "Rejected UniqueConflict 0",
             Finish(CommandType.Ack, Lease(job), To(First, job)),
             StringComparison.Ordinal
         );

@@ -221,7 +221,7 @@ public sealed class ClusterChangeTests
     }
 
     [Fact]
-    public void ARemovalThatLeavesNoMajorityIsRefused()
+    public void ARemovalThatLeavesNoMajorityIsRejected()
     {
         SimulatedCluster cluster = StartThreeOfFour(1);
         cluster.Crash(cluster[2], CrashMode.ProcessDeath);

@@ -316,7 +316,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void WithoutAMajorityARequestIsDefinitelyRefused()
+    public void WithoutAMajorityARequestIsDefinitelyRejected()
     {
         var cluster = new SimulatedCluster(3, 1, seed: 17);
         cluster.StartAll();

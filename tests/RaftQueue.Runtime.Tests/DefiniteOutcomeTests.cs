@@ -50,13 +50,13 @@ public sealed class DefiniteOutcomeTests
         Task<CommandOutcome> waiting = node.Node!.LeaseAsync(segments, 30_000, CancellationToken.None).AsTask();
         cluster.RunFor(1_000);
         PendingRequest unknown = Assert.Single(OpenRequests(node, 0));
-        PendingRequest refused = Assert.Single(OpenRequests(node, 1));
-        CommandOutcome refusal = CommandOutcome.NotApplied(new ShardId(1), NotAppliedReason.Stopping);
+        PendingRequest rejected = Assert.Single(OpenRequests(node, 1));
+        CommandOutcome rejection = CommandOutcome.NotApplied(new ShardId(1), NotAppliedReason.Stopping);
         if (!unknownFirst)
-            Decide(node, refused, refusal);
+            Decide(node, rejected, rejection);
         Decide(node, unknown, CommandOutcome.Unknown(new ShardId(0)));
         if (unknownFirst)
-            Decide(node, refused, refusal);
+            Decide(node, rejected, rejection);
         Assert.Equal(OutcomeKind.Unknown, cluster.Await(new ValueTask<CommandOutcome>(waiting), "a response").Kind);
     }
 

@@ -192,7 +192,7 @@ public sealed class RequestLifecycleTests
         cluster.StartAll();
         SimulatedNode leader = cluster.AwaitLeader();
         SimulatedNode follower = cluster.Nodes.Find(node => node != leader)!;
-        var refused = new HashSet<string>();
+        var rejected = new HashSet<string>();
         for (int i = 0; i < 60; i++)
         {
             cluster.Network.Isolate(follower.Id);
@@ -202,11 +202,11 @@ public sealed class RequestLifecycleTests
             cluster.Network.Heal();
             cluster.RunUntil(() => enqueued.IsCompleted, "a response");
             if (cluster.Await(new ValueTask<CommandOutcome>(enqueued), "it").Kind == OutcomeKind.NotApplied)
-                refused.Add($"{i}");
+                rejected.Add($"{i}");
             cluster.RunFor(500);
         }
 
-        Assert.NotEmpty(refused);
+        Assert.NotEmpty(rejected);
         while (true)
         {
             CommandOutcome lease = cluster.Await(cluster.LeaseAsync(cluster.AwaitLeader(), "work", 100, waitMs: 0), "a lease");
@@ -214,7 +214,7 @@ public sealed class RequestLifecycleTests
             if (grants.Count == 0)
                 break;
             foreach ((_, _, string payload) in grants)
-                Assert.DoesNotContain(payload, refused);
+                Assert.DoesNotContain(payload, rejected);
         }
     }
 

@@ -55,7 +55,7 @@ public static class FlowChecker
     private static void CheckOutcomes(RunRecord record)
     {
         foreach (Operation call in record.History.Operations.Where(call => call.Kind != OperationKind.Lease))
-            Require.That(call.IsOk, $"P11: a valid request was never accepted: {call} {call.KeyBody} {call.Refusal}");
+            Require.That(call.IsOk, $"P11: a valid request was never accepted: {call} {call.KeyBody} {call.Rejection}");
         foreach ((int node, IReadOnlyDictionary<JobId, JobSnapshot> jobs) in record.FinalJobs)
         {
             foreach ((JobId id, JobSnapshot job) in jobs)

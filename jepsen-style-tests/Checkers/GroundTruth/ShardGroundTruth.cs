@@ -88,8 +88,8 @@ public sealed class ShardGroundTruth
     /// <summary>The follow-up jobs, moved jobs and dead letters that the real store created, in order.</summary>
     public IReadOnlyList<CreatedJob> Created => _created;
 
-    /// <inheritdoc cref="JobModel.RefusedFires"/>
-    public IReadOnlyList<FiredJob> RefusedFires => _model.RefusedFires;
+    /// <inheritdoc cref="JobModel.RejectedFires"/>
+    public IReadOnlyList<FiredJob> RejectedFires => _model.RejectedFires;
 
     /// <summary>
     /// Counts how often more timers were due at once than one log entry may fire, so that the rest had to wait for later entries.

@@ -235,7 +235,7 @@ public sealed class Operation
     public ResultCode Code { get; set; }
 
     /// <summary>A one-word reason if the call was rejected without effect; otherwise null.</summary>
-    public string? Refusal { get; set; }
+    public string? Rejection { get; set; }
 
     /// <summary>
     /// The log index at which the call took effect or which a read observed. For a response that was replayed for a repeated

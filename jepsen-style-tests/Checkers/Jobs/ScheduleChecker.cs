@@ -27,14 +27,14 @@ public static class ScheduleChecker
                 .OrderBy(call => call.Index.Value);
             foreach (IGrouping<string?, Operation> calls in accepted.GroupBy(call => call.Schedule))
             {
-                HashSet<long> refused =
+                HashSet<long> rejected =
                 [
-                    .. shard.RefusedFires.Where(fire => fire.Schedule == calls.Key).Select(fire => fire.ScheduledForMs),
+                    .. shard.RejectedFires.Where(fire => fire.Schedule == calls.Key).Select(fire => fire.ScheduledForMs),
                 ];
                 checkedCount += CheckSchedule(
                     [.. calls],
                     [.. shard.Fired.Where(job => job.Schedule == calls.Key)],
-                    refused,
+                    rejected,
                     shard.StampOf
                 );
             }
@@ -46,16 +46,16 @@ public static class ScheduleChecker
     /// <summary>Checks one schedule and returns the number of occurrences checked.</summary>
     /// <param name="calls">The accepted calls on the schedule, in log order.</param>
     /// <param name="jobs">The schedule's jobs, in log order.</param>
-    /// <param name="refused">The occurrences whose job the queue rejected, in Unix ms.</param>
+    /// <param name="rejected">The occurrences whose job the queue rejected, in Unix ms.</param>
     /// <param name="stampOf">Returns the timestamp of an entry in Unix ms.</param>
     public static int CheckSchedule(
         IReadOnlyList<Operation> calls,
         IReadOnlyList<FiredJob> jobs,
-        IReadOnlySet<long> refused,
+        IReadOnlySet<long> rejected,
         Func<LogIndex, long> stampOf
     )
     {
-        ArgumentNullException.ThrowIfNull(refused);
+        ArgumentNullException.ThrowIfNull(rejected);
         ArgumentNullException.ThrowIfNull(stampOf);
         List<FiredJob> fired = [.. jobs];
         foreach (Operation run in calls.Where(call => call.Kind == OperationKind.RunSchedule))
@@ -80,7 +80,7 @@ public static class ScheduleChecker
             long time = stampOf(puts[i].Index) + every;
             foreach (FiredJob job in fired.Where(job => job.Index > puts[i].Index && job.Index <= end))
             {
-                while (time < job.ScheduledForMs && (refused.Contains(time) || WasPaused(calls, time, job.Index, stampOf)))
+                while (time < job.ScheduledForMs && (rejected.Contains(time) || WasPaused(calls, time, job.Index, stampOf)))
                     time += every;
                 Require.That(
                     job.ScheduledForMs == time,

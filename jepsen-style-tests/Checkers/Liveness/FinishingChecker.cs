@@ -10,7 +10,7 @@ namespace RaftQueue.Checkers;
 /// </remarks>
 public static class FinishingChecker
 {
-    /// <summary>Rejection reasons as they appear in <see cref="Operation.Refusal"/>.</summary>
+    /// <summary>Rejection reasons as they appear in <see cref="Operation.Rejection"/>.</summary>
     private const string Overloaded = "Overloaded";
     private const string DiskFull = "DiskFull";
 
@@ -35,7 +35,7 @@ public static class FinishingChecker
     {
         foreach (Operation call in record.History.Operations)
         {
-            if (!call.IsFinishing || call.Refusal is not { } reason)
+            if (!call.IsFinishing || call.Rejection is not { } reason)
                 continue;
             Require.That(
                 !ForbiddenRejections.Contains(reason),

@@ -48,7 +48,7 @@ public sealed partial class JobModel
     /// Checks the follow-up jobs that are to be enqueued when a job finishes. Returns the result code and list position of the
     /// first one that must be rejected, or null if all are accepted.
     /// </summary>
-    private (ResultCode Code, int Position)? Refusal(
+    private (ResultCode Code, int Position)? Rejection(
         IReadOnlyList<ModelFollowUp> followUps,
         ModelJob? succeeding,
         bool isCancelled

@@ -131,19 +131,19 @@ public sealed partial class JobModel
                 item.FollowUps.Count + item.DependsOn.Count > 0
                 && IsTokenValid(item.Token, verb, out ModelJob? ending, out _)
                 && (
-                    RefusalOfWait(ending!, item)
-                    ?? Refusal(
+                    RejectionOfWait(ending!, item)
+                    ?? Rejection(
                         item.FollowUps,
                         verb == "ack" && ending!.WindowEnd is null ? ending : null,
                         ending!.CancelRequested
                     )
                 )
-                    is { } refusal
+                    is { } rejection
             )
             {
-                Last.Statuses.Add(refusal.Code.DefersItem() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused);
-                rows.Add($"{Last.Statuses[^1]} {refusal.Code} {refusal.Position}");
-                Coverage.Add($"{(item.DependsOn.Count > 0 ? "waits" : "follow-up jobs")} rejected with {refusal.Code}");
+                Last.Statuses.Add(rejection.Code.DefersItem() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Rejected);
+                rows.Add($"{Last.Statuses[^1]} {rejection.Code} {rejection.Position}");
+                Coverage.Add($"{(item.DependsOn.Count > 0 ? "waits" : "follow-up jobs")} rejected with {rejection.Code}");
                 continue;
             }
 

@@ -26,7 +26,7 @@ public sealed partial class JobModel
     public bool EndsFull { get; set; }
 
     /// <summary>The occurrences that were skipped because the queue rejected their job, in order.</summary>
-    public List<FiredJob> RefusedFires { get; } = [];
+    public List<FiredJob> RejectedFires { get; } = [];
 
     public string PutSchedule(string name, PlainSchedule spec, NameClaim claim = default)
     {
@@ -168,7 +168,7 @@ public sealed partial class JobModel
         }
         else if (code != ResultCode.Ok)
         {
-            RefusedFires.Add(new FiredJob(schedule.Name, time, new LogIndex(Index)));
+            RejectedFires.Add(new FiredJob(schedule.Name, time, new LogIndex(Index)));
         }
     }
 

@@ -126,7 +126,7 @@ internal sealed class FlowCaller(
                 // A replay has the outcome and the log index of an earlier try, which belongs to the same call.
                 HttpHistory.Record(call, response with { Replayed = false });
                 if (!call.IsOk)
-                    call.Refusal = Encoding.UTF8.GetString(response.Body.Span);
+                    call.Rejection = Encoding.UTF8.GetString(response.Body.Span);
                 break;
             }
 

@@ -86,10 +86,10 @@ public sealed partial class CheckerTests
             );
         }
 
-        HistoryBuilder refused = TwoLeases(secondAtMs: 110, beforeSecond: history =>
+        HistoryBuilder rejected = TwoLeases(secondAtMs: 110, beforeSecond: history =>
             history.OnLease(OperationKind.Nack, 2, (90, 95), 10, 2, LeaseVerbStatus.LeaseLost)
         );
-        Fails("P2", "too early", FenceChecker.Check, refused);
+        Fails("P2", "too early", FenceChecker.Check, rejected);
     }
 
     [Fact]

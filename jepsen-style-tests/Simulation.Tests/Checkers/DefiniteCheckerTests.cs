@@ -80,9 +80,9 @@ public sealed class DefiniteCheckerTests
     [Fact]
     public void ARejectedRequestIsNeverGrantedALease()
     {
-        Operation refused = _history.Lease(1, (20, 30), null, 0);
-        refused.End = OperationEnd.NotApplied;
-        Granted(refused, fence: 1, index: 900, "revoke");
+        Operation rejected = _history.Lease(1, (20, 30), null, 0);
+        rejected.End = OperationEnd.NotApplied;
+        Granted(rejected, fence: 1, index: 900, "revoke");
         Fails("rejected", mayExpire: true);
     }
 

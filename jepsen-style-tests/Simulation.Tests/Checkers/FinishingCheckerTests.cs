@@ -11,7 +11,7 @@ public sealed class FinishingCheckerTests
     [InlineData(nameof(ResultCode.QueueFull))]
     [InlineData(nameof(ResultCode.TooManyQueues))]
     [InlineData(nameof(ResultCode.IdempotencyFull))]
-    public void FinishingIsNotRejectedForCapacityThatNewWorkUses(string refusal)
+    public void FinishingIsNotRejectedForCapacityThatNewWorkUses(string rejection)
     {
         foreach (
             OperationKind kind in new[]
@@ -28,7 +28,7 @@ public sealed class FinishingCheckerTests
             HistoryBuilder history = new();
             Operation call = history.OnLease(kind, 1, (20, 30), null, 1);
             call.End = OperationEnd.NotApplied;
-            call.Refusal = refusal;
+            call.Rejection = rejection;
             var violated = Assert.Throws<PropertyViolatedException>(() => FinishingChecker.Check(history.Record()));
             Assert.Equal("P11", violated.Property);
         }
@@ -39,13 +39,13 @@ public sealed class FinishingCheckerTests
     {
         HistoryBuilder history = new();
         Operation full = history.Ack(1, (20, 30), null, 1);
-        (full.End, full.Refusal, full.FoundNoCapacity) = (OperationEnd.NotApplied, "Overloaded", true);
+        (full.End, full.Rejection, full.FoundNoCapacity) = (OperationEnd.NotApplied, "Overloaded", true);
         Operation heldUp = history.Ack(1, (20, 3_020), null, 1);
-        (heldUp.End, heldUp.Refusal) = (OperationEnd.NotApplied, "Overloaded");
+        (heldUp.End, heldUp.Rejection) = (OperationEnd.NotApplied, "Overloaded");
         Operation leaderless = history.Ack(1, (40, 50), null, 1);
-        (leaderless.End, leaderless.Refusal) = (OperationEnd.NotApplied, "NoLeader");
+        (leaderless.End, leaderless.Rejection) = (OperationEnd.NotApplied, "NoLeader");
         Operation enqueue = history.Enqueue(2, (80, 90), null);
-        (enqueue.End, enqueue.Refusal) = (OperationEnd.NotApplied, "DiskFull");
+        (enqueue.End, enqueue.Rejection) = (OperationEnd.NotApplied, "DiskFull");
         FinishingChecker.Check(history.Record());
     }
 }

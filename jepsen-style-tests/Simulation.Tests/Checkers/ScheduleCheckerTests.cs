@@ -13,7 +13,8 @@ public sealed class ScheduleCheckerTests
     [Theory]
     [InlineData(2_100, true)]
     [InlineData(1_100, false)]
-    public void AnOccurrenceHasNoJobOnlyIfItWasRejected(long refusedMs, bool holds) => Expect(holds, [Put], [11, 31], refusedMs);
+    public void AnOccurrenceHasNoJobOnlyIfItWasRejected(long rejectedMs, bool holds) =>
+        Expect(holds, [Put], [11, 31], rejectedMs);
 
     [Theory]
     [InlineData(25, true)]
@@ -43,10 +44,10 @@ public sealed class ScheduleCheckerTests
             Index = new LogIndex(index),
         };
 
-    private static void Expect(bool holds, Operation[] calls, int[] firedAt, long refusedMs = 0)
+    private static void Expect(bool holds, Operation[] calls, int[] firedAt, long rejectedMs = 0)
     {
         FiredJob[] jobs = [.. firedAt.Select(index => new FiredJob("s", index * 100, new LogIndex(index)))];
-        void Check() => ScheduleChecker.CheckSchedule(calls, jobs, new HashSet<long> { refusedMs }, index => index.Value * 100);
+        void Check() => ScheduleChecker.CheckSchedule(calls, jobs, new HashSet<long> { rejectedMs }, index => index.Value * 100);
         if (holds)
             Check();
         else

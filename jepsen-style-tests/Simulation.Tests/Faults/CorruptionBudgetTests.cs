@@ -8,16 +8,16 @@ public sealed class CorruptionBudgetTests
     public void OnlyOneOfThreeNodesMayBeCorruptedUntilItIsRepaired()
     {
         using SimulatedCluster cluster = Settled(out CorruptionBudget budget);
-        Assert.Null(budget.Refuses(cluster[1]));
+        Assert.Null(budget.Rejects(cluster[1]));
         budget.RecordCorruption(cluster[1], CorruptedParts.Log);
-        Assert.NotNull(budget.Refuses(cluster[2]));
+        Assert.NotNull(budget.Rejects(cluster[2]));
         Assert.False(budget.IsIntact(cluster[1]));
 
         budget.Observe();
         Assert.False(budget.IsIntact(cluster[1]));
         Restart(cluster, cluster[1], budget);
         Assert.True(budget.IsIntact(cluster[1]));
-        Assert.Null(budget.Refuses(cluster[2]));
+        Assert.Null(budget.Rejects(cluster[2]));
     }
 
     [Fact]
@@ -29,13 +29,13 @@ public sealed class CorruptionBudgetTests
         budget.RecordCorruption(cluster[1], CorruptedParts.Checkpoints);
         Restart(cluster, cluster[1], budget);
         Assert.False(budget.IsIntact(cluster[1]));
-        Assert.NotNull(budget.Refuses(cluster[2]));
+        Assert.NotNull(budget.Rejects(cluster[2]));
 
         cluster.Crash(cluster[1], CrashMode.PowerLoss);
         cluster.Wipe(cluster[1]);
         budget.Wiped(cluster[1]);
         cluster.Start(cluster[1]);
-        cluster.RunUntil(() => budget.Refuses(cluster[2]) is null, "the new disk has the complete state");
+        cluster.RunUntil(() => budget.Rejects(cluster[2]) is null, "the new disk has the complete state");
         Assert.True(budget.IsIntact(cluster[1]));
     }
 
@@ -46,7 +46,7 @@ public sealed class CorruptionBudgetTests
         SimulatedNode follower = cluster.Nodes.Find(node => node != cluster.Leader())!;
         SimulatedNode other = cluster.Nodes.Find(node => node != cluster.Leader() && node != follower)!;
         cluster.Crash(follower, CrashMode.ProcessDeath);
-        Assert.NotNull(budget.Refuses(other));
+        Assert.NotNull(budget.Rejects(other));
 
         // Next, a follower is isolated and misses a committed entry. Until it catches up, the simulator must refuse to corrupt
         // another node's disk.
@@ -57,9 +57,9 @@ public sealed class CorruptionBudgetTests
         cluster.Enqueue(leader, "work", "only two have it");
         budget.Observe();
         cluster.Network.Heal();
-        Assert.NotNull(budget.Refuses(other));
+        Assert.NotNull(budget.Rejects(other));
         cluster.AwaitSameState();
-        Assert.Null(budget.Refuses(other));
+        Assert.Null(budget.Rejects(other));
     }
 
     private static SimulatedCluster Settled(out CorruptionBudget budget)

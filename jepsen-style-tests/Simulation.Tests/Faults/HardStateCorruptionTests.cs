@@ -44,7 +44,7 @@ public sealed class HardStateCorruptionTests : IDisposable
         for (int turn = 0; turn < 60; turn++)
         {
             HardStateCorruption corruption = HardStateCorruption.Draw(One.Disk, random)!;
-            Assert.Null(CorruptionBudget.RefusesHardState(One.Disk, corruption));
+            Assert.Null(CorruptionBudget.RejectsHardState(One.Disk, corruption));
             corruption.Apply(One.Disk);
             _budget.RecordCorruption(One, CorruptedParts.HardState);
             ways.Add(corruption.Way);
@@ -60,10 +60,10 @@ public sealed class HardStateCorruptionTests : IDisposable
         (int _, int slot) = Newest;
         Corrupt(DiskCorruptionKind.Stale, (0, slot));
         foreach (DiskCorruptionKind way in Enum.GetValues<DiskCorruptionKind>())
-            Assert.NotNull(CorruptionBudget.RefusesHardState(One.Disk, Corruption(way, (1, slot))));
+            Assert.NotNull(CorruptionBudget.RejectsHardState(One.Disk, Corruption(way, (1, slot))));
         // Each hard state file has two slots, an older and a newer one. The simulator may still corrupt the older slot, because
         // the node does not load it.
-        Assert.Null(CorruptionBudget.RefusesHardState(One.Disk, Corruption(DiskCorruptionKind.Stale, (0, 1 - slot))));
+        Assert.Null(CorruptionBudget.RejectsHardState(One.Disk, Corruption(DiskCorruptionKind.Stale, (0, 1 - slot))));
         Assert.False(Restarts());
     }
 
@@ -72,7 +72,7 @@ public sealed class HardStateCorruptionTests : IDisposable
     {
         (int _, int slot) = Newest;
         Corrupt(DiskCorruptionKind.Flipped, (0, slot));
-        Assert.NotNull(CorruptionBudget.RefusesHardState(One.Disk, Corruption(DiskCorruptionKind.Stale, (1, slot))));
+        Assert.NotNull(CorruptionBudget.RejectsHardState(One.Disk, Corruption(DiskCorruptionKind.Stale, (1, slot))));
         Corrupt(DiskCorruptionKind.Zeroed, (1, slot));
         Assert.True(Restarts());
     }
@@ -92,7 +92,7 @@ public sealed class HardStateCorruptionTests : IDisposable
 
     private void Corrupt(DiskCorruptionKind way, (int File, int Place) copy)
     {
-        Assert.Null(CorruptionBudget.RefusesHardState(One.Disk, Corruption(way, copy)));
+        Assert.Null(CorruptionBudget.RejectsHardState(One.Disk, Corruption(way, copy)));
         Corruption(way, copy).Apply(One.Disk);
         _budget.RecordCorruption(One, CorruptedParts.HardState);
     }

@@ -52,14 +52,14 @@ public sealed class QuorumMemoryTests : IDisposable
     {
         (LogIndex Index, Term Term) entry = EnqueueAcknowledged();
         _cluster.RunUntil(
-            () => _budget.RefusesPowerLoss(_follower) is null,
+            () => _budget.RejectsPowerLoss(_follower) is null,
             "all nodes have the entry and know that it is committed",
             30
         );
         Assert.True(StoredCopies.HasUnsyncedLog(_follower.Disk));
         _budget.LosesPower(_follower);
         Assert.Equal(1, _budget.TailsLost);
-        Assert.NotNull(_budget.RefusesPowerLoss(_lagging));
+        Assert.NotNull(_budget.RejectsPowerLoss(_lagging));
         LoseTail(_follower);
         _cluster.Start(_follower);
         _cluster.Network.Isolate(_leader.Id);
@@ -72,7 +72,7 @@ public sealed class QuorumMemoryTests : IDisposable
     {
         _cluster.Network.Isolate(_lagging.Id);
         (LogIndex Index, Term Term) entry = EnqueueAcknowledged();
-        Assert.NotNull(_budget.RefusesPowerLoss(_follower));
+        Assert.NotNull(_budget.RejectsPowerLoss(_follower));
         LoseTail(_follower);
         _cluster.Network.Heal();
         _cluster.Start(_follower);
@@ -87,7 +87,7 @@ public sealed class QuorumMemoryTests : IDisposable
         _cluster.Network.Isolate(_lagging.Id);
         EnqueueAcknowledged();
         _cluster.RunFor(60);
-        Assert.Null(_budget.RefusesPowerLoss(_follower));
+        Assert.Null(_budget.RejectsPowerLoss(_follower));
         _budget.LosesPower(_follower);
         Assert.Equal(0, _budget.TailsLost);
     }

@@ -80,9 +80,9 @@ public sealed class StateDivergenceFaultTests
         for (int i = 0; i < 5; i++)
             cluster.Enqueue(cluster.AwaitLeader(), "work", $"{i}");
         cluster.AwaitSameState();
-        Assert.Null(budget.Refuses(cluster[2]));
+        Assert.Null(budget.Rejects(cluster[2]));
         Assert.Null(cluster.CorruptedStates.Flip(cluster[1], new Primitives.ShardId(0)));
-        Assert.NotNull(budget.Refuses(cluster[2]));
+        Assert.NotNull(budget.Rejects(cluster[2]));
         Assert.NotNull(cluster.CorruptedStates.Flip(cluster[1], new Primitives.ShardId(0)));
     }
 

@@ -28,10 +28,10 @@ public sealed class HttpHistoryTests
     [InlineData(503, "no_leader", "NoLeader")]
     [InlineData(503, "overloaded", "Overloaded")]
     [InlineData(400, "invalid_request", "InvalidRequest")]
-    public void ARejectionWithoutALogIndexIsNotApplied(int status, string code, string refusal)
+    public void ARejectionWithoutALogIndexIsNotApplied(int status, string code, string rejection)
     {
         Operation call = _history.Enqueue(1, Response(status, null, Problem(code)));
-        Assert.Equal((OperationEnd.NotApplied, "fail", refusal), (call.End, call.Type, call.Refusal));
+        Assert.Equal((OperationEnd.NotApplied, "fail", rejection), (call.End, call.Type, call.Rejection));
     }
 
     [Fact]

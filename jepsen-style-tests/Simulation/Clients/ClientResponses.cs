@@ -23,9 +23,9 @@ internal static class ClientResponses
         foreach (Operation row in operation.Rows)
             row.End = operation.End;
         if (outcome.Kind == OutcomeKind.NotApplied)
-            operation.Refusal = outcome.Reason.ToString();
+            operation.Rejection = outcome.Reason.ToString();
         else if (outcome.Kind == OutcomeKind.Applied && outcome.Code is not (ResultCode.Ok or ResultCode.Empty))
-            operation.Refusal = outcome.Code.ToString();
+            operation.Rejection = outcome.Code.ToString();
         if (outcome.Kind != OutcomeKind.Applied)
             return;
         operation.Code = outcome.Code;
@@ -96,7 +96,7 @@ internal static class ClientResponses
     {
         operation.End = outcome.Decided ? OperationEnd.Applied : OperationEnd.NotApplied;
         if (!outcome.Decided)
-            operation.Refusal = "ReadUndecided";
+            operation.Rejection = "ReadUndecided";
         operation.Index = outcome.Index;
         operation.Response = "";
         if (!outcome.Decided || !outcome.Found)

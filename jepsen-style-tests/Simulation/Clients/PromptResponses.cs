@@ -61,7 +61,7 @@ internal sealed class PromptResponses(SimulatedCluster cluster, SeedEnd end, His
             cluster.RunUntil(() => leasing.IsCompleted, "a lease request completes", 2 * WaitMs);
         Record(lease, leasing);
         if (lease.Grants.Count == 0)
-            return $"skipped: {lease.Refusal ?? enqueue.Refusal ?? "nothing was leased"}";
+            return $"skipped: {lease.Rejection ?? enqueue.Rejection ?? "nothing was leased"}";
 
         Task<ReadOutcome> reading = node.Node!.ReadJobAsync(
                 lease.Grants[0].Job,

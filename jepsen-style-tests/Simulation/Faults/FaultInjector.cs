@@ -242,7 +242,7 @@ internal sealed class FaultInjector
                 _armed[node.Id] = fault;
                 node.Disk.CrashAtOperation = node.Disk.Operations + fault.Amount;
                 return null;
-            case FaultKind.LosePower when Budget.RefusesPowerLoss(node) is { } reason:
+            case FaultKind.LosePower when Budget.RejectsPowerLoss(node) is { } reason:
                 return reason;
             case FaultKind.LosePower when !node.IsRunning:
                 Budget.LosesPower(node);
@@ -351,7 +351,7 @@ internal sealed class FaultInjector
     private string? CorruptState(FaultEvent fault, SimulatedNode node)
     {
         var shard = new ShardId((ushort)fault.Amount);
-        if ((Budget.Refuses(node) ?? _cluster.CorruptedStates.Flip(node, shard)) is { } reason)
+        if ((Budget.Rejects(node) ?? _cluster.CorruptedStates.Flip(node, shard)) is { } reason)
             return reason;
         _history.Fault($"node {node.Id}: a bit flips in its state of shard {shard}");
         Later(fault.DurationMs, () =>
@@ -363,7 +363,7 @@ internal sealed class FaultInjector
     private void Crash(SimulatedNode node, CrashMode mode, FaultEvent fault, bool silently = false)
     {
         Budget.Observe();
-        if (mode == CrashMode.PowerLoss && Budget.RefusesPowerLoss(node) is not null)
+        if (mode == CrashMode.PowerLoss && Budget.RejectsPowerLoss(node) is not null)
             mode = CrashMode.ProcessDeath;
         if (mode == CrashMode.PowerLoss)
             Budget.LosesPower(node);
@@ -434,7 +434,7 @@ internal sealed class FaultInjector
     {
         if (_stopping.ContainsKey(victim.Id))
             return "the node is stopping";
-        if (Budget.Refuses(victim) is { } reason)
+        if (Budget.Rejects(victim) is { } reason)
             return reason;
         _history.Fault($"node {victim.Id} is wiped");
         EraseDisk(victim);

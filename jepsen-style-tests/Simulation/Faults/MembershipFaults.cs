@@ -47,7 +47,7 @@ internal sealed class MembershipFaults(SimulatedCluster cluster, CorruptionBudge
     {
         if (RaftOf(shard, leader).Membership is not { } membership)
             return "there is no membership";
-        return budget.RefusesRemoval(membership, node.Id)
+        return budget.RejectsRemoval(membership, node.Id)
             ?? Propose(shard, leader, MembershipChange.Remove(node.Id), $"remove node {node.Id}");
     }
 

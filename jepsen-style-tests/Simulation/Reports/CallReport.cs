@@ -80,7 +80,7 @@ internal sealed class CallReport
             string end = call.End switch
             {
                 OperationEnd.Info => "no response",
-                OperationEnd.NotApplied => $"{call.Refusal}",
+                OperationEnd.NotApplied => $"{call.Rejection}",
                 _ => $"{call.Code} at {call.Index}",
             };
             marks.Add(

@@ -74,7 +74,7 @@ internal static class CallText
         {
             OperationEnd.Info when call.FoundInLog => $"no response; took effect at {call.Index}: {call.Code}{Status(call)}",
             OperationEnd.Info => call.ReturnedNs == long.MaxValue ? "no response yet" : "no response",
-            OperationEnd.NotApplied => $"rejected, {call.Refusal}",
+            OperationEnd.NotApplied => $"rejected, {call.Rejection}",
             _ when call.Response is null => $"{call.Code} at {call.Index}{Status(call)}",
             _ when call.Kind
                     is OperationKind.Read

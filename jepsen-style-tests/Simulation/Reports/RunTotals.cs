@@ -15,7 +15,7 @@ internal sealed class RunTotals
     private readonly SortedDictionary<FaultKind, long> _skipped = [];
     private readonly SortedDictionary<FaultKind, long> _propertyFaults = [];
     private readonly SortedDictionary<OperationKind, long> _operations = [];
-    private readonly SortedDictionary<string, long> _refusals = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, long> _rejections = new(StringComparer.Ordinal);
     private readonly List<long> _lateMs = [];
     private readonly List<long> _lateHealedMs = [];
 
@@ -80,8 +80,8 @@ internal sealed class RunTotals
 
         foreach ((FaultKind kind, int count) in outcome.Skipped)
             _skipped[kind] = _skipped.GetValueOrDefault(kind) + count;
-        foreach ((string why, int count) in outcome.Refusals)
-            _refusals[why] = _refusals.GetValueOrDefault(why) + count;
+        foreach ((string why, int count) in outcome.Rejections)
+            _rejections[why] = _rejections.GetValueOrDefault(why) + count;
         foreach ((OperationKind kind, int count) in outcome.Operations)
             _operations[kind] = _operations.GetValueOrDefault(kind) + count;
     }
@@ -124,7 +124,7 @@ internal sealed class RunTotals
         }
 
         text.AppendLine(culture, $"operations: {_operations.Values.Sum()} ({Join(_operations)})");
-        text.AppendLine(culture, $"rejected: {_refusals.Values.Sum()} ({Join(_refusals)})");
+        text.AppendLine(culture, $"rejected: {_rejections.Values.Sum()} ({Join(_rejections)})");
         text.AppendLine(
             culture,
             $"events: {Events}, {Events / Math.Max(0.001, elapsed.TotalSeconds):F0} per second, "

@@ -158,7 +158,7 @@ internal sealed partial class SeedEnd(
                     $"P11: a lease request returned empty although {before.Ready} jobs of {queue} were ready before it "
                         + $"and some are ready after it: {lease}"
                 );
-            if (lease.Refusal is not null)
+            if (lease.Rejection is not null)
                 cluster.RunFor(100);
         }
     }
@@ -378,7 +378,7 @@ internal sealed partial class SeedEnd(
         {
             (Operation enqueue, byte[] body) = Enqueue(node, queue);
             Complete(node, enqueue, body);
-            if (attempt == MaxAttempts || enqueue.Refusal != nameof(NotAppliedReason.Overloaded))
+            if (attempt == MaxAttempts || enqueue.Rejection != nameof(NotAppliedReason.Overloaded))
                 return enqueue;
             cluster.RunFor(100);
         }

@@ -19,7 +19,7 @@ internal sealed record SeedOutcome(
     IReadOnlyDictionary<FaultKind, int> Faults,
     IReadOnlyDictionary<FaultKind, int> Skipped,
     IReadOnlyDictionary<OperationKind, int> Operations,
-    IReadOnlyDictionary<string, int> Refusals
+    IReadOnlyDictionary<string, int> Rejections
 )
 {
     /// <summary>The simulated seconds from the start of the run until all faults were healed.</summary>
@@ -69,9 +69,9 @@ internal sealed record SeedOutcome(
         var operations = run
             .History.Operations.GroupBy(operation => operation.Kind)
             .ToDictionary(kind => kind.Key, kind => kind.Count());
-        var refusals = run
-            .History.Operations.Where(operation => operation.Refusal is not null)
-            .GroupBy(operation => operation.Refusal!)
+        var rejections = run
+            .History.Operations.Where(operation => operation.Rejection is not null)
+            .GroupBy(operation => operation.Rejection!)
             .ToDictionary(why => why.Key, why => why.Count());
         return new SeedOutcome(
             seed,
@@ -83,7 +83,7 @@ internal sealed record SeedOutcome(
             run.FaultsInjected,
             run.FaultsSkipped,
             operations,
-            refusals
+            rejections
         )
         {
             FaultSeconds = run.FaultSeconds,

@@ -281,7 +281,7 @@ internal sealed partial class SeedRun
             (operation, byte[] body) = next();
             if (!Call(operation, node, body))
                 return false;
-            if (operation.Refusal != nameof(NotAppliedReason.Overloaded) || asked == MaxCallAttempts)
+            if (operation.Rejection != nameof(NotAppliedReason.Overloaded) || asked == MaxCallAttempts)
                 return true;
             _cluster.RunFor(3);
         }

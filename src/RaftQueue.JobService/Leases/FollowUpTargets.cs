@@ -57,12 +57,12 @@ internal sealed class FollowUpTargets
     /// Corrects the reason for the waits that were rejected because of <see cref="NotExternal"/>. The state machine received
     /// placeholders for those jobs, and therefore reported them as missing.
     /// </summary>
-    public void ExplainRefusals(LeaseVerbResults results)
+    public void ExplainRejections(LeaseVerbResults results)
     {
         foreach ((int index, _, List<JobId> jobs) in Waits)
         {
-            if (results.Tokens[index].Refusal == ResultCode.JobNotFound && jobs.Exists(NotExternal.Contains))
-                results.Replace(index, results.Tokens[index] with { Refusal = ResultCode.WaitsForOrdinaryJob });
+            if (results.Tokens[index].Rejection == ResultCode.JobNotFound && jobs.Exists(NotExternal.Contains))
+                results.Replace(index, results.Tokens[index] with { Rejection = ResultCode.WaitsForOrdinaryJob });
         }
     }
 

@@ -209,7 +209,7 @@ public sealed class LeaseService(Node node)
         }
 
         var results = new LeaseVerbResults(batch, await Task.WhenAll(sent).ConfigureAwait(false));
-        batch.FollowUps?.ExplainRefusals(results);
+        batch.FollowUps?.ExplainRejections(results);
         return results;
     }
 }

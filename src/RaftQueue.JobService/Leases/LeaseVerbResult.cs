@@ -4,21 +4,21 @@ using RaftQueue.Runtime;
 namespace RaftQueue.JobService;
 
 /// <summary>The result of an ack, nack, extend, release or reschedule for one lease token.</summary>
-/// <param name="Refusal">The error, if the state is <see cref="LeaseVerbState.Invalid"/> or a quota is exceeded.</param>
+/// <param name="Rejection">The error, if the state is <see cref="LeaseVerbState.Invalid"/> or a quota is exceeded.</param>
 /// <param name="ExpiresAtMs">For an extend, when the lease expires.</param>
 /// <param name="RemainingMs">For an extend, the time until the lease expires.</param>
 /// <param name="FollowUps">The ids of the follow-up jobs. See <see cref="Jobs.Views.LeaseVerbRow.FollowUps"/>.</param>
-/// <param name="Refused">
+/// <param name="Rejected">
 /// The index of the follow-up job that was rejected, -1 for the dependencies of a release, or null if nothing was.
 /// </param>
 public readonly record struct LeaseVerbResult(
     LeaseVerbState State,
-    ResultCode Refusal = default,
+    ResultCode Rejection = default,
     long ExpiresAtMs = 0,
     long RemainingMs = 0,
     bool CancelRequested = false,
     IReadOnlyList<string?>? FollowUps = null,
-    int? Refused = null
+    int? Rejected = null
 )
 {
     /// <summary>Why the command was rejected before it reached the log, if it was.</summary>

@@ -113,8 +113,8 @@ public sealed class LeaseVerbResults
         }
 
         Invariant.That(LeaseVerbRow.TryRead(ref body, out LeaseVerbRow finished), "a result row of a token command can be read");
-        return finished.Status is LeaseVerbStatus.Refused or LeaseVerbStatus.Deferred
-            ? new LeaseVerbResult(StateOf(finished.Status), finished.Refusal, Refused: finished.Refused)
+        return finished.Status is LeaseVerbStatus.Rejected or LeaseVerbStatus.Deferred
+            ? new LeaseVerbResult(StateOf(finished.Status), finished.Rejection, Rejected: finished.Rejected)
             : new LeaseVerbResult(StateOf(finished.Status), FollowUps: finished.FollowUps);
     }
 
@@ -122,7 +122,7 @@ public sealed class LeaseVerbResults
         status switch
         {
             LeaseVerbStatus.Ok => LeaseVerbState.Ok,
-            LeaseVerbStatus.Refused => LeaseVerbState.Invalid,
+            LeaseVerbStatus.Rejected => LeaseVerbState.Invalid,
             LeaseVerbStatus.Deferred => LeaseVerbState.NotApplied,
             _ => LeaseVerbState.LeaseLost,
         };

@@ -147,7 +147,7 @@ public sealed partial class JobStore : IDisposable
             _state.Limits.Count,
             AccessTokens.Tokens.Count,
             _operations.Running.Length,
-            RefusesKeys: !HasCapacityForKey
+            RejectsKeys: !HasCapacityForKey
         );
 
     /// <summary>Returns whether the queue exists or could be created.</summary>

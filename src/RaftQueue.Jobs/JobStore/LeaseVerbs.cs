@@ -392,7 +392,7 @@ internal sealed class LeaseVerbs(
         if (!_entry.NeedsResult)
             return true;
         RecordWriter row = writer.WriteRecordHeader(LeaseVerbRow.RequiredFields);
-        writer.WriteInt64((byte)(code.DefersItem() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Refused));
+        writer.WriteInt64((byte)(code.DefersItem() ? LeaseVerbStatus.Deferred : LeaseVerbStatus.Rejected));
         row.BeginOptional(isPresent: false); // No follow-up job has an id.
         row.BeginOptional(isPresent: true);
         writer.WriteInt64((byte)code);

@@ -10,10 +10,10 @@ public enum LeaseVerbStatus : byte
     /// A follow-up job, which was to be enqueued atomically with this operation, was rejected. The operation therefore had no
     /// effect, and the lease is unchanged.
     /// </summary>
-    Refused = 2,
+    Rejected = 2,
 
     /// <summary>
-    /// Like <see cref="Refused"/>, but only until there is room. The command's idempotency key is not stored, so that the
+    /// Like <see cref="Rejected"/>, but only until there is room. The command's idempotency key is not stored, so that the
     /// worker can repeat the call. Without a code, the earlier items have used up the command's work budget.
     /// </summary>
     Deferred = 3,

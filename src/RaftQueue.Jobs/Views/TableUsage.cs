@@ -2,7 +2,7 @@ namespace RaftQueue.Jobs.Views;
 
 /// <summary>How many entries the bounded tables of a shard have.</summary>
 /// <param name="Secrets">The secrets of access tokens, which only the first shard stores.</param>
-/// <param name="RefusesKeys">Whether the table of idempotency keys is full and no key is old enough to be evicted.</param>
+/// <param name="RejectsKeys">Whether the table of idempotency keys is full and no key is old enough to be evicted.</param>
 public readonly record struct TableUsage(
     StateSize State,
     int Queues,
@@ -10,5 +10,5 @@ public readonly record struct TableUsage(
     int Limits,
     int Secrets,
     int RunningOperations,
-    bool RefusesKeys
+    bool RejectsKeys
 );

@@ -21,7 +21,7 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
         NotRequested,
         Requested,
         Held,
-        Refused,
+        Rejected,
     }
 
     public long RunSlice(long nowMicroseconds)
@@ -31,11 +31,11 @@ internal sealed class InstallCheckpointJob(NodeShared node, CheckpointFiles file
             case Hold.NotRequested:
                 transfer.ReportProgress("installing", NodeId.None);
                 _hold = Hold.Requested;
-                apply.HoldBelow(_installer.Info!.Index, held => _hold = held ? Hold.Held : Hold.Refused);
+                apply.HoldBelow(_installer.Info!.Index, held => _hold = held ? Hold.Held : Hold.Rejected);
                 return nowMicroseconds + PollMicroseconds;
             case Hold.Requested:
                 return nowMicroseconds + PollMicroseconds;
-            case Hold.Refused:
+            case Hold.Rejected:
                 // The checkpoint is no longer needed, because this node caught up from the log while the checkpoint was being
                 // transferred.
                 transfer.End();

@@ -155,7 +155,7 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         long freeBytes = maxBytes - loop.WaitingLeaseBytes;
         if (!areTooMany && bodyBytes <= freeBytes && loop.WaitingLeaseShares.Allows(shareName, bodyBytes, freeBytes))
             return true;
-        node.Refusals.Add(areTooMany ? Bound.WaitingLeases : Bound.WaitingLeaseBytes);
+        node.Rejections.Add(areTooMany ? Bound.WaitingLeases : Bound.WaitingLeaseBytes);
         return false;
     }
 

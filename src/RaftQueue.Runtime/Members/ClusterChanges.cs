@@ -12,7 +12,7 @@ namespace RaftQueue.Runtime;
 internal sealed class ClusterChanges(NodeShared node)
 {
     private const long ResendMicroseconds = 100_000;
-    private const int RefusedAfterTimeouts = 3;
+    private const int RejectedAfterTimeouts = 3;
     private const char Separator = '\n';
 
     private readonly Lock _gate = new();
@@ -96,7 +96,7 @@ internal sealed class ClusterChanges(NodeShared node)
         {
             ClusterChangeResult.InProgress => shard.Health.RequestTimeoutMs,
             ClusterChangeResult.NoLeader => node.Options.LeaderWaitMs,
-            _ => RefusedAfterTimeouts * node.Options.ElectionTimeoutMs,
+            _ => RejectedAfterTimeouts * node.Options.ElectionTimeoutMs,
         };
 
     private List<PendingChange> Open()

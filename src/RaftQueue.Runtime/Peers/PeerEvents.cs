@@ -13,7 +13,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
     private const long RepeatMicroseconds = 30_000_000;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, long> _refusals = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, long> _rejections = new(StringComparer.Ordinal);
     private readonly UnreachablePeerLog _unreachable = new(node.Log, node.Clock);
 
     public void Connected(NodeId peer, Handshake theirs)
@@ -53,7 +53,7 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         });
     }
 
-    public void Refused(NodeId? peer, string reason)
+    public void Rejected(NodeId? peer, string reason)
     {
         if (ShouldLog(reason))
             node.Log.Warning($"connection with node {peer?.ToString() ?? "unknown"} refused: {reason}");
@@ -183,11 +183,11 @@ internal sealed class PeerEvents(NodeShared node, ReplicaLoop replica, Action<Ex
         lock (_gate)
         {
             long now = node.Clock.MonotonicMicroseconds;
-            if (_refusals.TryGetValue(reason, out long last) && now - last < RepeatMicroseconds)
+            if (_rejections.TryGetValue(reason, out long last) && now - last < RepeatMicroseconds)
                 return false;
-            if (_refusals.Count > 1000)
-                _refusals.Clear();
-            _refusals[reason] = now;
+            if (_rejections.Count > 1000)
+                _rejections.Clear();
+            _rejections[reason] = now;
             return true;
         }
     }

@@ -77,7 +77,7 @@ internal sealed class PendingRequest(TaskCreationOptions completionOptions)
     /// <summary>
     /// Whether the request was completed as not applied while it was queued. It must then never be proposed or sent.
     /// </summary>
-    public bool Refused { get; set; }
+    public bool Rejected { get; set; }
 
     /// <summary>
     /// Records that a copy of the request was sent to a leader. A resend to the same leader counts as another copy, because the

@@ -170,7 +170,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     {
         if (_waiting.Count == 0 || IsBatching(nowMicroseconds) || nowMicroseconds < SharedEntry.OpenUntilMicroseconds)
             return;
-        DropRefused();
+        DropRejected();
         RaftNode raft = replica.Raft;
         int next = 0;
         while (next < _waiting.Count && raft.AcceptsCommands)
@@ -248,15 +248,15 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
         bool full =
             _waitingBytes > ReplyTable.BytesFor(finishing, MaxWaitingBytes) || _waiting.Count > factor * MaxWaitingCommands;
         if (full)
-            node.Refusals.Add(_waiting.Count > factor * MaxWaitingCommands ? Bound.Proposals : Bound.ProposalBytes);
+            node.Rejections.Add(_waiting.Count > factor * MaxWaitingCommands ? Bound.Proposals : Bound.ProposalBytes);
         return full ? NotAppliedReason.Overloaded : NotAppliedReason.None;
     }
 
-    private void DropRefused()
+    private void DropRejected()
     {
         for (int i = _waiting.Count - 1; i >= 0; i--)
         {
-            if (_waiting[i].Local is not { Refused: true })
+            if (_waiting[i].Local is not { Rejected: true })
                 continue;
             _waitingBytes -= _waiting[i].Size;
             _waiting.RemoveAt(i);

@@ -23,7 +23,7 @@ internal sealed class RequestForwarder(ShardReplica replica, NodeShared node)
     public void Flush(long nowMicroseconds)
     {
         // A request that was rejected after it was routed must not be sent.
-        _requests.RemoveAll(static request => request.Refused);
+        _requests.RemoveAll(static request => request.Rejected);
         int next = 0;
         while (next < _requests.Count)
         {

@@ -28,7 +28,7 @@ public sealed class RequestGroup(Node node) : IDisposable
     private void Route(List<PendingRequest> requests, long nowMicroseconds)
     {
         // A caller that had already left has cancelled its lease request.
-        requests.RemoveAll(static request => request.Refused);
+        requests.RemoveAll(static request => request.Rejected);
         bool isShared = requests is [_, .., { IsLease: true }] && requests.Sum(static each => each.Body.Length) <= MaxSharedBytes;
         int size = isShared ? requests.Count(each => each.Shard == requests[^1].Shard) : 0;
         foreach (PendingRequest request in requests)

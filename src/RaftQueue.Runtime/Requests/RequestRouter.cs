@@ -54,9 +54,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             : !TryAdmit(request) ? NotAppliedReason.Overloaded
             : node.Replies.Add(request);
         if (reason is NotAppliedReason.Overloaded or NotAppliedReason.RequestShareUsed)
-            node.Refusals.Add(node.Replies.FullerBound(body.Length));
+            node.Rejections.Add(node.Replies.FullerBound(body.Length));
         else if (reason is NotAppliedReason.KeyShareUsed)
-            node.Refusals.Add(Bound.IdempotencyKeys);
+            node.Rejections.Add(Bound.IdempotencyKeys);
         if (reason is not NotAppliedReason.None)
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));
         else if (group?.TryAdd(request) == true)
@@ -145,7 +145,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             && request.Copies == 0
             && replica.Proposals.LogRejectionReason() is not NotAppliedReason.None and var reason
         )
-            Refuse(request, reason);
+            Reject(request, reason);
         else
             replica.Proposals.Add(request);
     }
@@ -202,7 +202,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         // If the request was sent more than once, another copy may still be applied, so the rejection is not final and the
         // request is resent.
         if (onlyCopy && reason is not NotAppliedReason.NoLeader)
-            Refuse(request, reason);
+            Reject(request, reason);
         else
             _unsent.Add(request);
     }
@@ -222,7 +222,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
             }
             else if (request.Copies == 0 && waitedMs >= replica.Health.LeaderWaitMs)
             {
-                Refuse(request, UnsentReason);
+                Reject(request, UnsentReason);
             }
             else if (waitedMs >= timeoutMs)
             {
@@ -261,7 +261,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         if (request.Copies > 0)
             CompleteAsUnknown(request);
         else
-            Refuse(request, replica.Health.RejectionReason);
+            Reject(request, replica.Health.RejectionReason);
     }
 
     /// <summary>
@@ -274,7 +274,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         if (request.Copies > 0)
             CompleteAsUnknown(request);
         else
-            Refuse(request, NotAppliedReason.Stopping);
+            Reject(request, NotAppliedReason.Stopping);
     }
 
     /// <summary>
@@ -339,7 +339,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         foreach (PendingRequest request in OpenRequests())
         {
             if (request.Copies == 0)
-                Refuse(request, NotAppliedReason.Stopping);
+                Reject(request, NotAppliedReason.Stopping);
             else if (node.Replies.TryTake(request))
                 request.Complete(CommandOutcome.Unknown(replica.Shard));
         }
@@ -360,7 +360,7 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
     {
         if (!node.Replies.TryTake(request))
             return;
-        request.Refused = true;
+        request.Rejected = true;
         _unsent.Remove(request);
         if (request.IsLease)
             CancelAtLeader(request);
@@ -416,9 +416,9 @@ internal sealed class RequestRouter(ShardReplica replica, NodeShared node)
         }
     }
 
-    private void Refuse(PendingRequest request, NotAppliedReason reason)
+    private void Reject(PendingRequest request, NotAppliedReason reason)
     {
-        request.Refused = true;
+        request.Rejected = true;
         _unsent.Remove(request);
         if (node.Replies.TryTake(request))
             request.Complete(CommandOutcome.NotApplied(replica.Shard, reason));

@@ -6,7 +6,7 @@ namespace RaftQueue.Runtime;
 /// A budget for unsent responses, of which each token gets only its share (see <see cref="TokenShares"/>). New responses share
 /// half of it. The other half is a reserve for responses that cannot wait, and for each token's first response. Thread-safe.
 /// </summary>
-public sealed class ResponseMemory(long capacityBytes, RecentRefusals? refusals = null)
+public sealed class ResponseMemory(long capacityBytes, RecentRejections? rejections = null)
 {
     private readonly Lock _gate = new();
     private readonly TokenShares _shares = new();
@@ -85,7 +85,7 @@ public sealed class ResponseMemory(long capacityBytes, RecentRefusals? refusals 
             if (waiter.List is null)
                 return;
             waiter.List.Remove(waiter);
-            refusals?.Add(Bound.ResponseBytes);
+            rejections?.Add(Bound.ResponseBytes);
             waiter.Value.Result.SetResult(false);
             GrantWaiting();
         }

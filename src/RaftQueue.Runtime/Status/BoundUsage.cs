@@ -8,7 +8,7 @@ public sealed record BoundUsage(Bound Bound, long Used, long Limit)
     /// <summary>For a bound that applies to each shard separately, the fullest shard. Null for a bound of the node.</summary>
     public ShardId? Shard { get; init; }
 
-    /// <summary>Whether work is being refused, or was refused recently (see <see cref="RecentRefusals"/>).</summary>
+    /// <summary>Whether work is being refused, or was refused recently (see <see cref="RecentRejections"/>).</summary>
     public bool IsReached { get; init; } = Used >= Limit;
 
     /// <summary>Whether more than 80% is in use, which is also the threshold of the alert.</summary>

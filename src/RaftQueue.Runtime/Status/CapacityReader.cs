@@ -26,7 +26,7 @@ internal static class CapacityReader
             .. all.Where(usage => usage.Limit > 0)
                 .GroupBy(usage => usage.Bound)
                 .Select(shards => shards.MaxBy(usage => (usage.IsReached, (double)usage.Used / usage.Limit))!)
-                .Select(usage => usage with { IsReached = usage.IsReached || node.Refusals.Contains(usage.Bound) }),
+                .Select(usage => usage with { IsReached = usage.IsReached || node.Rejections.Contains(usage.Bound) }),
         ];
     }
 
@@ -45,7 +45,7 @@ internal static class CapacityReader
             new(Bound.RunningOperations, applied.Tables.RunningOperations, JobLimits.MaxRunningOperations),
             new(Bound.IdempotencyKeys, applied.IdempotencyKeys.Count, applied.IdempotencyKeys.Max)
             {
-                IsReached = applied.Tables.RefusesKeys,
+                IsReached = applied.Tables.RejectsKeys,
             },
             new(Bound.LogSegments, segments, Proposals.MaxPinnedSegments) { IsReached = segments > Proposals.MaxPinnedSegments },
             new(Bound.Proposals, shard.Replica.Proposals.Count, Proposals.MaxWaitingCommands),

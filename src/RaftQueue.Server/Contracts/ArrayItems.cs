@@ -26,7 +26,7 @@ public struct ArrayItems(RequestErrors errors, string name, int min, int max, in
         if (isArray)
             errors.Enter(name);
         else
-            FieldReading.Refuse(ref reader, errors, name, "Must be an array.");
+            FieldReading.Reject(ref reader, errors, name, "Must be an array.");
         return isArray;
     }
 

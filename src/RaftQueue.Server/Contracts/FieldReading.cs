@@ -16,7 +16,7 @@ public static class FieldReading
             return null;
         if (reader.Kind != ValueKind.Number)
         {
-            Refuse(ref reader, errors, name, "Must be an integer.");
+            Reject(ref reader, errors, name, "Must be an integer.");
             return null;
         }
 
@@ -28,7 +28,7 @@ public static class FieldReading
             return null;
         }
 
-        Refuse(ref reader, errors, name, $"Must be an integer from {min} to {max}, without a fraction or exponent.");
+        Reject(ref reader, errors, name, $"Must be an integer from {min} to {max}, without a fraction or exponent.");
         return null;
     }
 
@@ -42,7 +42,7 @@ public static class FieldReading
             return null;
         if (reader.TryTakeBool(out bool value))
             return value;
-        Refuse(ref reader, errors, name, "Must be true or false.");
+        Reject(ref reader, errors, name, "Must be true or false.");
         return null;
     }
 
@@ -76,7 +76,7 @@ public static class FieldReading
             return false;
         if (reader.TryTakeString(out text))
             return true;
-        Refuse(ref reader, errors, name, reader.Kind == ValueKind.String ? "Must be valid UTF-8." : "Must be a string.");
+        Reject(ref reader, errors, name, reader.Kind == ValueKind.String ? "Must be valid UTF-8." : "Must be a string.");
         return false;
     }
 
@@ -134,7 +134,7 @@ public static class FieldReading
     }
 
     /// <summary>Records an error and skips the value.</summary>
-    public static void Refuse(scoped ref ValueReader reader, RequestErrors errors, string? name, string detail)
+    public static void Reject(scoped ref ValueReader reader, RequestErrors errors, string? name, string detail)
     {
         errors.Add(name, detail);
         reader.Skip();

@@ -67,7 +67,7 @@ public sealed class Fields
         bool isObject = reader.TryOpenObject(out int left);
         members = new ObjectMembers(this, errors, isNested: name is not null, left);
         if (!isObject)
-            FieldReading.Refuse(ref reader, errors, name, $"Must be an object; {Hint}.");
+            FieldReading.Reject(ref reader, errors, name, $"Must be an object; {Hint}.");
         else if (name is not null)
             errors.Enter(name);
         return isObject;

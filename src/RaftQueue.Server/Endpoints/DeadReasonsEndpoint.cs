@@ -43,7 +43,7 @@ internal static class DeadReasonsEndpoint
             context.Http.Request.RouteValues["queue"] is string queue
             && criteria.Add("queue", Encoding.UTF8.GetBytes(queue)) is not null
         )
-            return Outcomes.Refused(ResultCode.QueueNotFound);
+            return Outcomes.Rejected(ResultCode.QueueNotFound);
         var jobQuery = new JobQuery(criteria.Encode(), criteria.Queue, JobParts.Error);
         context.ReleaseScratch();
         JobLists lists = context.Services.Lists;

@@ -34,13 +34,13 @@ internal static class EndpointExtensions
 
     /// <summary>
     /// Releases the request's buffers, waits for the result of a service call and responds. <paramref name="write"/> is called
-    /// only if the command succeeded. <paramref name="refusal"/> may return a more specific problem for a result code.
+    /// only if the command succeeded. <paramref name="rejection"/> may return a more specific problem for a result code.
     /// </summary>
     public static async Task<Problem?> RespondAsync<TResult>(
         this RequestContext context,
         Task<TResult> sent,
         Func<RequestContext, TResult, Task<Problem?>> write,
-        Func<ResultCode, Problem?>? refusal = null
+        Func<ResultCode, Problem?>? rejection = null
     )
         where TResult : ICommandResult
     {
@@ -50,7 +50,7 @@ internal static class EndpointExtensions
         if (Outcomes.Undecided(outcome) is { } undecided)
             return undecided;
         context.MarkDecided(outcome);
-        return refusal?.Invoke(outcome.Code) ?? Outcomes.Refused(outcome.Code) ?? await write(context, result);
+        return rejection?.Invoke(outcome.Code) ?? Outcomes.Rejected(outcome.Code) ?? await write(context, result);
     }
 
     /// <summary>

@@ -43,7 +43,7 @@ internal static class EnqueueEndpoint
         if (Outcomes.Undecided(result.Outcome) is { } undecided)
             return undecided;
         context.MarkDecided(result.Outcome);
-        return EnqueueRefusals.Of(result) ?? await WriteAsync(context, result);
+        return EnqueueRejections.Of(result) ?? await WriteAsync(context, result);
     }
 
     /// <summary>Writes the result of an enqueue, which for a single job is the job itself.</summary>

@@ -18,7 +18,7 @@ internal static class FlowEndpoint
         if (query.End() is { } error)
             return error;
         if (!JobEndpoints.TryReadId(context, out JobId id))
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         (ReadOutcome[] reads, List<FlowJob> jobs, bool isTruncated) = await context.Services.Flows.ReadAsync(
             context.Caller,
             id,
@@ -28,7 +28,7 @@ internal static class FlowEndpoint
         if (context.MarkRead(reads) is { } undecided)
             return undecided;
         if (jobs.Count == 0)
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         return await context.WriteAsync(
             StatusCodes.Status200OK,
             new JsonObject { ["jobs"] = jobs.ToJsonArray(ToJson), ["truncated"] = isTruncated ? true : null }

@@ -56,7 +56,7 @@ internal static class JobEndpoints
         if (query.End() is { } error)
             return error;
         if (!TryReadId(context, out JobId id))
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(
             context.Http.RequestAborted,
             context.Server.Stopping
@@ -79,7 +79,7 @@ internal static class JobEndpoints
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         return await context.WriteAsync(StatusCodes.Status200OK, (context.Caller, read), static (reply, found) =>
         {
             var body = new MessagePackReader(found.read.Result.Span);
@@ -99,7 +99,7 @@ internal static class JobEndpoints
         if (query.End() is { } error)
             return error;
         if (!TryReadId(context, out JobId id))
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         (ReadOutcome read, bool showsResults) = await context.Services.Dependencies.ReadAsync(
             context.Caller,
             id,
@@ -110,7 +110,7 @@ internal static class JobEndpoints
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         return await context.WriteAsync(StatusCodes.Status200OK, (read, first, showsResults), static (reply, page) =>
             JobReplies.TryWriteDependencyPage(reply, page.read.Result.Span, page.first, page.showsResults)
         );
@@ -125,7 +125,7 @@ internal static class JobEndpoints
         if (ReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
         if (!TryReadId(context, out JobId id))
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         return await context.RespondAsync(context.Services.Jobs.CancelAsync(context.Caller, id, version, force), WriteJobAsync);
     }
 
@@ -139,7 +139,7 @@ internal static class JobEndpoints
         if (ReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
         if (!TryReadId(context, out JobId id))
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         return await context.RespondAsync(
             context.Services.Jobs.RetryAsync(context.Caller, id, version, key, request?.Force ?? false),
             WriteJobAsync,
@@ -156,24 +156,24 @@ internal static class JobEndpoints
         if (ReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
         if (!TryReadId(context, out JobId id))
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         var request = new JobChangeRequest(context.Server.Limits, context.Scratch, id, version, key);
         if (context.Parse(request) is { } invalid)
             return invalid;
         return await context.RespondAsync(
             context.Services.Jobs.ChangeAsync(context.Caller, request.Change!),
             WriteJobAsync,
-            code => Refusal(request.Changed, code)
+            code => Rejection(request.Changed, code)
         );
     }
 
     /// <summary>
     /// Returns the problem for a rejected change. A leased job cannot be changed, and a finished job cannot be rescheduled.
     /// </summary>
-    private static Problem? Refusal(ChangedFields changed, ResultCode code)
+    private static Problem? Rejection(ChangedFields changed, ResultCode code)
     {
         if (code != ResultCode.WrongState)
-            return Outcomes.Refused(code);
+            return Outcomes.Rejected(code);
         return new Problem(
             ProblemCode.WrongState,
             changed.HasFlag(ChangedFields.Schedule)

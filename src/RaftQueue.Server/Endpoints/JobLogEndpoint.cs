@@ -16,12 +16,12 @@ internal static class JobLogEndpoint
         if (query.End() is { } error)
             return error;
         if (!JobEndpoints.TryReadId(context, out JobId id))
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         (ReadOutcome read, ReadOnlyMemory<byte> log) = await context.Services.Logs.ReadAsync(context.Caller, id, consistency);
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         return await context.WriteAsync(StatusCodes.Status200OK, log, static (reply, found) => TryWrite(reply, found.Span));
     }
 

@@ -50,12 +50,12 @@ internal static class LeaseEndpoints
             .. outcome.Finished.SelectMany(verb => verb.Decided),
             .. leased.Kind == OutcomeKind.Applied ? [leased] : Array.Empty<CommandOutcome>(),
         ]);
-        Problem? refused = Outcomes.Undecided(leased) ?? Outcomes.Refused(leased.Code);
-        if (!outcome.IsGrant && RequestProblem(outcome.Finished, refused) is { } problem)
+        Problem? rejected = Outcomes.Undecided(leased) ?? Outcomes.Rejected(leased.Code);
+        if (!outcome.IsGrant && RequestProblem(outcome.Finished, rejected) is { } problem)
             return problem;
         return await context.WriteAsync(
             StatusCodes.Status200OK,
-            new LeaseResponseBody(outcome, request.Finish, refused?.RetryAfterMs),
+            new LeaseResponseBody(outcome, request.Finish, rejected?.RetryAfterMs),
             TryWrite
         );
     }
@@ -64,16 +64,16 @@ internal static class LeaseEndpoints
     /// Decides whether a lease request that was granted no jobs fails as a whole. Returns the problem, or null to respond with
     /// 200, for example because the results of its <c>finish</c> tokens must be reported.
     /// </summary>
-    private static Problem? RequestProblem(IReadOnlyList<LeaseVerbResults> finished, Problem? refused)
+    private static Problem? RequestProblem(IReadOnlyList<LeaseVerbResults> finished, Problem? rejected)
     {
         // If the outcome of leasing is unknown, fail the whole request. The results of its `finish` items, such as acks, are not
         // lost, because a retry with the same idempotency key returns them.
-        if (refused?.Code == ProblemCode.OutcomeUnknown)
-            return refused;
-        if (refused?.Code == ProblemCode.IdempotencyConflict && finished.All(verb => verb.AreReplayed))
-            return refused;
+        if (rejected?.Code == ProblemCode.OutcomeUnknown)
+            return rejected;
+        if (rejected?.Code == ProblemCode.IdempotencyConflict && finished.All(verb => verb.AreReplayed))
+            return rejected;
         return finished.All(verb => verb.CommonFailure is not null)
-            ? finished.Select(Outcomes.Refused).FirstOrDefault() ?? refused
+            ? finished.Select(Outcomes.Rejected).FirstOrDefault() ?? rejected
             : null;
     }
 

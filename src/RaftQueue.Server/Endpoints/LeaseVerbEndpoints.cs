@@ -38,8 +38,8 @@ internal static class LeaseVerbEndpoints
         if (results.HasForbidden)
             RequestAudit.NoteForbiddenLeases(context);
         context.MarkDecided(results.Decided);
-        if (Outcomes.Refused(results) is { } refused)
-            return refused;
+        if (Outcomes.Rejected(results) is { } rejected)
+            return rejected;
         return await context.WriteAsync(StatusCodes.Status200OK, (request, results), static (reply, done) =>
         {
             reply.BeginObject();

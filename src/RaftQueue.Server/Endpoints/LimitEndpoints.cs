@@ -40,7 +40,7 @@ internal static class LimitEndpoints
         routes.MapDelete("/v1/limits/{name}", server.Handle(AccessPolicy.Operate, WorkLane.Finishing, DeleteAsync));
     }
 
-    private static Problem NotFound => Outcomes.Refused(ResultCode.LimitNotFound)!;
+    private static Problem NotFound => Outcomes.Rejected(ResultCode.LimitNotFound)!;
 
     private static byte[] NameOf(RequestContext context) =>
         Encoding.UTF8.GetBytes(context.Http.Request.RouteValues["name"] as string ?? "");
@@ -70,8 +70,8 @@ internal static class LimitEndpoints
         context.ReleaseScratch();
         ShardOutcomes outcomes = await context.Services.Limits.PutAsync(context.Caller, name, request.Limit);
         context.MarkDecided(outcomes.Decided);
-        if (Outcomes.Refused(outcomes) is { } refused)
-            return refused;
+        if (Outcomes.Rejected(outcomes) is { } rejected)
+            return rejected;
         int status = new ResourceOutcome(outcomes.Overall).IsCreated() ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         return await context.WriteAsync(status, context.Server.Clock.WallUnixMs, (reply, _) =>
         {
@@ -82,15 +82,15 @@ internal static class LimitEndpoints
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown)
+        if (context.RejectQuery() is { } unknown)
             return unknown;
         byte[] name = NameOf(context);
         if (!LimitName.IsValidSettingName(name))
             return NotFound;
         ShardOutcomes outcomes = await context.Services.Limits.PutAsync(context.Caller, name, null);
         context.MarkDecided(outcomes.Decided);
-        if (Outcomes.Refused(outcomes) is { } refused)
-            return refused;
+        if (Outcomes.Rejected(outcomes) is { } rejected)
+            return rejected;
         context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;
     }

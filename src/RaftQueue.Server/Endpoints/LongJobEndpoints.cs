@@ -26,12 +26,12 @@ internal static class LongJobEndpoints
         if (context.Caller != Caller.Anonymous && !context.Caller.Roles.HasFlag(Roles.Complete))
             context.Audit = new RequestAudit(context, AccessPolicy.Operate, ClientProtocol.Api);
         bool hasBody = RequestContext.HasBody(context.Http);
-        if ((hasBody ? await context.ReceiveAsync() : context.RefuseQuery()) is { } receiveError)
+        if ((hasBody ? await context.ReceiveAsync() : context.RejectQuery()) is { } receiveError)
             return receiveError;
         if (context.ReadKey(out IdempotencyKey? key) is { } keyError)
             return keyError;
         if (!JobEndpoints.TryReadId(context, out JobId id))
-            return Outcomes.Refused(ResultCode.JobNotFound);
+            return Outcomes.Rejected(ResultCode.JobNotFound);
         var request = new CompleteRequest(context.Server.Limits, context.Scratch, context.Caller, id, key);
         if (context.Scratch.Body.Length > 0 && context.Parse(request) is { } invalid)
             return invalid;

@@ -68,8 +68,8 @@ internal static class OperationEndpoints
         context.ReleaseScratch();
         ShardOutcomes begun = await sent;
         context.MarkDecided(begun.Decided);
-        if (Outcomes.Refused(begun) is { } refused)
-            return refused;
+        if (Outcomes.Rejected(begun) is { } rejected)
+            return rejected;
         return await context.WriteAsync(
             StatusCodes.Status202Accepted,
             new JsonObject { ["operation"] = $"{OperationService.NameOf(begun)}" }

@@ -58,12 +58,12 @@ internal static class QueueEndpoints
         if (context.ReadConsistency(out ReadConsistency consistency) is { } error)
             return error;
         if (context.ReadQueue(out byte[] queue) is not null)
-            return Outcomes.Refused(ResultCode.QueueNotFound);
+            return Outcomes.Rejected(ResultCode.QueueNotFound);
         ReadOutcome read = await context.Services.Queues.GetAsync(context.Caller, queue, consistency, CancellationToken.None);
         if (context.MarkRead(read) is { } undecided)
             return undecided;
         if (!read.Found)
-            return Outcomes.Refused(ResultCode.QueueNotFound);
+            return Outcomes.Rejected(ResultCode.QueueNotFound);
         return await Listing.WriteAsync(context, read);
     }
 
@@ -121,7 +121,7 @@ internal static class QueueEndpoints
         if (query.End() is { } error)
             return error;
         if (context.ReadQueue(out byte[] queue) is not null)
-            return Outcomes.Refused(ResultCode.QueueNotFound);
+            return Outcomes.Rejected(ResultCode.QueueNotFound);
         return await context.RespondAsync(
             context.Services.Queues.DeleteAsync(context.Caller, queue, isForced),
             static (deleted, _) =>

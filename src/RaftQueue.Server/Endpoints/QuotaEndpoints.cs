@@ -25,7 +25,7 @@ internal static class QuotaEndpoints
         routes.MapDelete("/v1/quotas/{pattern}", server.Handle(AccessPolicy.Admin, WorkLane.Finishing, DeleteAsync));
     }
 
-    private static Problem NotFound => Outcomes.Refused(ResultCode.QuotaNotFound)!;
+    private static Problem NotFound => Outcomes.Rejected(ResultCode.QuotaNotFound)!;
 
     /// <summary>Returns null if the pattern is not valid.</summary>
     private static string? PatternOf(RequestContext context) =>
@@ -93,7 +93,7 @@ internal static class QuotaEndpoints
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown)
+        if (context.RejectQuery() is { } unknown)
             return unknown;
         if (PatternOf(context) is not { } pattern)
             return NotFound;

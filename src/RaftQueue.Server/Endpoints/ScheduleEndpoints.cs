@@ -50,7 +50,7 @@ internal static class ScheduleEndpoints
         );
     }
 
-    private static Problem NotFound => Outcomes.Refused(ResultCode.ScheduleNotFound)!;
+    private static Problem NotFound => Outcomes.Rejected(ResultCode.ScheduleNotFound)!;
 
     private static byte[] NameOf(RequestContext context) =>
         Encoding.UTF8.GetBytes(context.Http.Request.RouteValues["name"] as string ?? "");
@@ -82,8 +82,8 @@ internal static class ScheduleEndpoints
         Task<ShardOutcomes> sent = context.Services.Schedules.PutAsync(context.Caller, request.Definition!);
         context.ReleaseScratch();
         ShardOutcomes outcomes = await sent;
-        if (Outcomes.Refused(outcomes) is { } refused)
-            return refused;
+        if (Outcomes.Rejected(outcomes) is { } rejected)
+            return rejected;
         context.MarkDecided(outcomes.Decided);
         bool isMoved = outcomes.AppliedCount > 1;
         var put = new ResourceOutcome(outcomes.Overall);
@@ -93,15 +93,15 @@ internal static class ScheduleEndpoints
 
     private static async Task<Problem?> DeleteAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown)
+        if (context.RejectQuery() is { } unknown)
             return unknown;
         byte[] name = NameOf(context);
         if (!QueueName.IsValid(name))
             return NotFound;
         ShardOutcomes outcomes = await context.Services.Schedules.DeleteAsync(context.Caller, name);
         context.MarkDecided(outcomes.Decided);
-        if (Outcomes.Refused(outcomes) is { } refused)
-            return refused;
+        if (Outcomes.Rejected(outcomes) is { } rejected)
+            return rejected;
         context.Http.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;
     }

@@ -27,7 +27,7 @@ internal static class SqsEndpoint
         "SQS",
         static request => AccessKeyId(request.Headers.Authorization.ToString()),
         AcceptsSessions: false,
-        static (http, problem) => WriteAsync(http, SqsFrontEnd.Refuse(TargetOf(http), http.TraceIdentifier, ErrorOf(problem)))
+        static (http, problem) => WriteAsync(http, SqsFrontEnd.Reject(TargetOf(http), http.TraceIdentifier, ErrorOf(problem)))
     );
 
     /// <summary>The front end applies the policy of the action, which is only known once the body has been read.</summary>

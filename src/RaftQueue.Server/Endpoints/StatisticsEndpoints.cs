@@ -113,7 +113,7 @@ internal static class StatisticsEndpoints
 
     private static async Task<Problem?> GetWorkersAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown)
+        if (context.RejectQuery() is { } unknown)
             return unknown;
         (ReadOutcome read, IEnumerable<WorkerActivity> workers) = await context.Services.Statistics.ReadWorkersAsync(
             context.Caller

@@ -22,7 +22,7 @@ internal static class ThroughputEndpoint
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown)
+        if (context.RejectQuery() is { } unknown)
             return unknown;
         long now = context.Server.Clock.WallUnixMs;
         long until = now - (now % JobCounts.StepMs);

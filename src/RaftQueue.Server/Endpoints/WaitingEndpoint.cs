@@ -22,7 +22,7 @@ internal static class WaitingEndpoint
 
     private static async Task<Problem?> GetAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown)
+        if (context.RejectQuery() is { } unknown)
             return unknown;
         using var timeout = new CancellationTokenSource(PeerTimeout);
         SortedDictionary<string, SortedSet<string>> workers = await context.Services.Activity.ReadWaitingWorkersAsync(

@@ -42,9 +42,9 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     public HostNames HostNames { get; } = new(options, node.Status);
 
     public RequestLimiter Limiter { get; } =
-        new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes, refusals: node.Refusals);
+        new((long)options.HttpLimits.MaxBodiesMiB << 20, options.Limits.BodyBytes, rejections: node.Rejections);
 
-    public ResponseMemory Responses { get; } = new((long)options.HttpLimits.MaxResponsesMiB << 20, node.Refusals);
+    public ResponseMemory Responses { get; } = new((long)options.HttpLimits.MaxResponsesMiB << 20, node.Rejections);
 
     public ObjectPool<RequestScratch> Scratch { get; } = ObjectPool.Create<RequestScratch>();
 
@@ -87,7 +87,7 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
     {
         if (!connection.IsOverShare && connections.MayBeginWork(connection))
             return true;
-        node.Refusals.Add(Bound.Connections);
+        node.Rejections.Add(Bound.Connections);
         return false;
     }
 

@@ -7,12 +7,12 @@ namespace RaftQueue.Server.Http;
 /// <param name="Name">The protocol's name in the log.</param>
 /// <param name="TokenOf">Returns the token that a request carries, or an empty span.</param>
 /// <param name="AcceptsSessions">Whether a session cookie can take the place of the token.</param>
-/// <param name="RefuseAsync">Sends an error response in the format that this kind of client expects.</param>
+/// <param name="RejectAsync">Sends an error response in the format that this kind of client expects.</param>
 internal sealed record ClientProtocol(
     string Name,
     Func<HttpRequest, ReadOnlySpan<char>> TokenOf,
     bool AcceptsSessions,
-    Func<HttpContext, Problem, Task> RefuseAsync
+    Func<HttpContext, Problem, Task> RejectAsync
 )
 {
     private const string Scheme = "Bearer ";

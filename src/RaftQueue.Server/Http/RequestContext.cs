@@ -51,7 +51,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
 
     /// <summary>Same as <see cref="ReceiveBodyAsync"/>, but also rejects any query parameters.</summary>
     public ValueTask<Problem?> ReceiveAsync(bool allowMessagePack = false) =>
-        RefuseQuery() is { } unknown ? ValueTask.FromResult<Problem?>(unknown) : ReceiveBodyAsync(allowMessagePack);
+        RejectQuery() is { } unknown ? ValueTask.FromResult<Problem?>(unknown) : ReceiveBodyAsync(allowMessagePack);
 
     /// <summary>
     /// Receives a required body into <see cref="RequestScratch.Body"/>. Returns null on success, or else the problem to respond
@@ -115,7 +115,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     public async ValueTask<Problem?> ReceiveOptionalAsync(Func<RequestScratch, BodyRequest> createRequest)
     {
         if (!HasBody(http))
-            return RefuseQuery();
+            return RejectQuery();
         return await ReceiveAsync() ?? (Scratch.Body.Length == 0 ? null : Parse(createRequest(Scratch)));
     }
 
@@ -130,7 +130,7 @@ internal sealed class RequestContext(HttpContext http, ServerContext server) : I
     }
 
     /// <summary>Returns a problem if the URL has query parameters, and null otherwise.</summary>
-    public Problem? RefuseQuery() => http.Request.QueryString.HasValue ? new QueryParameters(http.Request).End() : null;
+    public Problem? RejectQuery() => http.Request.QueryString.HasValue ? new QueryParameters(http.Request).End() : null;
 
     /// <summary>
     /// Reads the request's idempotency key, which is null if the client sent none. Call this after the body has been received.

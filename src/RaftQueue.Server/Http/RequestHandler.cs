@@ -72,7 +72,7 @@ internal static class RequestHandler
             server.Enter();
             try
             {
-                Problem? problem = await RefuseAsync(context, protocol, policy);
+                Problem? problem = await RejectAsync(context, protocol, policy);
                 context.Account.ShareName = context.Caller.ShareName ?? "";
                 if (problem is null)
                 {
@@ -122,7 +122,7 @@ internal static class RequestHandler
             : new Problem(ProblemCode.NotFound, $"No resource exists at {http.Request.Path}.");
 
     /// <summary>Checks the host name, token, origin and role. Returns null if the request is allowed.</summary>
-    private static async ValueTask<Problem?> RefuseAsync(RequestContext context, ClientProtocol protocol, AccessPolicy policy)
+    private static async ValueTask<Problem?> RejectAsync(RequestContext context, ClientProtocol protocol, AccessPolicy policy)
     {
         (HttpRequest request, ServerContext server) = (context.Http.Request, context.Server);
         if (server.Tokens.Length == 0)
@@ -162,7 +162,7 @@ internal static class RequestHandler
         // A client that does not read could otherwise make the node produce and discard results for its pipelined requests.
         if (context.Account.HasDiscarded)
             context.Http.Response.Headers.Connection = "close";
-        return protocol.RefuseAsync(context.Http, problem);
+        return protocol.RejectAsync(context.Http, problem);
     }
 
     private static void Begin(RequestContext context, OpenConnection connection)

@@ -35,8 +35,8 @@ internal enum WorkLane
 /// How long a request waits for capacity. A request that finishes a job waits five times as long, because the job's lease would
 /// otherwise expire.
 /// </param>
-/// <param name="refusals">Where a timeout is recorded.</param>
-internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs = 2_000, RecentRefusals? refusals = null)
+/// <param name="rejections">Where a timeout is recorded.</param>
+internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs = 2_000, RecentRejections? rejections = null)
 {
     /// <summary>Bodies up to this size are not counted, because the connection limit already bounds them.</summary>
     private const int UnlimitedBytes = 16 * 1024;
@@ -71,7 +71,7 @@ internal sealed class RequestLimiter(long maxBytes, int maxBodyBytes, int waitMs
         if (await memory.AcquireAsync(caller.ShareName, bytes, timeout.Token) is { } awaited)
             return awaited;
         requestAborted.ThrowIfCancellationRequested();
-        refusals?.Add(Bound.RequestBodyBytes);
+        rejections?.Add(Bound.RequestBodyBytes);
         return null;
     }
 

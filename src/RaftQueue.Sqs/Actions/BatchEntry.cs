@@ -18,9 +18,9 @@ internal sealed class BatchEntry(string id, RequestFields fields)
     {
         IReadOnlyList<RequestFields> items = context.Fields.Items("Entries", $"{action}RequestEntry");
         if (items.Count == 0)
-            throw Refused("EmptyBatchRequest", "There should be at least one entry in the request.");
+            throw Rejected("EmptyBatchRequest", "There should be at least one entry in the request.");
         if (items.Count > context.Limits.Messages)
-            throw Refused(
+            throw Rejected(
                 "TooManyEntriesInBatchRequest",
                 $"Maximum number of entries per request are {context.Limits.Messages}. You have sent {items.Count}."
             );
@@ -35,12 +35,12 @@ internal sealed class BatchEntry(string id, RequestFields fields)
         foreach (BatchEntry entry in entries)
         {
             if (entry.Id.Length is 0 or > 80 || !entry.Id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
-                throw Refused(
+                throw Rejected(
                     "InvalidBatchEntryId",
                     "A batch entry id must have 1 to 80 letters, digits, hyphens and underscores."
                 );
             if (!ids.Add(entry.Id))
-                throw Refused("BatchEntryIdsNotDistinct", $"Id {entry.Id} repeated.");
+                throw Rejected("BatchEntryIdsNotDistinct", $"Id {entry.Id} repeated.");
             Parameters.CheckEntry(action, entry.Fields);
         }
 
@@ -108,5 +108,5 @@ internal sealed class BatchEntry(string id, RequestFields fields)
 
     private string Id => id;
 
-    private static SqsException Refused(string name, string message) => new(new SqsError(400, name, message));
+    private static SqsException Rejected(string name, string message) => new(new SqsError(400, name, message));
 }

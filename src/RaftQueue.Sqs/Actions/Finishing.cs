@@ -196,7 +196,7 @@ internal static class Finishing
                 () => BatchOf(context, verb, handles, leaseMs),
                 context.CallerGone
             );
-            context.IsDenied |= results.Any(static result => result.Refusal == ResultCode.Forbidden);
+            context.IsDenied |= results.Any(static result => result.Rejection == ResultCode.Forbidden);
             return results;
         }
         catch (AccessDeniedException denied) when (!denied.IsRevoked)
@@ -235,7 +235,7 @@ internal static class Finishing
         {
             LeaseVerbState.Ok => null,
             LeaseVerbState.NotApplied or LeaseVerbState.Unknown => NoLeader,
-            _ => result.Refusal == ResultCode.Forbidden ? ForeignHandle : BadHandle,
+            _ => result.Rejection == ResultCode.Forbidden ? ForeignHandle : BadHandle,
         };
 
     /// <summary>A change of one message's visibility timeout.</summary>

@@ -10,15 +10,15 @@ namespace RaftQueue.Storage;
 public sealed class ReadOnlyDisk : SystemDisk
 {
     public override IDiskFile Open(string path, bool create) =>
-        create ? throw Refused(path) : new PortableFile(path, OpenHandle(path));
+        create ? throw Rejected(path) : new PortableFile(path, OpenHandle(path));
 
-    public override void CreateDirectory(string path) => throw Refused(path);
+    public override void CreateDirectory(string path) => throw Rejected(path);
 
-    public override void Rename(string from, string to) => throw Refused(from);
+    public override void Rename(string from, string to) => throw Rejected(from);
 
-    public override void Delete(string path) => throw Refused(path);
+    public override void Delete(string path) => throw Rejected(path);
 
-    public override void SyncDirectory(string path) => throw Refused(path);
+    public override void SyncDirectory(string path) => throw Rejected(path);
 
     /// <summary>Holds a shared lock on DIR/lock, which must exist. No node can start until the result is disposed.</summary>
     /// <exception cref="DirectoryInUseException">A node is using the directory.</exception>
@@ -39,5 +39,5 @@ public sealed class ReadOnlyDisk : SystemDisk
     private static SafeFileHandle OpenHandle(string path) =>
         Try("open", path, () => File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.Read));
 
-    private static InvalidOperationException Refused(string path) => new($"'{path}' cannot be changed through a read-only disk");
+    private static InvalidOperationException Rejected(string path) => new($"'{path}' cannot be changed through a read-only disk");
 }

@@ -13,7 +13,7 @@ internal sealed record GoodbyeMessage(GoodbyeMessage.Cause Why, string Reason) :
         Closing = 0,
 
         /// <summary>The sender does not allow the recipient to connect. <see cref="Reason"/> explains why.</summary>
-        Refused = 1,
+        Rejected = 1,
 
         /// <summary>The two nodes already have a connection.</summary>
         Duplicate = 2,
@@ -31,13 +31,13 @@ internal sealed record GoodbyeMessage(GoodbyeMessage.Cause Why, string Reason) :
     public static int FieldCount => 2;
 
     /// <summary>
-    /// Reads the fields. A cause that a newer release added is read as <see cref="Cause.Refused"/>, so the recipient logs the
+    /// Reads the fields. A cause that a newer release added is read as <see cref="Cause.Rejected"/>, so the recipient logs the
     /// reason and dials again.
     /// </summary>
     public static GoodbyeMessage ReadFields(ref MessagePackReader reader)
     {
         var cause = (Cause)reader.ReadByte();
-        return new GoodbyeMessage(Enum.IsDefined(cause) ? cause : Cause.Refused, reader.ReadText());
+        return new GoodbyeMessage(Enum.IsDefined(cause) ? cause : Cause.Rejected, reader.ReadText());
     }
 
     public void WriteFields(ref MessagePackWriter writer)

@@ -25,7 +25,7 @@ public interface IPeerHandler
     /// call repeats with each retry, every two seconds. <paramref name="peer"/> is null if the connecting side is not yet
     /// identified.
     /// </summary>
-    void Refused(NodeId? peer, string reason);
+    void Rejected(NodeId? peer, string reason);
 
     /// <summary>
     /// Called after each attempt to connect to a disconnected peer that fails without a rejection, such as a host name that does

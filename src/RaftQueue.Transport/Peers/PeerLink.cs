@@ -41,7 +41,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         /// The connection was rejected for a reason that a quick retry will not fix, such as different settings or failed
         /// authentication.
         /// </summary>
-        Refused,
+        Rejected,
     }
 
     public NodeId Peer { get; } = peer;
@@ -73,13 +73,13 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
     public async Task AcceptAsync(PeerConnection connection, HelloMessage hello, Handshake mine, CancellationToken handshakeLimit)
     {
         PeerConnection? rival = _current is { } inUse && !IsOfSameProcess(inUse, hello) ? inUse : null;
-        GoodbyeMessage? refusal =
+        GoodbyeMessage? rejection =
             rival is not null && await PingAsync(rival)
                 ? RejectDuplicateProcess(rival)
                 : TryAdopt(connection, hello, mine, rival);
-        if (refusal is not null)
+        if (rejection is not null)
         {
-            await connection.SendGoodbyeAsync(refusal, handshakeLimit);
+            await connection.SendGoodbyeAsync(rejection, handshakeLimit);
             return;
         }
 
@@ -280,7 +280,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
                     continue;
                 // The duration of the dial counts toward the pause, so that a silent peer is dialed almost continuously.
                 int remainingMs = (int)Math.Max(options.MinRetryMs, pause - (Environment.TickCount64 - startedMs));
-                await Task.Delay(result == DialResult.Refused ? options.RefusedRetryMs : remainingMs, _stopping.Token);
+                await Task.Delay(result == DialResult.Rejected ? options.RejectedRetryMs : remainingMs, _stopping.Token);
                 if (result == DialResult.Failed)
                     pause = Math.Min(2 * pause, options.MaxRetryMs);
             }
@@ -316,7 +316,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             var hello = new HelloMessage(ConnectionPurpose.Peer, insist, handler.OurHandshake(Peer)) { WantsMtuProbe = true };
             HandshakeResult response = await Connector.HandshakeAsync(connection, hello, _stopping.Token);
             if (response.Theirs is null)
-                return Refused(response);
+                return Rejected(response);
             lock (_gate)
             {
                 if (_dialing != connection || _stopped)
@@ -331,9 +331,9 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         }
         catch (AuthenticationException exception)
         {
-            handler.Refused(Peer, $"{Address}: {exception.Message}");
+            handler.Rejected(Peer, $"{Address}: {exception.Message}");
             // An I/O error during authentication may only mean that the peer exited, so retry at the normal rate.
-            return exception.InnerException is IOException ? DialResult.Failed : DialResult.Refused;
+            return exception.InnerException is IOException ? DialResult.Failed : DialResult.Rejected;
         }
         catch (Exception exception) when (PeerConnection.IsConnectionError(exception))
         {
@@ -365,7 +365,7 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
         }
     }
 
-    private DialResult Refused(HandshakeResult response)
+    private DialResult Rejected(HandshakeResult response)
     {
         switch (response.Cause)
         {
@@ -377,8 +377,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
                 lock (_gate)
                     (waits, _waitsForRival) = (_waitsForRival, false);
                 if (!waits)
-                    handler.AlreadyRunning(options.Self, response.Refusal);
-                return DialResult.Refused;
+                    handler.AlreadyRunning(options.Self, response.Rejection);
+                return DialResult.Rejected;
             case GoodbyeMessage.Cause.Duplicate:
                 lock (_gate)
                 {
@@ -389,8 +389,8 @@ internal sealed class PeerLink(NodeId peer, string address, TransportOptions opt
             case GoodbyeMessage.Cause.Closing:
                 return DialResult.Failed;
             default:
-                handler.Refused(Peer, response.Refusal);
-                return response.Cause is null ? DialResult.Refused : DialResult.Failed;
+                handler.Rejected(Peer, response.Rejection);
+                return response.Cause is null ? DialResult.Rejected : DialResult.Failed;
         }
     }
 }

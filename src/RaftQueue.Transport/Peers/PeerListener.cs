@@ -82,7 +82,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             {
                 if (_stopping.IsCancellationRequested)
                     return;
-                handler.Refused(null, $"accept failed: {exception.Message}");
+                handler.Rejected(null, $"accept failed: {exception.Message}");
                 await Task.Delay(PauseAfterAcceptErrorMs);
             }
             catch (Exception exception)
@@ -108,7 +108,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             return;
         string caller = NameOf(socket);
         connection.Dispose();
-        handler.Refused(null, $"{caller}: the limit of {MaxConnections} inbound connections has been reached");
+        handler.Rejected(null, $"{caller}: the limit of {MaxConnections} inbound connections has been reached");
     }
 
     private async Task HandleAsync(
@@ -133,11 +133,11 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             if (!await CheckHandshakeAsync(connection, hello.Handshake, mine, handler, limit.Token))
                 return;
             PeerLink? link = find(hello.Handshake.Node);
-            string? refusal = link is null
-                ? RefuseNonMember(hello.Handshake, handler)
+            string? rejection = link is null
+                ? RejectNonMember(hello.Handshake, handler)
                 : CheckCertificate(connection, link, handler) ?? CheckPurpose(hello, handler);
-            if (refusal is not null)
-                await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, refusal), limit.Token);
+            if (rejection is not null)
+                await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Rejected, rejection), limit.Token);
             else if (hello.Purpose == ConnectionPurpose.Peer)
                 await link!.AcceptAsync(connection, hello, mine, limit.Token);
             else
@@ -176,12 +176,12 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
                 && hello.Handshake.Node == connection.RemoteNode
             )
                 return hello;
-            handler.Refused(null, $"{caller}: invalid hello message");
+            handler.Rejected(null, $"{caller}: invalid hello message");
         }
         catch (OperationCanceledException) when (!_stopping.IsCancellationRequested)
         {
             _handshakeTimeout.Expired(allowedMs);
-            handler.Refused(null, $"{caller}: no hello within {allowedMs} ms");
+            handler.Rejected(null, $"{caller}: no hello within {allowedMs} ms");
         }
         catch (Exception exception) when (exception is EndOfStreamException || exception.InnerException is SocketException)
         {
@@ -190,7 +190,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         }
         catch (Exception exception) when (exception is IOException or AuthenticationException)
         {
-            handler.Refused(null, $"{caller}: {exception.Message}");
+            handler.Rejected(null, $"{caller}: {exception.Message}");
         }
 
         return null;
@@ -211,16 +211,16 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         string? difference = Handshake.Compare(mine, theirs);
         if (difference is null)
             return true;
-        handler.Refused(theirs.Node, difference);
+        handler.Rejected(theirs.Node, difference);
         // A prerelease would find our handshake compatible.
         if (Handshake.RejectPrerelease(theirs) is { } reason)
-            await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, reason), limit);
+            await connection.SendGoodbyeAsync(new GoodbyeMessage(GoodbyeMessage.Cause.Rejected, reason), limit);
         else
             await connection.WriteAsync(FrameKind.HelloReply, mine, limit);
         return false;
     }
 
-    private string RefuseNonMember(Handshake theirs, IPeerHandler handler)
+    private string RejectNonMember(Handshake theirs, IPeerHandler handler)
     {
         handler.UnknownPeerDialed(theirs);
         return $"node {theirs.Node} is not a member on node {options.Self}";
@@ -237,7 +237,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
             return null;
         string reason =
             $"node {link.Peer} presented a certificate that is not valid for its address {link.Address} (see PeerTls)";
-        handler.Refused(link.Peer, reason);
+        handler.Rejected(link.Peer, reason);
         return reason;
     }
 
@@ -247,7 +247,7 @@ internal sealed class PeerListener(TransportOptions options) : IDisposable
         if (Enum.IsDefined(hello.Purpose))
             return null;
         string reason = $"node {options.Self} runs an earlier release that has no connections of purpose {(byte)hello.Purpose}";
-        handler.Refused(hello.Handshake.Node, reason);
+        handler.Rejected(hello.Handshake.Node, reason);
         return reason;
     }
 

@@ -20,7 +20,7 @@ internal sealed class TransferClient(TransportOptions options, Func<NodeId, Peer
             var hello = new HelloMessage(ConnectionPurpose.Transfer, false, handler().OurHandshake(from));
             HandshakeResult response = await connector.HandshakeAsync(connection, hello, cancellation);
             if (response.Theirs is null)
-                return new TransferOpening(TransferOutcome.Refused, null, response.Refusal);
+                return new TransferOpening(TransferOutcome.Refused, null, response.Rejection);
             connection.CompleteHandshake(hello.Handshake, response.Theirs, handler());
             // The idle timeout grows for a slow sender, but a dead link is still detected in the initial time.
             connection.AcknowledgmentTimeout.Set(options.TransferIdleMs, keepAlive: true);

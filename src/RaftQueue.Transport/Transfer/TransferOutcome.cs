@@ -12,5 +12,6 @@ public enum TransferOutcome : byte
     Unreachable = 2,
 
     /// <summary>One side rejected the connection, for example because the nodes' settings differ.</summary>
+    /// <remarks>The name appears in log messages.</remarks>
     Refused = 3,
 }

@@ -150,7 +150,7 @@ internal sealed class BenchConnection(BenchTally tally, BenchOptions options, Ur
                     return false;
                 }
 
-                Interlocked.Increment(ref tally.Refused);
+                Interlocked.Increment(ref tally.Rejected);
                 if (tally.IsTimeUp)
                     return false;
                 Thread.Sleep(RetryPauseMs);

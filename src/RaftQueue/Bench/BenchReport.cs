@@ -80,8 +80,8 @@ internal sealed record BenchReport
 
         writer.WriteLine($"all servers CPU {ServersTime:0.00} s, {PerJob(ServersTime):0.0} µs per job");
         writer.WriteLine($"load generator CPU {OwnProcessorTime.TotalSeconds:0.00} s");
-        if (Tally.Refused > 0)
-            writer.WriteLine($"rejected and retried: {Tally.Refused:N0} requests");
+        if (Tally.Rejected > 0)
+            writer.WriteLine($"rejected and retried: {Tally.Rejected:N0} requests");
         if (Tally.Unknown > 0)
             writer.WriteLine($"outcome unknown: {Tally.Unknown:N0} requests");
         if (Options.Mode == BenchMode.Cycle && Tally.Acked < Tally.Enqueued)
@@ -120,7 +120,7 @@ internal sealed record BenchReport
                 ["residentBytes"] = server.ResidentBytes,
             }),
             ["ownCpuSeconds"] = OwnProcessorTime.TotalSeconds,
-            ["rejected"] = Tally.Refused,
+            ["rejected"] = Tally.Rejected,
             ["unknown"] = Tally.Unknown,
             ["failure"] = Tally.Failure,
         };

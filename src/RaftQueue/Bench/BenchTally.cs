@@ -15,7 +15,7 @@ internal sealed class BenchTally(BenchOptions options)
     public long Acked;
 
     /// <summary>The number of requests that were rejected and retried.</summary>
-    public long Refused;
+    public long Rejected;
 
     /// <summary>The number of requests with an unknown outcome. Their jobs count as not done.</summary>
     public long Unknown;

@@ -22,7 +22,7 @@ internal static class QueueNames
             // without an explicit help name, the help page would fetch the queue names and list them as the allowed values
             argument.HelpName ??= argument.Name;
             argument.CompletionSources.Add(Complete);
-            argument.Validators.Add(RefuseOptions);
+            argument.Validators.Add(RejectOptions);
         }
 
         foreach (Option option in command.Options.Where(option => option.Name == "--queue"))
@@ -31,7 +31,7 @@ internal static class QueueNames
             Install(child);
     }
 
-    private static void RefuseOptions(ArgumentResult result)
+    private static void RejectOptions(ArgumentResult result)
     {
         if (result.Tokens.FirstOrDefault(token => token.Value.StartsWith("--", StringComparison.Ordinal)) is { } unknown)
             result.AddError($"unknown option {unknown.Value}.");

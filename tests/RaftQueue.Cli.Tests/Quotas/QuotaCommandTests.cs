@@ -14,9 +14,9 @@ public sealed class QuotaCommandTests(LocalCluster cluster) : IClassFixture<Loca
             (await cluster.CommandAsync("quotas", "set", "team-*", "--max-queues", "1", "--max-bytes", "1.5MiB")).Ok().Trim()
         );
         (await cluster.CommandAsync("enqueue", "team-a", "1")).Ok();
-        Run.Result refused = await cluster.CommandAsync("enqueue", "team-b", "1");
-        Assert.Equal(1, refused.Code);
-        Assert.Matches("(?s)quota_exceeded: .*'raftqueue quotas' shows", refused.Error);
+        Run.Result rejected = await cluster.CommandAsync("enqueue", "team-b", "1");
+        Assert.Equal(1, rejected.Code);
+        Assert.Matches("(?s)quota_exceeded: .*'raftqueue quotas' shows", rejected.Error);
         Assert.Matches(@"team-\* +1 of 1 \(100%\) +\d+ B of 1.5 MiB \(0%\)", (await cluster.CommandAsync("quotas")).Ok());
 
         JsonElement raised = await cluster.JsonAsync("quotas", "set", "team-*", "--max-queues", "2");

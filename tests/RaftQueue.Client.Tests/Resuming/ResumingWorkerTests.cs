@@ -137,9 +137,9 @@ public sealed class ResumingWorkerTests : IDisposable
     [Fact]
     public async Task AStepOutlastsTheClientsRetries()
     {
-        int refusals = 0;
+        int rejections = 0;
         _queue.Before = request =>
-            request.Path == "/v1/leases/extend" && refusals++ == 0 ? FakeServers.Problem(401, "unauthorized") : null;
+            request.Path == "/v1/leases/extend" && rejections++ == 0 ? FakeServers.Problem(401, "unauthorized") : null;
         await RunAsync(run => run.StepAsync("a", () => Task.CompletedTask));
         Assert.Equal((1, 1), (_queue.Calls("extend").Count, _queue.Calls("ack").Count));
     }

@@ -113,10 +113,10 @@ public sealed class DependencyTests : IDisposable
     public async Task AnUnknownDependencyRejectsTheWholeBatch()
     {
         NewJob[] jobs = [new NewJob(), new NewJob { DependsOn = ["unknown"] }];
-        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() =>
+        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() =>
             Queue.Client.EnqueueBatchAsync("parts", jobs)
         );
-        Assert.Equal(("job_not_found", 404, false), (refused.Code, refused.Status, refused.IsOutcomeUnknown));
+        Assert.Equal(("job_not_found", 404, false), (rejected.Code, rejected.Status, rejected.IsOutcomeUnknown));
         Assert.Empty(Queue.Jobs);
     }
 
@@ -128,9 +128,9 @@ public sealed class DependencyTests : IDisposable
             Cron = "@weekly",
             Job = new NewJob { DependsOn = ["test-1"] },
         };
-        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() =>
+        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() =>
             Queue.Client.PutScheduleAsync("weekly", weekly)
         );
-        Assert.Equal("invalid_request", refused.Code);
+        Assert.Equal("invalid_request", rejected.Code);
     }
 }

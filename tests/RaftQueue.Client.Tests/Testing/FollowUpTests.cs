@@ -7,7 +7,7 @@ namespace RaftQueue.Testing.Tests;
 /// <summary>Tests which follow-up jobs a hosted handler enqueues for each possible outcome.</summary>
 public sealed class FollowUpTests
 {
-    public sealed record Order(string Ending, string? Refused = null);
+    public sealed record Order(string Ending, string? Rejected = null);
 
     public sealed class OrderHandler : IJobHandler<Order>
     {
@@ -16,7 +16,7 @@ public sealed class FollowUpTests
         public Task HandleAsync(Order job, JobContext context, CancellationToken cancellationToken)
         {
             NewJob Options(string queue) =>
-                new() { Delay = TimeSpan.FromDays(1), DependsOn = job.Refused == queue ? ["unknown"] : null };
+                new() { Delay = TimeSpan.FromDays(1), DependsOn = job.Rejected == queue ? ["unknown"] : null };
             context.Then("parcels", "ship", Options("parcels"));
             context.ThenIfDead("apologies", "sorry", Options("apologies"));
             context.Outcome = job.Ending switch
@@ -87,16 +87,16 @@ public sealed class FollowUpTests
     [InlineData(1, JobState.Dead, "apologies")]
     public async Task AnInvalidFollowUpIsFatalButAMiddlewareErrorIsNot(int maxAttempts, JobState state, string queues)
     {
-        (Job job, string followUps) = await RunAsync(new Order("done", Refused: "parcels"), maxAttempts);
+        (Job job, string followUps) = await RunAsync(new Order("done", Rejected: "parcels"), maxAttempts);
         Assert.Equal((JobState.Dead, "apologies"), (job.State, followUps));
         (job, followUps) = await RunAsync(new Order("done"), maxAttempts, new RejectingMiddleware("parcels"));
         Assert.Equal((state, queues), (job.State, followUps));
     }
 
     [Fact]
-    public async Task ARefusedFollowUpDoesNotReviveADeadJob()
+    public async Task ARejectedFollowUpDoesNotReviveADeadJob()
     {
-        (Job job, string followUps) = await RunAsync(new Order("dead", Refused: "apologies"), maxAttempts: 2);
+        (Job job, string followUps) = await RunAsync(new Order("dead", Rejected: "apologies"), maxAttempts: 2);
         Assert.Equal((JobState.Dead, ""), (job.State, followUps));
         Assert.Matches("(?s)job_not_found.*card declined", job.Error);
         (job, followUps) = await RunAsync(new Order("dead"), maxAttempts: 2, new RejectingMiddleware("apologies"));

@@ -111,10 +111,10 @@ public sealed class TestQueueTests
         EnqueuedJob second = await queue.Client.EnqueueAsync("mail", once);
         Assert.Equal((first.Id, true), (second.Id, second.Duplicate));
         var reject = new NewJob { Unique = new UniqueOptions("ada") { OnConflict = UniqueConflict.Reject } };
-        RaftQueueException refused = await Assert.ThrowsAsync<RaftQueueException>(() =>
+        RaftQueueException rejected = await Assert.ThrowsAsync<RaftQueueException>(() =>
             queue.Client.EnqueueBatchAsync("mail", [new NewJob(), reject])
         );
-        Assert.Equal("unique_conflict", refused.Code);
+        Assert.Equal("unique_conflict", rejected.Code);
         Assert.Single(queue.Jobs);
     }
 

@@ -416,7 +416,7 @@ public sealed class ReplicationScenarioTests
     }
 
     [Fact]
-    public void ALeaderWithoutAQuorumRefusesProposalsWhenItIsFull()
+    public void ALeaderWithoutAQuorumRejectsProposalsWhenItIsFull()
     {
         MembershipRecord members = Entries.Voters(1);
         var disk = new SimDisk();

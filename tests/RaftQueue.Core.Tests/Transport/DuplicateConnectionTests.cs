@@ -137,19 +137,19 @@ public sealed class DuplicateConnectionTests
     public async Task APreviouslyConnectedNodeStopsOnlyAfterASecondRejection()
     {
         using var listener = new RawListener();
-        await using var one = new TestNode(1, options: options => options with { RefusedRetryMs = 50 });
+        await using var one = new TestNode(1, options: options => options with { RejectedRetryMs = 50 });
         one.Network.UpdatePeers([listener.AddressOf(2)]);
         one.Network.Start(one.Handler);
         using (RawPeer before = await listener.AcceptAsync())
             await before.AcceptHelloAsync(2, 1);
         await one.Handler.UntilAsync("disconnected");
-        for (int refusals = 0; refusals < 2; refusals++)
+        for (int rejections = 0; rejections < 2; rejections++)
         {
             Assert.Equal(0, one.Handler.Count("runs already"));
-            using RawPeer refused = await listener.AcceptAsync();
-            await refused.ExpectHelloAsync();
+            using RawPeer rejected = await listener.AcceptAsync();
+            await rejected.ExpectHelloAsync();
             Assert.Equal(0, one.Handler.Count("runs already"));
-            await refused.SendGoodbyeAsync(GoodbyeMessage.Cause.AlreadyRunning, "elsewhere");
+            await rejected.SendGoodbyeAsync(GoodbyeMessage.Cause.AlreadyRunning, "elsewhere");
         }
 
         await one.Handler.UntilAsync("runs already");
@@ -163,9 +163,9 @@ public sealed class DuplicateConnectionTests
         await using var one = new TestNode(1);
         one.Network.UpdatePeers([listener.AddressOf(2)]);
         one.Network.Start(one.Handler);
-        using RawPeer refused = await listener.AcceptAsync();
-        Assert.False(await InsistsAsync(refused));
-        await refused.SendGoodbyeAsync(GoodbyeMessage.Cause.Duplicate, "");
+        using RawPeer rejected = await listener.AcceptAsync();
+        Assert.False(await InsistsAsync(rejected));
+        await rejected.SendGoodbyeAsync(GoodbyeMessage.Cause.Duplicate, "");
         using RawPeer next = await listener.AcceptAsync();
         Assert.True(await InsistsAsync(next));
         Assert.Empty(one.Handler.Events);

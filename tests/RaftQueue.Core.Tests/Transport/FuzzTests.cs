@@ -34,7 +34,7 @@ public sealed class FuzzTests
     public void Goodbyes() =>
         Fuzz(
             Gen.Elements("", "why", new string('x', 300))
-                .Select(why => Wire.Encode(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, why))),
+                .Select(why => Wire.Encode(new GoodbyeMessage(GoodbyeMessage.Cause.Rejected, why))),
             bytes => ControlMessageCodec.TryDecode(bytes, out GoodbyeMessage? _)
         );
 

@@ -94,7 +94,7 @@ public sealed class HandshakeTests
         "this node runs RaftQueue 1.1.0 with cluster versions 2 and 3, "
             + "but node 2 runs RaftQueue 9.0.0 with cluster versions 4 and 5"
     )]
-    public void ReleasesConnectIfTheyShareAClusterVersion(byte min, byte max, string? refusal)
+    public void ReleasesConnectIfTheyShareAClusterVersion(byte min, byte max, string? rejection)
     {
         Handshake one = TestNode.HandshakeOf(1, 2) with
         {
@@ -108,8 +108,8 @@ public sealed class HandshakeTests
             MaxClusterVersion = max,
             ReleaseVersion = "9.0.0",
         };
-        Assert.Equal(refusal, Handshake.Compare(one, two));
-        Assert.Equal(refusal is null, Handshake.Compare(two, one) is null);
+        Assert.Equal(rejection, Handshake.Compare(one, two));
+        Assert.Equal(rejection is null, Handshake.Compare(two, one) is null);
     }
 
     [Fact]

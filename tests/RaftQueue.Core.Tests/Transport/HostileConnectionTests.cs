@@ -199,7 +199,7 @@ public sealed class HostileConnectionTests
         int accepted = 0;
         // Fill the send queue repeatedly. It keeps draining into the kernel's socket buffers, which hold a few MiB, until those
         // are full too.
-        for (int refusals = 0; refusals < 50; refusals++)
+        for (int rejections = 0; rejections < 50; rejections++)
         {
             while (one.Send(two, bulk))
                 accepted++;

@@ -31,7 +31,7 @@ public sealed class NewerReleaseTests
 
     [Fact]
     public void AnUnknownGoodbyeCauseIsARejectionWithItsReason() =>
-        Assert.Equal(new GoodbyeMessage(GoodbyeMessage.Cause.Refused, "x"), Decode<GoodbyeMessage>("9263a178"));
+        Assert.Equal(new GoodbyeMessage(GoodbyeMessage.Cause.Rejected, "x"), Decode<GoodbyeMessage>("9263a178"));
 
     [Theory]
     [InlineData("9202c400")]
@@ -48,7 +48,7 @@ public sealed class NewerReleaseTests
         (FrameHeader Header, byte[] Payload)? reply = await raw.ReadAsync();
         Assert.Equal(FrameKind.Goodbye, reply?.Header.Kind);
         var expected = new GoodbyeMessage(
-            GoodbyeMessage.Cause.Refused,
+            GoodbyeMessage.Cause.Rejected,
             "node 1 runs an earlier release that has no connections of purpose 9"
         );
         Assert.Equal(expected, Decode<GoodbyeMessage>(Convert.ToHexString(reply!.Value.Payload)));

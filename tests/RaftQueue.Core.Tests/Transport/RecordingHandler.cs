@@ -53,7 +53,7 @@ internal sealed class RecordingHandler(Func<NodeId, Handshake> handshake) : IPee
     public void Disconnected(NodeId peer, bool orderly) =>
         Add(new Event("disconnected", peer, orderly ? "orderly" : "broken", null, []), connects: false);
 
-    public void Refused(NodeId? peer, string reason) => Add(new Event("refused", peer, reason, null, []), connects: null);
+    public void Rejected(NodeId? peer, string reason) => Add(new Event("refused", peer, reason, null, []), connects: null);
 
     public void DialFailed(NodeId peer, string address, string reason) =>
         FirstDialFailure.TrySetResult($"{peer} {address} {reason}");

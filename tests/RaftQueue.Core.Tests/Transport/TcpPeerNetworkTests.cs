@@ -268,7 +268,7 @@ public sealed class TcpPeerNetworkTests
 
         public void Disconnected(NodeId peer, bool orderly) => inner.Disconnected(peer, orderly);
 
-        public void Refused(NodeId? peer, string reason) => inner.Refused(peer, reason);
+        public void Rejected(NodeId? peer, string reason) => inner.Rejected(peer, reason);
 
         public void UnknownPeerDialed(Handshake theirs) => inner.UnknownPeerDialed(theirs);
 
@@ -293,7 +293,7 @@ public sealed class TcpPeerNetworkTests
 
         public void Disconnected(NodeId peer, bool orderly) { }
 
-        public void Refused(NodeId? peer, string reason) { }
+        public void Rejected(NodeId? peer, string reason) { }
 
         public void UnknownPeerDialed(Handshake theirs) { }
 

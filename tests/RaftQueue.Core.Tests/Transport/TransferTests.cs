@@ -86,8 +86,8 @@ public sealed class TransferTests
         Assert.Equal(TransferOutcome.Unreachable, unknownNode.Outcome);
         await using var other = new TestNode(3, mine => mine with { ClusterId = "d" });
         other.Start(two);
-        TransferOpening refused = await other.Network.Transfers.OpenAsync(two.Id, s_shard, default, CancellationToken.None);
-        Assert.Equal((TransferOutcome.Refused, "ClusterId is d here and c on node 2"), (refused.Outcome, refused.Reason));
+        TransferOpening rejected = await other.Network.Transfers.OpenAsync(two.Id, s_shard, default, CancellationToken.None);
+        Assert.Equal((TransferOutcome.Refused, "ClusterId is d here and c on node 2"), (rejected.Outcome, rejected.Reason));
     }
 
     [Fact]

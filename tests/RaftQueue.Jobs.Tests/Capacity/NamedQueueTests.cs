@@ -64,7 +64,7 @@ public sealed class NamedQueueTests
     }
 
     [Fact]
-    public void AFullTableOfQueuesRefusesTheSettingAndChangesNothing()
+    public void AFullTableOfQueuesRejectsTheSettingAndChangesNothing()
     {
         using var shards = new TwoShards();
         shards.Run(Source, CommandType.Settings, Bodies.Settings(new ReplicatedSettings { Shards = 2, MaxQueues = 1 }));

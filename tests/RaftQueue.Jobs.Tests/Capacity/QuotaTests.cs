@@ -38,7 +38,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public void ARefusedRunIsPostponedAndRetriedLessOftenAsItGetsLate()
+    public void ARejectedRunIsPostponedAndRetriedLessOftenAsItGetsLate()
     {
         using var shard = new Shard();
         var schedule = new PlainSchedule

@@ -25,7 +25,7 @@ internal sealed class ExternalJobScenario(int otherShard) : LongJobScenario(othe
 
     protected override string Outcome()
     {
-        if (Details.State == JobState.Dead && IsRefused())
+        if (Details.State == JobState.Dead && IsRejected())
             return "stays";
         if (Lease().Count > 0)
             return "runs";
@@ -54,7 +54,7 @@ internal sealed class ExternalJobScenario(int otherShard) : LongJobScenario(othe
     {
         Begin(new PlainJob());
         Cluster.Advance(TimeoutMs);
-        return IsRefused() && Details is { State: JobState.Dead, Reason: JobReason.Expired } ? "refused" : null;
+        return IsRejected() && Details is { State: JobState.Dead, Reason: JobReason.Expired } ? "refused" : null;
     }
 
     protected override string? InGroup()
@@ -92,12 +92,12 @@ internal sealed class ExternalJobScenario(int otherShard) : LongJobScenario(othe
     private void Finish(Action finish)
     {
         finish();
-        Assert.True(IsRefused());
+        Assert.True(IsRejected());
         Cluster.Advance(1000);
         _expiresAt = Cluster.Now + TimeoutMs;
     }
 
-    private bool IsRefused() =>
+    private bool IsRejected() =>
         Cluster
             .Run(Queue, CommandType.Complete, ItemBodies.Complete(Job, "2"))
             .StartsWith("WrongState", StringComparison.Ordinal);

@@ -306,8 +306,8 @@ public sealed class BackupTests
         ];
         foreach (byte[] content in newer)
         {
-            Exception refusal = Assert.Throws<UnsupportedFormatException>(() => new BackupFile(new MemoryStream(content), "x"));
-            Assert.StartsWith("'x' was written by a newer release", refusal.Message, StringComparison.Ordinal);
+            Exception tooNew = Assert.Throws<UnsupportedFormatException>(() => new BackupFile(new MemoryStream(content), "x"));
+            Assert.StartsWith("'x' was written by a newer release", tooNew.Message, StringComparison.Ordinal);
         }
 
         byte[] prerelease = Rewritten(backup, (kind, payload) =>

@@ -91,7 +91,7 @@ public sealed class OfflineBackupTests
     [InlineData(true)]
     [InlineData(false)]
     [Trait("Category", "Long")]
-    public void AStateThatIsCorruptOrContradictedIsRefusedIfTheLogCannotRebuildIt(bool isCorrupt)
+    public void AStateThatIsCorruptOrContradictedIsRejectedIfTheLogCannotRebuildIt(bool isCorrupt)
     {
         using SimulatedCluster cluster = Started();
         Enqueue(cluster, "corrupt");
@@ -107,7 +107,7 @@ public sealed class OfflineBackupTests
                 ? Corrupt(cluster[1].Disk, CheckpointPath, "corrupt")
                 : StateMark.Repair.TrySet(cluster[1].Disk, "/data/shard-0")
         );
-        AssertRefused(cluster[1].Disk, "has no usable state for shard 0");
+        AssertRejected(cluster[1].Disk, "has no usable state for shard 0");
     }
 
     [Fact]
@@ -152,7 +152,7 @@ public sealed class OfflineBackupTests
         cluster.RunUntil(() => late.Disk.FileExists(CheckpointPath + ".fetching"), "the transfer has begun");
         cluster.Crash(late, CrashMode.ProcessDeath);
         if (wasWiped)
-            AssertRefused(late.Disk, "has no usable state for shard 0");
+            AssertRejected(late.Disk, "has no usable state for shard 0");
         else
             Assert.Contains(
                 "was fetching",
@@ -162,14 +162,14 @@ public sealed class OfflineBackupTests
     }
 
     [Fact]
-    public void ADirectoryWithoutDataIsRefused()
+    public void ADirectoryWithoutDataIsRejected()
     {
         using var cluster = new SimulatedCluster(3, 1, seed: 1);
-        AssertRefused(cluster[1].Disk, "is not a data directory");
+        AssertRejected(cluster[1].Disk, "is not a data directory");
         cluster.Start(cluster[1]);
         cluster.RunFor(1_000);
         cluster.Crash(cluster[1], CrashMode.ProcessDeath);
-        AssertRefused(cluster[1].Disk, "has no usable state for shard 0");
+        AssertRejected(cluster[1].Disk, "has no usable state for shard 0");
     }
 
     [Fact]
@@ -268,7 +268,7 @@ public sealed class OfflineBackupTests
         return (output.ToArray(), report);
     }
 
-    private static void AssertRefused(FakeDisk disk, string reason) =>
+    private static void AssertRejected(FakeDisk disk, string reason) =>
         Assert.Contains(reason, Assert.Throws<IOException>(() => BackUp(disk, 0)).Message, StringComparison.Ordinal);
 
     /// <summary>Stops the node, and asserts that a cluster restored from its directory has this many jobs and works.</summary>

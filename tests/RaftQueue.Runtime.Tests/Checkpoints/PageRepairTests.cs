@@ -128,10 +128,10 @@ public sealed class PageRepairTests
         SimulatedCluster cluster = Loaded(84);
         (_, SimulatedNode sender, SimulatedNode receiver) = Roles(cluster);
         Corrupt(sender.Disk);
-        int refused = 0;
+        int rejected = 0;
         sender.Disk.OnOperation = (operation, path) =>
         {
-            if (operation == DiskOperation.Create && path == Marker && refused++ < 2)
+            if (operation == DiskOperation.Create && path == Marker && rejected++ < 2)
                 throw new DiskException("open", path, 28);
         };
         cluster.Start(receiver);
@@ -142,7 +142,7 @@ public sealed class PageRepairTests
             everyMs: 50
         );
         cluster.RunUntil(() => sender.Disk.FileExists(Marker), "the marker file exists", 60_000);
-        Assert.Equal(3, refused);
+        Assert.Equal(3, rejected);
         Assert.Contains("cannot create /data/shard-0/damaged: the disk is full", cluster.History, StringComparison.Ordinal);
         Assert.False(sender.Node!.Completion.IsCompleted);
     }

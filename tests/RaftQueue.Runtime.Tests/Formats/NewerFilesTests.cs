@@ -69,14 +69,14 @@ public sealed class NewerFilesTests : IDisposable
         using (IDiskFile file = _node.Disk.Open(Path, create: false))
             file.WriteAt(0, content);
 
-        const string Refusal = "a checkpoint was written by a newer release";
+        const string Rejection = "a checkpoint was written by a newer release";
         Assert.Contains(
-            Refusal,
+            Rejection,
             Assert.Single(DirectoryCheck.Check(_node.Disk, "/data", _ => { }).Problems),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            Refusal,
+            Rejection,
             Assert.Throws<NodeStartException>(() => _cluster.Start(_node)).Message,
             StringComparison.Ordinal
         );

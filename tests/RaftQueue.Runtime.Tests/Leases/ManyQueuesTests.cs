@@ -21,8 +21,8 @@ public sealed class ManyQueuesTests
         for (int i = 0; i < 20; i++)
             waiting.Add(Wait(follower, Names(i, 200)));
         cluster.RunFor(500);
-        int refused = waiting.Count(task => task.IsCompleted);
-        Assert.InRange(refused, 10, 18);
+        int rejected = waiting.Count(task => task.IsCompleted);
+        Assert.InRange(rejected, 10, 18);
         Assert.All(waiting.Where(task => task.IsCompleted), task =>
             Assert.Equal(NotAppliedReason.Overloaded, cluster.Await(new ValueTask<CommandOutcome>(task), "a response").Reason)
         );

@@ -125,7 +125,7 @@ public sealed class ReadyJobsTests
         string other = names.First(name => ShardOf(name) == new ShardId(1));
         cluster.AwaitLeader(1);
         SimulatedNode leader = cluster.AwaitLeader();
-        int refused = 0;
+        int rejected = 0;
         for (int atMicroseconds = 0; atMicroseconds < 8_000; atMicroseconds += 200)
         {
             LeaseSegment[] both =
@@ -144,13 +144,13 @@ public sealed class ReadyJobsTests
                 "the response must not be empty while a job is ready"
             );
             if (outcome.Kind == OutcomeKind.NotApplied)
-                refused++;
+                rejected++;
             cluster.Await(new ValueTask<CommandOutcome>(competing), "a response");
             if (outcome.Kind == OutcomeKind.NotApplied)
                 Assert.Single(Payloads(cluster, Lease(leader, [first[0]], maxJobs: 1, waitMs: 0)));
         }
 
-        Assert.True(refused > 0);
+        Assert.True(rejected > 0);
     }
 
     /// <summary>A Faktory worker sends all its requests with the cancellation token of one long-lived connection.</summary>

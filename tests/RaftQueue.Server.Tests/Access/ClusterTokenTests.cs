@@ -11,7 +11,7 @@ public sealed class ClusterTokenTests(ClusterTokenTests.ThreeNodes cluster) : IC
     private static readonly int[] Nodes = [3, 2, 1];
 
     [Fact]
-    public async Task EveryNodeAcceptsANewTokenAndRefusesARevokedOne()
+    public async Task EveryNodeAcceptsANewTokenAndRejectsARevokedOne()
     {
         (string name, string secret) = await cluster.CreateTokenAsync();
         TokenProbes[] probes = [.. Nodes.Select(id => new TokenProbes(cluster, id, secret))];
@@ -19,12 +19,12 @@ public sealed class ClusterTokenTests(ClusterTokenTests.ThreeNodes cluster) : IC
         await Task.WhenAll(probes.Select(static each => each.ExpectAsync(TokenProbes.Accepted)));
         await Task.WhenAll(probes.Select(static each => each.PrepareAsync()));
         await cluster.RevokeAsync(name, through: 2);
-        await Task.WhenAll(probes.Select(static each => each.ExpectAsync(TokenProbes.Refused)));
+        await Task.WhenAll(probes.Select(static each => each.ExpectAsync(TokenProbes.Rejected)));
         Array.ForEach(probes, static each => each.Dispose());
     }
 
     [Fact]
-    public async Task ALaggingNodeAcceptsANewTokenAndRefusesARevokedOne()
+    public async Task ALaggingNodeAcceptsANewTokenAndRejectsARevokedOne()
     {
         await Eventually.TrueAsync(async () =>
             await cluster.Admin.OutcomeAsync("POST /v1/cluster/leader", """{"to":1}""") == "ok"
@@ -43,7 +43,7 @@ public sealed class ClusterTokenTests(ClusterTokenTests.ThreeNodes cluster) : IC
             resume = await PauseApplyAsync(lagging);
             await cluster.RevokeAsync(name, through: 1);
             Assert.NotNull(lagging.Server.Services.Access.FindBySecret(secret));
-            await ExpectAsync(probes, TokenProbes.Refused);
+            await ExpectAsync(probes, TokenProbes.Rejected);
         }
         finally
         {
@@ -148,7 +148,7 @@ public sealed class ClusterTokenTests(ClusterTokenTests.ThreeNodes cluster) : IC
         );
         Assert.Contains(queue, (await listing).Text, StringComparison.Ordinal);
 
-        Task held = probes.ExpectAsync(TokenProbes.Refused);
+        Task held = probes.ExpectAsync(TokenProbes.Rejected);
         await split.StartAsync(1);
         await held;
     }

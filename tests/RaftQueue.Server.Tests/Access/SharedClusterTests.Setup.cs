@@ -76,7 +76,7 @@ public sealed partial class SharedClusterTests : IAsyncLifetime, IAsyncDisposabl
         Assert.Equal("ok", (string?)(await client.OkAsync($"POST /v1/leases/{verb}", body))["results"]![0]!["status"]);
     }
 
-    private static void AssertRefused(string reason, Reply reply)
+    private static void AssertRejected(string reason, Reply reply)
     {
         Assert.InRange(reply.Status, 400, 503);
         Assert.Contains(reason, (string?)reply.Json["detail"], StringComparison.Ordinal);

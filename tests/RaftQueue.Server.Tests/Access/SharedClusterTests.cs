@@ -99,9 +99,9 @@ public sealed partial class SharedClusterTests
             await _teamA.OkAsync($"POST /v1/queues/{queue}/jobs", jobs);
         string scan = $$"""{"action":"cancel","filter":{"queue":"{{queue}}","type":"absent"} }""";
         using var stop = new CancellationTokenSource();
-        int refusals = 0;
+        int rejections = 0;
         Task flood = Task.WhenAll(Enumerable.Range(0, 10).Select(_ => FloodAsync()));
-        await Eventually.TrueAsync(() => Volatile.Read(ref refusals) > 0);
+        await Eventually.TrueAsync(() => Volatile.Read(ref rejections) > 0);
         await AssertOthersWorkAsync();
         await stop.CancelAsync();
         await flood;
@@ -111,7 +111,7 @@ public sealed partial class SharedClusterTests
             while (!stop.IsCancellationRequested)
             {
                 if (await _teamA.OutcomeAsync("POST /v1/jobs/bulk", scan) == "too_many_operations")
-                    Interlocked.Increment(ref refusals);
+                    Interlocked.Increment(ref rejections);
             }
         }
     }
@@ -122,23 +122,23 @@ public sealed partial class SharedClusterTests
         for (int batch = 0; batch < MaxIdempotencyKeys / 10; batch++)
             await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => _teamA.SendAsync(enqueue, "{}", NewKey())));
         await AssertOthersWorkAsync();
-        AssertRefused("share of the shard's idempotency keys", await _teamA.SendAsync(enqueue, "{}", NewKey()));
+        AssertRejected("share of the shard's idempotency keys", await _teamA.SendAsync(enqueue, "{}", NewKey()));
     }
 
     /// <summary>A lease request becomes one pending request each time that its list of queues changes the shard.</summary>
     private async Task TakePendingRequestsAsync()
     {
         string[] queues = [.. Enumerable.Range(0, 40).Select(i => QueueOf($"a.idle{i}", i % Shards))];
-        await PollUntilRefusedAsync(Bound.PendingRequests, queues, polls: 6);
+        await PollUntilRejectedAsync(Bound.PendingRequests, queues, polls: 6);
     }
 
     private async Task TakePendingBytesAsync()
     {
         string[] queues = [.. Enumerable.Range(0, 200).Select(i => QueueOf($"a.{i}".PadRight(120, 'x'), 0))];
-        await PollUntilRefusedAsync(Bound.PendingRequestBytes, queues, polls: 45);
+        await PollUntilRejectedAsync(Bound.PendingRequestBytes, queues, polls: 45);
     }
 
-    private async Task PollUntilRefusedAsync(Bound bound, string[] queues, int polls)
+    private async Task PollUntilRejectedAsync(Bound bound, string[] queues, int polls)
     {
         using HttpClient http = NewConnections();
         ApiClient greedy = _teamA with { Http = http };
@@ -173,7 +173,7 @@ public sealed partial class SharedClusterTests
         Reply reply;
         while ((reply = await _teamA.SendAsync($"PUT /v1/limits/a.limit{limits:D5}", """{"concurrency":1}""")).Status == 201)
             Assert.InRange(++limits, 0, Share);
-        AssertRefused("share of it", reply);
+        AssertRejected("share of it", reply);
         await _teamA.OkAsync($"PUT /v1/limits/a.limit{limits - 1:D5}", """{"concurrency":2}""");
         await AssertOthersWorkAsync();
     }
@@ -192,7 +192,7 @@ public sealed partial class SharedClusterTests
             await Eventually.TrueAsync(() => UsageOf(Bound.PendingRequests).Used >= polls.Count(poll => !poll.IsCompleted));
         }
 
-        AssertRefused("share of the node's connections", await polls[^1]);
+        AssertRejected("share of the node's connections", await polls[^1]);
         List<FaktoryClient> workers = [];
         for (int i = 0; i < MaxConnections / 2; i++)
         {

@@ -11,7 +11,7 @@ namespace RaftQueue.Server.Tests.Access;
 internal sealed class TokenProbes(SecuredCluster cluster, int node, string secret) : IDisposable
 {
     public const string Accepted = "accepted";
-    public const string Refused = "refused";
+    public const string Rejected = "refused";
 
     /// <summary>The outcome of a request that the node could not decide, and that a client would repeat.</summary>
     public const string Unavailable = "unavailable";
@@ -74,7 +74,7 @@ internal sealed class TokenProbes(SecuredCluster cluster, int node, string secre
         _probes.Add(($"HTTP {request} {body}", async () => await Client.OutcomeAsync(request, body) switch
                 {
                     "ok" => Accepted,
-                    "unauthorized" => Refused,
+                    "unauthorized" => Rejected,
                     "no_leader" or "outcome_unknown" or "overloaded" => Unavailable,
                     var other => other,
                 }));
@@ -88,7 +88,7 @@ internal sealed class TokenProbes(SecuredCluster cluster, int node, string secre
                     "ok" => action == "ReceiveMessage" && reply.Json["Messages"] is not JsonArray { Count: > 0 }
                         ? Unavailable
                         : Accepted,
-                    "InvalidClientTokenId" => Refused,
+                    "InvalidClientTokenId" => Rejected,
                     "ServiceUnavailable" => Unavailable,
                     var other => other,
                 };
@@ -117,7 +117,7 @@ internal sealed class TokenProbes(SecuredCluster cluster, int node, string secre
         }
 
         string outcome = FaktoryOutcomeOf(await connection.RequestAsync(line));
-        if (outcome == Refused)
+        if (outcome == Rejected)
             Assert.Null(await connection.ReadAsync());
         return outcome;
     }
@@ -125,7 +125,7 @@ internal sealed class TokenProbes(SecuredCluster cluster, int node, string secre
     private static string FaktoryOutcomeOf(string? response) =>
         response switch
         {
-            "-ERR Invalid password" or "-ERR The token has expired or was revoked." => Refused,
+            "-ERR Invalid password" or "-ERR The token has expired or was revoked." => Rejected,
             "$-1" => Unavailable,
             ['+' or '{', ..] => Accepted,
             _ => response?.Contains("retry", StringComparison.Ordinal) == true ? Unavailable : response ?? "closed",

@@ -76,7 +76,7 @@ public sealed class TokenSessionTests(SecuredCluster cluster) : IClassFixture<Se
     [InlineData("1.*******************************************.0")]
     [InlineData("1.BBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBB.0")]
     [InlineData("1.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA%3D.0")]
-    public async Task AMalformedCookieIsRefused(string value)
+    public async Task AMalformedCookieIsRejected(string value)
     {
         string name = (await (await _admin.CreateTokenAsync(cluster.NewQueue(), "read")).SignInAsync()).Split('=')[0];
         Assert.Equal("unauthorized", await _browser.OutcomeAsync("GET /v1/queues", null, ("Cookie", $"{name}={value}")));

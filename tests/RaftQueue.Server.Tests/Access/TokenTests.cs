@@ -138,7 +138,7 @@ public sealed class TokenTests(SecuredCluster cluster) : IClassFixture<SecuredCl
     }
 
     [Fact]
-    public async Task AnExpiredSecretIsRefusedByEveryProtocolAndMakesRoomForAnother()
+    public async Task AnExpiredSecretIsRejectedByEveryProtocolAndMakesRoomForAnother()
     {
         ApiClient lasting = _admin.As((string)(await CreateAsync(TimeSpan.FromDays(1))).Json["token"]!);
         // On a slow machine, a short lifetime can end before the request arrives.

@@ -33,8 +33,8 @@ public sealed class BrokenBodyTests
         string Nested(int depth) => $"{{\"payload\":{new string('[', depth)}{new string(']', depth)}}}";
         Assert.Null(Parsing.Enqueue(Nested(RequestLimits.MaxDepth), out _));
         Assert.Null(Parsing.Enqueue($"{{\"jobs\":[{Nested(RequestLimits.MaxDepth)}]}}", out _));
-        Problem? refused = Parsing.Enqueue(Nested(RequestLimits.MaxDepth + 1), out _);
-        Assert.Equal("/payload", Assert.Single(refused!.Errors).Pointer);
+        Problem? rejected = Parsing.Enqueue(Nested(RequestLimits.MaxDepth + 1), out _);
+        Assert.Equal("/payload", Assert.Single(rejected!.Errors).Pointer);
         Assert.NotNull(Parsing.Enqueue(Nested(1_000_000), out _));
         Assert.NotNull(Parsing.Enqueue("{\"unknown\":" + new string('[', 100_000), out _));
     }

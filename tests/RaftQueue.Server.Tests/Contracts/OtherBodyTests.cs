@@ -95,8 +95,8 @@ public sealed class OtherBodyTests
         scratch.Body.Write(Encoding.UTF8.GetBytes(json));
         using var request = new LeaseVerbRequest(new RequestLimits(), scratch, verb, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
-        Assert.Equal(ProblemCode.InvalidRequest, request.Items[0].Refusal!.Code);
-        Assert.Null(request.Items[1].Refusal);
+        Assert.Equal(ProblemCode.InvalidRequest, request.Items[0].Rejection!.Code);
+        Assert.Null(request.Items[1].Rejection);
     }
 
     /// <summary>
@@ -118,8 +118,8 @@ public sealed class OtherBodyTests
         scratch.Body.Write("""{"nacks":[{"token":"t","delayMs":-1},{"token":"u","delayMs":-2}]}"""u8);
         using var request = new LeaseVerbRequest(new RequestLimits(), scratch, LeaseVerb.Nack, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
-        Assert.NotNull(request.Items[0].Refusal);
-        Assert.Same(request.Items[0].Refusal, request.Items[1].Refusal);
+        Assert.NotNull(request.Items[0].Rejection);
+        Assert.Same(request.Items[0].Rejection, request.Items[1].Rejection);
     }
 
     [Fact]
@@ -133,8 +133,8 @@ public sealed class OtherBodyTests
         );
         using var request = new LeaseVerbRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
-        Assert.Equal(ProblemCode.PayloadTooLarge, request.Items[0].Refusal!.Code);
-        Assert.Null(request.Items[1].Refusal);
+        Assert.Equal(ProblemCode.PayloadTooLarge, request.Items[0].Rejection!.Code);
+        Assert.Null(request.Items[1].Rejection);
     }
 
     [Theory]

@@ -33,7 +33,7 @@ public sealed class OutcomesTests
     public void AnUnknownOutcomeIsReportedAsUnknown()
     {
         Assert.Equal(ProblemCode.OutcomeUnknown, Outcomes.Undecided(CommandOutcome.Unknown(First))!.Code);
-        Assert.Equal(ProblemCode.OutcomeUnknown, Outcomes.Refused(ResultCode.DuplicateRequest)!.Code);
+        Assert.Equal(ProblemCode.OutcomeUnknown, Outcomes.Rejected(ResultCode.DuplicateRequest)!.Code);
         Assert.Null(Outcomes.Undecided(CommandOutcome.Applied(First, new LogIndex(1), ResultCode.Ok, default)));
     }
 
@@ -49,11 +49,11 @@ public sealed class OutcomesTests
     }
 
     [Fact]
-    public void EveryRefusalHasACode()
+    public void EveryRejectionHasACode()
     {
         foreach (ResultCode code in Enum.GetValues<ResultCode>())
         {
-            Problem? problem = Outcomes.Refused(code);
+            Problem? problem = Outcomes.Rejected(code);
             Assert.Equal(code is ResultCode.Ok or ResultCode.Empty, problem is null);
         }
     }
@@ -99,11 +99,11 @@ public sealed class OutcomesTests
         CommandOutcome accepted = Decided(First, ResultCode.Ok, Pack.Nil);
         CommandOutcome full = Decided(Second, ResultCode.OperationsFull, Pack.Nil);
         CommandOutcome leaderless = CommandOutcome.NotApplied(First, NotAppliedReason.NoLeader);
-        Assert.Null(Refused([accepted, accepted]));
-        Assert.Equal(ProblemCode.TooManyOperations, Refused([full, full])!.Code);
-        Assert.Equal(ProblemCode.OutcomeUnknown, Refused([accepted, full])!.Code);
-        Assert.Equal(ProblemCode.OutcomeUnknown, Refused([leaderless, CommandOutcome.Unknown(Second)])!.Code);
-        Assert.Equal(ProblemCode.NoLeader, Refused([leaderless, full])!.Code);
+        Assert.Null(Rejected([accepted, accepted]));
+        Assert.Equal(ProblemCode.TooManyOperations, Rejected([full, full])!.Code);
+        Assert.Equal(ProblemCode.OutcomeUnknown, Rejected([accepted, full])!.Code);
+        Assert.Equal(ProblemCode.OutcomeUnknown, Rejected([leaderless, CommandOutcome.Unknown(Second)])!.Code);
+        Assert.Equal(ProblemCode.NoLeader, Rejected([leaderless, full])!.Code);
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class OutcomesTests
         Assert.Null(OperationService.Sum([null, null]));
     }
 
-    private static Problem? Refused(CommandOutcome[] outcomes) => Outcomes.Refused(new ShardOutcomes(outcomes));
+    private static Problem? Rejected(CommandOutcome[] outcomes) => Outcomes.Rejected(new ShardOutcomes(outcomes));
 
     /// <summary>
     /// Acks three tokens, of which the first and third belong to shard 0 and the second to shard 1. Returns their statuses given
@@ -138,7 +138,7 @@ public sealed class OutcomesTests
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
         Assert.Equal([First, Second], request.Batch.TakeCommands(Caller.Anonymous).Select(command => command.Shard));
         var results = new LeaseVerbResults(request.Batch, outcomes);
-        if (Outcomes.Refused(results) is { } whole)
+        if (Outcomes.Rejected(results) is { } whole)
             return $"{whole.Code.Status} {whole.Code.Text}";
         using var reply = new ReplyWriter();
         reply.Start(BodyFormat.Json);

@@ -47,7 +47,7 @@ public sealed class AccessTokenTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task APushThatNamesAnotherQueueIsRefusedAsAWhole()
+    public async Task APushThatNamesAnotherQueueIsRejectedAsAWhole()
     {
         FaktoryClient producer = await ConnectAsync("enqueue", "my-*");
         foreach (

@@ -20,12 +20,12 @@ public sealed class FailedStartTests : IDisposable
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         string port = ((IPEndPoint)taken.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture);
-        var refused = new TestNode(
+        var rejected = new TestNode(
             new Dictionary<string, string?> { ["RaftQueue:DataDirectory"] = _directory, [setting] = $"{scheme}127.0.0.1:{port}" }
         );
-        Exception? exception = await Record.ExceptionAsync(refused.InitializeAsync);
+        Exception? exception = await Record.ExceptionAsync(rejected.InitializeAsync);
         Assert.True(exception is NodeStartException or IOException, exception?.ToString());
-        await refused.DisposeAsync();
+        await rejected.DisposeAsync();
 
         var node = new TestNode(new Dictionary<string, string?> { ["RaftQueue:DataDirectory"] = _directory });
         await node.InitializeAsync();

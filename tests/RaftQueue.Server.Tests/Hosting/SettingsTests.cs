@@ -230,10 +230,10 @@ public sealed class SettingsTests
     {
         Dictionary<string, string?> settings = ValidSettings();
         settings["RaftQueue:Http"] = http;
-        string? refused = Record.Exception(() => Read(settings))?.Message;
-        Assert.Equal(needed, refused is not null);
-        if (refused is not null)
-            Assert.Matches("RaftQueue:AdminToken .* RaftQueue:AllowAnonymous ", refused);
+        string? rejected = Record.Exception(() => Read(settings))?.Message;
+        Assert.Equal(needed, rejected is not null);
+        if (rejected is not null)
+            Assert.Matches("RaftQueue:AdminToken .* RaftQueue:AllowAnonymous ", rejected);
         Assert.Null(Record.Exception(() => Read(new(settings) { ["RaftQueue:AllowAnonymous"] = "true" })));
         Assert.Null(Record.Exception(() => Read(new(settings) { ["RaftQueue:AdminToken"] = "0123456789abcdef" })));
     }
@@ -247,14 +247,14 @@ public sealed class SettingsTests
     public void ANonLoopbackPeerAddressRequiresASecretOrCertificates(string peer, bool needed)
     {
         Dictionary<string, string?> settings = new(ValidSettings()) { ["RaftQueue:Peer"] = peer };
-        string? refused = Record.Exception(() => Read(settings))?.Message;
-        Assert.Equal(needed, refused is not null);
-        if (refused is not null)
-            Assert.Matches("^RaftQueue:Peer .* RaftQueue:ClusterSecret .* RaftQueue:PeerTls,", refused);
+        string? rejected = Record.Exception(() => Read(settings))?.Message;
+        Assert.Equal(needed, rejected is not null);
+        if (rejected is not null)
+            Assert.Matches("^RaftQueue:Peer .* RaftQueue:ClusterSecret .* RaftQueue:PeerTls,", rejected);
         settings["RaftQueue:ClusterSecret"] = "0123456789abcde";
-        refused = Assert.Throws<SettingsException>(() => Read(settings)).Message;
-        Assert.Contains("16 characters or more", refused, StringComparison.Ordinal);
-        Assert.DoesNotContain("0123456789abcde", refused, StringComparison.Ordinal);
+        rejected = Assert.Throws<SettingsException>(() => Read(settings)).Message;
+        Assert.Contains("16 characters or more", rejected, StringComparison.Ordinal);
+        Assert.DoesNotContain("0123456789abcde", rejected, StringComparison.Ordinal);
         settings["RaftQueue:ClusterSecret"] = "0123456789abcdef";
         Assert.NotNull(Read(settings).ClusterSecret);
         settings["RaftQueue:PreviousClusterSecret"] = "fedcba9876543210";

@@ -84,9 +84,9 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
         await node.Http.PostAsync("/v1/leases", """{"queues":["leased"]}""");
         foreach (string body in new[] { """{"priority":1}""", """{"delayMs":1}""" })
         {
-            Reply refused = await PatchAsync(id, body);
-            Assert.Equal((409, "wrong_state"), (refused.Status, refused.Code));
-            Assert.Contains("when its lease has ended", Text(refused.Json, "detail"), StringComparison.Ordinal);
+            Reply rejected = await PatchAsync(id, body);
+            Assert.Equal((409, "wrong_state"), (rejected.Status, rejected.Code));
+            Assert.Contains("when its lease has ended", Text(rejected.Json, "detail"), StringComparison.Ordinal);
         }
     }
 
@@ -104,9 +104,9 @@ public sealed class JobChangesTests(TestNode node) : IClassFixture<TestNode>
     public async Task AnInvalidChangeIsRejectedWithAPointerToTheField(string body, params string[] pointers)
     {
         string id = await EnqueueAsync("wrong", "{}");
-        Reply refused = await PatchAsync(id, body);
-        Assert.Equal((400, "invalid_request"), (refused.Status, refused.Code));
-        Assert.Equal(pointers, refused.Pointers);
+        Reply rejected = await PatchAsync(id, body);
+        Assert.Equal((400, "invalid_request"), (rejected.Status, rejected.Code));
+        Assert.Equal(pointers, rejected.Pointers);
         Assert.Equal(1, Number(await JobAsync(id), "version"));
     }
 

@@ -72,9 +72,9 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     public async Task APartialRateIsRejectedUnlessTheQueueAlreadyHasARate()
     {
         byte[] half = Encoding.UTF8.GetBytes("""{"rate":{"permits":5}}""");
-        Reply refused = await node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/half", half, "application/json");
-        Assert.Equal((400, "invalid_request"), (refused.Status, refused.Code));
-        Assert.Contains("rate needs both permits and perMs", refused.Text, StringComparison.Ordinal);
+        Reply rejected = await node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/half", half, "application/json");
+        Assert.Equal((400, "invalid_request"), (rejected.Status, rejected.Code));
+        Assert.Contains("rate needs both permits and perMs", rejected.Text, StringComparison.Ordinal);
         await PutAsync("half", """{"rate":{"permits":1,"perMs":1000}}""");
         Assert.Equal(200, (await node.Http.SendAsync(HttpMethod.Patch, "/v1/queues/half", half, "application/json")).Status);
     }
@@ -84,10 +84,10 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
     {
         await PutAsync("full", """{"maxJobs":2,"onFull":"reject"}""");
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/full/jobs", """{"jobs":[{},{}]}""")).Status);
-        Reply refused = await node.Http.PostAsync("/v1/queues/full/jobs", "{}");
-        Assert.Equal((429, "queue_full"), (refused.Status, refused.Code));
-        Assert.NotNull(refused.Header("Retry-After"));
-        Assert.NotNull(refused.Header("RaftQueue-Index"));
+        Reply rejected = await node.Http.PostAsync("/v1/queues/full/jobs", "{}");
+        Assert.Equal((429, "queue_full"), (rejected.Status, rejected.Code));
+        Assert.NotNull(rejected.Header("Retry-After"));
+        Assert.NotNull(rejected.Header("RaftQueue-Index"));
         await AckAsync(Assert.Single(Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["full"]}""")))!);
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/full/jobs", "{}")).Status);
     }
@@ -103,10 +103,10 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
         Task<Reply> waiting = node.Http.PostAsync("/v1/queues/patient/jobs?waitMs=60000", """{"jobs":[{},{}]}""");
         foreach (string now in new[] { "?waitMs=0", "?waitMs=100" })
         {
-            Reply refused = await node.Http.PostAsync($"/v1/queues/patient/jobs{now}", "{}");
-            Assert.Equal((429, "queue_full"), (refused.Status, refused.Code));
-            Assert.NotNull(refused.Header("Retry-After"));
-            Assert.NotNull(refused.Header("RaftQueue-Index"));
+            Reply rejected = await node.Http.PostAsync($"/v1/queues/patient/jobs{now}", "{}");
+            Assert.Equal((429, "queue_full"), (rejected.Status, rejected.Code));
+            Assert.NotNull(rejected.Header("Retry-After"));
+            Assert.NotNull(rejected.Header("RaftQueue-Index"));
         }
 
         // A batch that can never fit and a request that creates no new job both return without waiting.
@@ -166,8 +166,8 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
         [
             .. Enumerable.Range(0, 60).Select(_ => node.Http.PostAsync("/v1/queues/large/jobs?waitMs=60000", body)),
         ];
-        Reply refused = await await Task.WhenAny(waiting);
-        Assert.Equal((429, "queue_full"), (refused.Status, refused.Code));
+        Reply rejected = await await Task.WhenAny(waiting);
+        Assert.Equal((429, "queue_full"), (rejected.Status, rejected.Code));
         Assert.Equal(201, (await node.Http.PostAsync("/v1/queues/other/jobs", body)).Status);
         Assert.Equal(
             200,
@@ -202,8 +202,8 @@ public sealed class LimitsTests(TestNode node) : IClassFixture<TestNode>
         await PutAsync("gone", """{"concurrency":2}""");
         Reply two = await node.Http.PostAsync("/v1/queues/gone/jobs", """{"jobs":[{},{}]}""");
         JsonNode leased = Assert.Single(Jobs(await node.Http.PostAsync("/v1/leases", """{"queues":["gone"]}""")))!;
-        Reply refused = await DeleteAsync("gone");
-        Assert.Equal((409, "wrong_state"), (refused.Status, refused.Code));
+        Reply rejected = await DeleteAsync("gone");
+        Assert.Equal((409, "wrong_state"), (rejected.Status, rejected.Code));
         Assert.Equal(400, (await DeleteAsync("gone?force=yes")).Status);
         Assert.Equal(404, (await DeleteAsync("unheard-of")).Status);
 

@@ -172,9 +172,9 @@ public sealed class OperationsTests(TestNode node) : IClassFixture<TestNode>
             StatusOf(await node.Http.GetReplyAsync("/v1/operations/00000000000000000000000001"))
         );
         await EnqueueAsync("fields", """{"jobs":[{}]}""");
-        Reply refused = await node.Http.PostAsync("/v1/queues/fields/purge", """{"state":"dead"}""");
-        Assert.Equal((400, "invalid_request"), StatusOf(refused));
-        Assert.Equal(["/state"], refused.Pointers);
+        Reply rejected = await node.Http.PostAsync("/v1/queues/fields/purge", """{"state":"dead"}""");
+        Assert.Equal((400, "invalid_request"), StatusOf(rejected));
+        Assert.Equal(["/state"], rejected.Pointers);
         Assert.Equal(202, (await node.Http.PostAsync("/v1/queues/fields/redrive", "{}")).Status);
         Assert.Equal(202, (await node.Http.PostAsync("/v1/queues/fields/purge", "")).Status);
     }

@@ -151,11 +151,11 @@ public sealed class SchedulesTests(TestNode node) : IClassFixture<TestNode>
     [InlineData("""{"cron":"@daily","queue":"q","when":1}""", "/when", null)]
     public async Task AnErrorPointsToTheInvalidField(string body, string pointer, string? detail)
     {
-        Reply refused = await PutAsync("wrong", body);
-        Assert.True(refused.Status == 400, refused.Text);
-        Assert.Equal([pointer], refused.Pointers);
+        Reply rejected = await PutAsync("wrong", body);
+        Assert.True(rejected.Status == 400, rejected.Text);
+        Assert.Equal([pointer], rejected.Pointers);
         if (detail is not null)
-            Assert.Equal(detail, refused.Json["errors"]![0]!["detail"]!.GetValue<string>());
+            Assert.Equal(detail, rejected.Json["errors"]![0]!["detail"]!.GetValue<string>());
         Assert.Equal(404, (await node.Http.GetReplyAsync("/v1/schedules/wrong")).Status);
     }
 

@@ -148,9 +148,12 @@ public sealed class ShardsTests : IAsyncLifetime
         Assert.Equal(404, (await _node.Http.GetReplyAsync($"/v1/jobs/{far}")).Status);
         foreach ((string, string)[] key in new (string, string)[][] { [], [("Idempotency-Key", "other")] })
         {
-            Reply refused = await _node.Http.PostAsync(path, body, key);
-            Assert.Equal((404, "job_not_found", far), (refused.Status, refused.Code, refused.Json["jobId"]!.GetValue<string>()));
-            Assert.Equal(["/jobs/1/dependsOn"], refused.Pointers);
+            Reply rejected = await _node.Http.PostAsync(path, body, key);
+            Assert.Equal(
+                (404, "job_not_found", far),
+                (rejected.Status, rejected.Code, rejected.Json["jobId"]!.GetValue<string>())
+            );
+            Assert.Equal(["/jobs/1/dependsOn"], rejected.Pointers);
         }
 
         Assert.Equal(200, (await _node.Http.PostAsync(path, held)).Status);

@@ -99,8 +99,8 @@ public sealed class QuotaTests(QuotaTests.FourShards cluster) : IClassFixture<Qu
         string[] queues = [.. Enumerable.Range(0, Shards).Select(shard => QueueIn(shard, "big"))];
         foreach (string queue in queues[..3])
             await Admin.OkAsync($"POST /v1/queues/{queue}/jobs", Large, ("Idempotency-Key", "k"));
-        Reply refused = await Admin.SendAsync($"POST /v1/queues/{queues[3]}/jobs", Large);
-        Assert.Equal((429, Exceeded, "1"), (refused.Status, refused.Code, refused.Header("Retry-After")));
+        Reply rejected = await Admin.SendAsync($"POST /v1/queues/{queues[3]}/jobs", Large);
+        Assert.Equal((429, Exceeded, "1"), (rejected.Status, rejected.Code, rejected.Header("Retry-After")));
         await Admin.OkAsync($"POST /v1/queues/{queues[0]}/jobs", Large, ("Idempotency-Key", "k"));
 
         string text = new('x', 10_000);

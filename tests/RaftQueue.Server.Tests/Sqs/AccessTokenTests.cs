@@ -57,7 +57,7 @@ public sealed class AccessTokenTests(AccessTokenTests.SecuredNode node) : IClass
     }
 
     [Fact]
-    public async Task AWorkerRestoresStrandedMessagesAfterARefusedReceive()
+    public async Task AWorkerRestoresStrandedMessagesAfterARejectedReceive()
     {
         await _admin.SetRedrivePolicyAsync("my-stranded", "full-dead");
         await _admin.PatchQueueAsync("full-dead", """{"maxJobs":1}""");

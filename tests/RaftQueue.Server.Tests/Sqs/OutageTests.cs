@@ -49,7 +49,7 @@ public sealed class OutageTests
         HttpClient http = nodes.Http;
         Assert.Equal(200, (await http.JsonAsync("CreateQueue", "{\"QueueName\":\"before\"}")).Status);
         await nodes.StopAsync(2);
-        Task<Reply> refused = http.JsonAsync("SendMessage", """{"QueueUrl":"early","MessageBody":"it may still be sent"}""");
+        Task<Reply> rejected = http.JsonAsync("SendMessage", """{"QueueUrl":"early","MessageBody":"it may still be sent"}""");
         Task<Reply> inForm = http.FormAsync("Action=DeleteMessage&QueueUrl=q&ReceiptHandle=0000000000000g000000000001.1");
         Task<Reply> unconfirmed = http.JsonAsync("GetQueueUrl", """{"QueueName":"q"}""");
 
@@ -67,9 +67,9 @@ public sealed class OutageTests
         Reply received = await http.JsonAsync("ReceiveMessage", """{"QueueUrl":"q","WaitTimeSeconds":1}""");
         Assert.Equal((200, "{}"), (received.Status, received.Text));
         Assert.True(time.ElapsedMilliseconds >= 500);
-        Assert.False(refused.IsCompleted);
+        Assert.False(rejected.IsCompleted);
 
-        Reply late = await refused;
+        Reply late = await rejected;
         Assert.Equal(
             (503, "com.amazonaws.sqs#ServiceUnavailable", "1", "1000"),
             (late.Status, late.Json["__type"]!.GetValue<string>(), late.Header("Retry-After"), late.Header("x-amz-retry-after"))

@@ -48,12 +48,12 @@ internal static class Parsing
     }
 
     /// <summary>Returns why the only item of a well-formed request is invalid.</summary>
-    public static Problem? ItemRefusal(byte[] json, LeaseVerb verb)
+    public static Problem? ItemRejection(byte[] json, LeaseVerb verb)
     {
         RequestScratch scratch = Receive(json);
         using var request = new LeaseVerbRequest(new RequestLimits(), scratch, verb, 1, null);
         Assert.Null(BodyParsing.Run(request, scratch, BodyFormat.Json));
-        return Assert.Single(request.Items).Refusal;
+        return Assert.Single(request.Items).Rejection;
     }
 
     public static Problem? Bulk(byte[] body, out RequestScratch scratch)

@@ -12,14 +12,14 @@ public sealed partial class JobModel
     /// Checks the rules that keep a waiting release from forming a cycle. Returns the result code and the position of the
     /// offending follow-up, which is -1 for the release's own dependencies, or null if the job may wait.
     /// </summary>
-    private (ResultCode Code, int Position)? RefusalOfWait(ModelJob job, ModelItem item)
+    private (ResultCode Code, int Position)? RejectionOfWait(ModelJob job, ModelItem item)
     {
         if (item.DependsOn.Count == 0)
             return null;
         var newKeys = new Dictionary<(string Queue, string Key), PlainJob>();
         foreach ((int position, ModelFollowUp followUp) in item.FollowUps.Index())
         {
-            if (RefusalOfIds(followUp.Job.DependsOn) is { } code)
+            if (RejectionOfIds(followUp.Job.DependsOn) is { } code)
                 return (code, position);
             if (JobsWaitingFor(job).Where(HoldsGroupForWait).Append(job).Any(holder => IsInGroupOf(holder, followUp)))
             {
@@ -40,11 +40,11 @@ public sealed partial class JobModel
 
         if (job.Dependencies.Count + item.DependsOn.Count > JobLimits.MaxDependencies)
             return (ResultCode.TooManyDependencies, -1);
-        return RefusalOfIds(item.DependsOn) is { } own ? (own, -1) : null;
+        return RejectionOfIds(item.DependsOn) is { } own ? (own, -1) : null;
     }
 
     /// <summary>Requires that the jobs of this shard that are named by id exist and are external.</summary>
-    private ResultCode? RefusalOfIds(IReadOnlyList<Dependency> dependsOn)
+    private ResultCode? RejectionOfIds(IReadOnlyList<Dependency> dependsOn)
     {
         List<Dependency> ids = [.. dependsOn.Where(one => one.Slot != 0 && IsOwn(one))];
         if (!ids.TrueForAll(one => IsAvailable(one.Sequence)))

@@ -110,10 +110,10 @@ public sealed partial class JobModel
     /// <summary>Returns the refusal of the first follow-up job that does not fit, or null if all are admitted.</summary>
     private (ResultCode Code, int Position)? AdmitFollowUps(IReadOnlyList<ModelFollowUp> followUps)
     {
-        var refusal = Space.GrowsOverfullState(Settings, [.. followUps.Select(each => RoomFor(each.Queue))])
+        var rejection = Space.GrowsOverfullState(Settings, [.. followUps.Select(each => RoomFor(each.Queue))])
             ? (ResultCode.StateFull, 0)
             : ExceededQuota(followUps.Select(each => each.Queue), anyShard: true, checksShards: true);
-        if (refusal is var (code, position))
+        if (rejection is var (code, position))
         {
             // The model does not know the size of its own state, only whether it has a limit.
             bool maySpaceBeShort =

@@ -178,8 +178,8 @@ public static class ResultText
                 ids?.Add(new JobId(row.Sequence, new Primitives.ShardId(0), row.Slot));
                 return Enqueued(row.Sequence, row.State, row.Created, row.Replaced);
             case CommandType.Enqueue:
-                Require.Readable(RejectionRow.TryRead(ref body, out RejectionRow refusal));
-                return $"{refusal.JobIndex} {refusal.Code} {refusal.HolderSequence}";
+                Require.Readable(RejectionRow.TryRead(ref body, out RejectionRow rejection));
+                return $"{rejection.JobIndex} {rejection.Code} {rejection.HolderSequence}";
             case CommandType.Lease:
                 Require.Readable(GrantView.TryRead(ref body, out GrantView grant));
                 tokens?.Add(
@@ -200,8 +200,8 @@ public static class ResultText
 
     private static string Token(LeaseVerbRow token, List<JobId>? ids)
     {
-        if (token.Status is LeaseVerbStatus.Refused or LeaseVerbStatus.Deferred)
-            return $"{token.Status} {token.Refusal} {token.Refused}";
+        if (token.Status is LeaseVerbStatus.Rejected or LeaseVerbStatus.Deferred)
+            return $"{token.Status} {token.Rejection} {token.Rejected}";
         if (token.FollowUps is null)
             return token.Status.ToString();
         var numbers = new List<string>();

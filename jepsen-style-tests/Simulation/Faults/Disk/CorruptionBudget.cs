@@ -94,7 +94,7 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     /// Returns null if a voter may be removed from a shard because a majority of the remaining voters is intact; otherwise the
     /// reason why not.
     /// </summary>
-    public string? RefusesRemoval(MembershipRecord membership, NodeId removed)
+    public string? RejectsRemoval(MembershipRecord membership, NodeId removed)
     {
         List<MemberInfo> rest = [.. membership.Voters.Where(voter => voter.Id != removed)];
         if (rest.Count < Majority)
@@ -109,7 +109,7 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     /// A majority of the members, excluding the victim, must have intact and durable copies of all committed entries, and every
     /// entry in the victim's log must be committed.
     /// </remarks>
-    public string? Refuses(SimulatedNode victim)
+    public string? Rejects(SimulatedNode victim)
     {
         Observe();
         int others = cluster.Nodes.Count(node => node != victim && IsIntact(node) && HoldsWhatIsCommitted(node));
@@ -123,17 +123,17 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
 
     /// <summary>
     /// Returns null if data on the victim's disk may be corrupted; otherwise the reason why not. In addition to the conditions of
-    /// <c>Refuses</c>, if nodes acknowledge entries before syncing them, the victim's log must be fully synced. Recovery would
+    /// <c>Rejects</c>, if nodes acknowledge entries before syncing them, the victim's log must be fully synced. Recovery would
     /// mistake corruption in the unsynced part for a torn write.
     /// </summary>
-    public string? RefusesCorruption(SimulatedNode victim) => LosesTail(victim) ? "its log is not synced" : Refuses(victim);
+    public string? RejectsCorruption(SimulatedNode victim) => LosesTail(victim) ? "its log is not synced" : Rejects(victim);
 
     /// <summary>
     /// Returns null if the victim may lose power; otherwise the reason why not. If nodes acknowledge entries before syncing them
     /// (quorum-memory mode), a power loss can destroy acknowledged entries, so it is allowed only if a majority of other nodes
     /// have them.
     /// </summary>
-    public string? RefusesPowerLoss(SimulatedNode victim) => LosesTail(victim) ? Refuses(victim) : null;
+    public string? RejectsPowerLoss(SimulatedNode victim) => LosesTail(victim) ? Rejects(victim) : null;
 
     /// <summary>
     /// Must be called immediately before a node loses power. If the node will lose unsynced entries that it has acknowledged, it
@@ -160,7 +160,7 @@ internal sealed class CorruptionBudget(SimulatedCluster cluster, int shards)
     /// The hard state is stored in two files. The newest copy in one file may be corrupted in any way while the other file also
     /// has it. If the other file's copy is already invalid, only detectable corruption is allowed.
     /// </remarks>
-    public static string? RefusesHardState(FakeDisk disk, HardStateCorruption corruption)
+    public static string? RejectsHardState(FakeDisk disk, HardStateCorruption corruption)
     {
         long newest = 0;
         for (int file = 0; file < StoredCopies.HardStates.Length; file++)

@@ -61,7 +61,7 @@ internal sealed class DiskFaults(FaultContext context)
             case FaultKind.FullDisk:
                 return Fill(fault, node);
             default:
-                return context.Budget.RefusesCorruption(node) ?? Corrupt(fault, node);
+                return context.Budget.RejectsCorruption(node) ?? Corrupt(fault, node);
         }
     }
 
@@ -92,7 +92,7 @@ internal sealed class DiskFaults(FaultContext context)
         context.Later(fault.DurationMs, () =>
         {
             disk.Broken = BrokenParts.None;
-            bool replaced = (fault.Salt & 1) == 1 && node.Disk == disk && context.Budget.Refuses(node) is null;
+            bool replaced = (fault.Salt & 1) == 1 && node.Disk == disk && context.Budget.Rejects(node) is null;
             context.Report($"node {node.Id}: its disk {(replaced ? "is replaced" : "works again")}");
             if (replaced)
                 context.Replace(node);
@@ -172,7 +172,7 @@ internal sealed class DiskFaults(FaultContext context)
     {
         if (HardStateCorruption.Draw(node.Disk, random) is not { } corruption)
             return "there is nothing to corrupt";
-        if (CorruptionBudget.RefusesHardState(node.Disk, corruption) is { } reason)
+        if (CorruptionBudget.RejectsHardState(node.Disk, corruption) is { } reason)
             return reason;
         corruption.Apply(node.Disk);
         RunTally.Count(HardStates, corruption.Way.ToString());

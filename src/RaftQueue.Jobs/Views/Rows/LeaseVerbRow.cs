@@ -11,13 +11,13 @@ namespace RaftQueue.Jobs.Views;
 /// The ids of the follow-up jobs, with null for a job in another shard. The list is null if there are none, and for a repeated
 /// call.
 /// </param>
-/// <param name="Refusal">Why a follow-up job was rejected.</param>
-/// <param name="Refused">The index of the rejected follow-up job, or -1 if the dependencies of a release were rejected.</param>
+/// <param name="Rejection">Why a follow-up job was rejected.</param>
+/// <param name="Rejected">The index of the rejected follow-up job, or -1 if the dependencies of a release were rejected.</param>
 public readonly record struct LeaseVerbRow(
     LeaseVerbStatus Status,
     IReadOnlyList<string?>? FollowUps = null,
-    ResultCode Refusal = default,
-    int Refused = 0
+    ResultCode Rejection = default,
+    int Rejected = 0
 )
 {
     internal const int RequiredFields = 1;
@@ -28,14 +28,14 @@ public readonly record struct LeaseVerbRow(
         if (!reader.TryReadRecordHeader(RequiredFields, out int rest) || !reader.TryReadEnum(out LeaseVerbStatus status))
             return false;
         string?[]? followUps = null;
-        ResultCode refusal = default;
-        int refused = 0;
+        ResultCode rejection = default;
+        int rejected = 0;
         bool isRead =
             (reader.TryReadAbsent(ref rest) || TryReadFollowUps(ref reader, out followUps))
-            && (reader.TryReadAbsent(ref rest) || reader.TryReadEnum(out refusal))
-            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt32(out refused))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadEnum(out rejection))
+            && (reader.TryReadAbsent(ref rest) || reader.TryReadInt32(out rejected))
             && reader.TryEndRecord(rest);
-        row = new LeaseVerbRow(status, followUps, refusal, refused);
+        row = new LeaseVerbRow(status, followUps, rejection, rejected);
         return isRead;
     }
 

@@ -21,8 +21,8 @@ internal static class LeaseVerbReplies
                 LeaseVerbItem item = request.Items[i];
                 reply.BeginObject();
                 reply.Member("token"u8, request.Texts.WrittenSpan.Slice(item.Start, item.Length));
-                if (item.Refusal is { } refusal)
-                    WriteInvalid(reply, refusal);
+                if (item.Rejection is { } rejection)
+                    WriteInvalid(reply, rejection);
                 else
                     WriteResult(reply, results.Verb, results.Tokens[i]);
                 reply.EndObject();
@@ -36,7 +36,10 @@ internal static class LeaseVerbReplies
     {
         if (result.State == LeaseVerbState.Invalid)
         {
-            WriteInvalid(reply, result.Refused is { } which ? Explain(result.Refusal, which) : Outcomes.Refused(result.Refusal)!);
+            WriteInvalid(
+                reply,
+                result.Rejected is { } which ? Explain(result.Rejection, which) : Outcomes.Rejected(result.Rejection)!
+            );
             return;
         }
 
@@ -50,8 +53,8 @@ internal static class LeaseVerbReplies
                 _ => "unknown",
             }
         );
-        if (result.Refusal.DefersItem())
-            WriteDeferral(reply, Outcomes.Refused(result.Refusal)!, result.Refused);
+        if (result.Rejection.DefersItem())
+            WriteDeferral(reply, Outcomes.Rejected(result.Rejection)!, result.Rejected);
         if (result.FollowUps is { } ids)
             WriteIds(reply, ids);
         if (result.MayFinish)
@@ -106,13 +109,13 @@ internal static class LeaseVerbReplies
                 $"A job may have at most {JobLimits.MaxDependencies:N0} dependencies, including those of its earlier "
                     + "releases. Wait for fewer jobs, or continue in a follow-up job."
             ),
-            ResultCode.UniqueConflict => Refused($"{at}/unique"),
-            _ => Refused(at),
+            ResultCode.UniqueConflict => Rejected($"{at}/unique"),
+            _ => Rejected(at),
         };
 
         static Problem Invalid(string pointer, string detail) => Problem.At(ProblemCode.InvalidRequest, pointer, detail);
 
-        Problem Refused(string pointer) => Problem.At(Outcomes.Refused(code)!.Code, pointer, Outcomes.Refused(code)!.Detail);
+        Problem Rejected(string pointer) => Problem.At(Outcomes.Rejected(code)!.Code, pointer, Outcomes.Rejected(code)!.Detail);
     }
 
     /// <summary>

@@ -80,7 +80,7 @@ internal static class Outcomes
     /// Returns the problem for a result code that rejects a command, or null for <see cref="ResultCode.Ok"/> and
     /// <see cref="ResultCode.Empty"/>.
     /// </summary>
-    public static Problem? Refused(ResultCode code) =>
+    public static Problem? Rejected(ResultCode code) =>
         code switch
         {
             ResultCode.Ok or ResultCode.Empty => null,
@@ -173,16 +173,16 @@ internal static class Outcomes
     /// Returns the error response for an ack, nack or similar request in which all lease tokens failed for the same reason, or
     /// null if the response should list a result for each token.
     /// </summary>
-    public static Problem? Refused(LeaseVerbResults results) =>
-        results.CommonFailure is { } outcome ? Undecided(outcome) ?? Refused(outcome.Code) : null;
+    public static Problem? Rejected(LeaseVerbResults results) =>
+        results.CommonFailure is { } outcome ? Undecided(outcome) ?? Rejected(outcome.Code) : null;
 
     /// <summary>
     /// Returns the problem for a request that was sent to several shards, or null if it took effect in all of them. If it took
     /// effect in only some, the problem is <c>outcome_unknown</c>.
     /// </summary>
-    public static Problem? Refused(ShardOutcomes outcomes)
+    public static Problem? Rejected(ShardOutcomes outcomes)
     {
-        Problem? problem = Undecided(outcomes.Overall) ?? Refused(outcomes.Overall.Code);
+        Problem? problem = Undecided(outcomes.Overall) ?? Rejected(outcomes.Overall.Code);
         return problem is not null && outcomes.AppliedCount > 0 ? Unknown : problem;
     }
 

@@ -111,7 +111,7 @@ internal static class ScheduleReplies
 
     private static void WriteError(ReplyWriter reply, long at, ResultCode code)
     {
-        Problem problem = Outcomes.Refused(code) ?? Outcomes.Unknown;
+        Problem problem = Outcomes.Rejected(code) ?? Outcomes.Unknown;
         reply.BeginObject("lastError"u8);
         reply.Name("at"u8);
         reply.Time(at);

@@ -169,7 +169,7 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
     private void ReadCriterion(scoped ref ValueReader reader, string name, string? member)
     {
         if (!reader.TryTakeString(out ReadOnlySpan<byte> text))
-            FieldReading.Refuse(ref reader, _errors, member, "Must be a string.");
+            FieldReading.Reject(ref reader, _errors, member, "Must be a string.");
         else if (_filter.Add(name, text) is { } error)
             _errors.Add(member, error);
     }

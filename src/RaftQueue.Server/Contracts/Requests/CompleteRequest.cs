@@ -50,7 +50,7 @@ public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch
     private ReadOnlySpan<byte> ReadResult(scoped ref ValueReader reader, string name)
     {
         if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
-            FieldReading.Refuse(ref reader, _errors, name, $"It {reason}.");
+            FieldReading.Reject(ref reader, _errors, name, $"It {reason}.");
         else if (text.Length > limits.ResultBytes)
             _errors.Add(ProblemCode.PayloadTooLarge, name, $"Must be at most {limits.ResultBytes} bytes, but is {text.Length}.");
         return text;

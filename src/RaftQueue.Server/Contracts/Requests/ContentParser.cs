@@ -80,7 +80,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         {
             bool isString = reader.TryTakeString(out ReadOnlySpan<byte> tag);
             if (!isString)
-                FieldReading.Refuse(ref reader, _errors, null, "Must be a string.");
+                FieldReading.Reject(ref reader, _errors, null, "Must be a string.");
             else if (FieldReading.CheckLength(tag, limits.TagBytes) is { } error)
                 _errors.Add(error);
             else
@@ -98,7 +98,7 @@ internal sealed class ContentParser(RequestLimits limits, RequestScratch scratch
         _hasHeaders = true;
         if (!reader.TryOpenObject(out int left))
         {
-            FieldReading.Refuse(ref reader, _errors, "headers", "Must be an object of strings.");
+            FieldReading.Reject(ref reader, _errors, "headers", "Must be an object of strings.");
             return;
         }
 

@@ -99,7 +99,7 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
         if (!hasRefs)
         {
             if (!reader.TryTakeNull())
-                FieldReading.Refuse(ref reader, _errors, name, "A ref is only allowed for the jobs of a batch or of then.");
+                FieldReading.Reject(ref reader, _errors, name, "A ref is only allowed for the jobs of a batch or of then.");
             return;
         }
 
@@ -122,7 +122,7 @@ public sealed class DependencyParser(RequestLimits limits, RequestScratch scratc
         while (items.Next(ref reader))
         {
             if (!reader.TryTakeString(out ReadOnlySpan<byte> text))
-                FieldReading.Refuse(ref reader, _errors, null, "Must be a job id as a string.");
+                FieldReading.Reject(ref reader, _errors, null, "Must be a job id as a string.");
             else
                 isFull |= !TryAdd(text);
         }

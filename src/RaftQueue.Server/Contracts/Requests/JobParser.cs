@@ -135,7 +135,7 @@ public sealed class JobParser(
                 ReadEnqueueOnlyField(ref reader, ref job, name);
                 break;
             case "jobs":
-                FieldReading.Refuse(ref reader, _errors, name, "A job cannot contain other jobs.");
+                FieldReading.Reject(ref reader, _errors, name, "A job cannot contain other jobs.");
                 break;
             default:
                 _content.Read(ref reader, ContentField.Named(name)!);
@@ -148,7 +148,7 @@ public sealed class JobParser(
         if (dependencies is null)
         {
             if (!reader.TryTakeNull())
-                FieldReading.Refuse(ref reader, _errors, name, "Is only allowed when a job is enqueued directly.");
+                FieldReading.Reject(ref reader, _errors, name, "Is only allowed when a job is enqueued directly.");
             return;
         }
 
@@ -260,7 +260,7 @@ public sealed class JobParser(
             return;
         if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? error))
         {
-            FieldReading.Refuse(ref reader, _errors, "payload", Sentence(error));
+            FieldReading.Reject(ref reader, _errors, "payload", Sentence(error));
             return;
         }
 
@@ -272,7 +272,7 @@ public sealed class JobParser(
         const string Name = "payloadBase64";
         if (reader.Format == BodyFormat.MessagePack)
         {
-            FieldReading.Refuse(ref reader, _errors, Name, "In MessagePack, send bytes as payloadBytes (a bin).");
+            FieldReading.Reject(ref reader, _errors, Name, "In MessagePack, send bytes as payloadBytes (a bin).");
             return;
         }
 
@@ -294,7 +294,7 @@ public sealed class JobParser(
         const string Name = "payloadBytes";
         if (reader.Format == BodyFormat.Json)
         {
-            FieldReading.Refuse(ref reader, _errors, Name, "In JSON, send bytes as payloadBase64.");
+            FieldReading.Reject(ref reader, _errors, Name, "In JSON, send bytes as payloadBase64.");
             return;
         }
 
@@ -303,7 +303,7 @@ public sealed class JobParser(
         if (reader.TryTakeBinary(out ReadOnlySpan<byte> bytes))
             SetPayload(ref job, PayloadKind.Bytes, bytes, Name);
         else
-            FieldReading.Refuse(ref reader, _errors, Name, "Must be a bin.");
+            FieldReading.Reject(ref reader, _errors, Name, "Must be a bin.");
     }
 
     private void SetPayload(ref JobSpec job, PayloadKind kind, ReadOnlySpan<byte> payload, string name)

@@ -92,7 +92,7 @@ public sealed class ScheduleRequest(RequestLimits limits, RequestScratch scratch
         while (members.Next(ref reader, out string field))
         {
             if (field == "runAt")
-                FieldReading.Refuse(
+                FieldReading.Reject(
                     ref reader,
                     _errors,
                     field,

@@ -105,7 +105,7 @@ public sealed class TokenRequest(RequestErrors errors, long nowMs) : BodyRequest
         while (items.Next(ref reader))
         {
             if (reader.Kind != ValueKind.String)
-                FieldReading.Refuse(ref reader, errors, null, $"Must be one of {RoleWords}.");
+                FieldReading.Reject(ref reader, errors, null, $"Must be one of {RoleWords}.");
             else if (FieldReading.Choice(ref reader, errors, null, RoleWords) is { } bit)
                 _roles |= (Roles)(1 << bit);
         }
@@ -120,7 +120,7 @@ public sealed class TokenRequest(RequestErrors errors, long nowMs) : BodyRequest
         while (items.Next(ref reader))
         {
             if (!reader.TryTakeString(out ReadOnlySpan<byte> pattern))
-                FieldReading.Refuse(ref reader, errors, null, "Must be a string.");
+                FieldReading.Reject(ref reader, errors, null, "Must be a string.");
             else if (QueuePatterns.IsValidPattern(pattern))
                 _queues.Add(Encoding.ASCII.GetString(pattern));
             else

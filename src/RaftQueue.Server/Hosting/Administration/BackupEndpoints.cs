@@ -50,7 +50,7 @@ internal static class BackupEndpoints
 
     private static async Task<Problem?> BackUpAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } error)
+        if (context.RejectQuery() is { } error)
             return error;
         HttpResponse response = context.Http.Response;
         void SetHeaders()

@@ -38,8 +38,8 @@ internal static class ClusterChangeEndpoints
         context.ReleaseScratch();
         IReadOnlyList<ShardId> shards = request.Shard is { } one ? [one] : context.Server.Node.Shards;
         var change = new ClusterChange(ClusterChangeKind.Lead, request.To);
-        if (await ChangeAsync(context, shards, change) is { } refused)
-            return refused;
+        if (await ChangeAsync(context, shards, change) is { } rejected)
+            return rejected;
         var led = new JsonObject
         {
             ["shards"] = shards.ToJsonArray(shard => new JsonObject { ["id"] = shard.Value, ["leader"] = request.To.Value }),
@@ -56,8 +56,8 @@ internal static class ClusterChangeEndpoints
             return invalid;
         context.ReleaseScratch();
         var change = new ClusterChange(ClusterChangeKind.Add, request.Id) { Peer = request.Peer, Http = request.Http };
-        if (await ChangeAsync(context, context.Server.Node.Shards, change) is { } refused)
-            return refused;
+        if (await ChangeAsync(context, context.Server.Node.Shards, change) is { } rejected)
+            return rejected;
         return await context.WriteAsync(
             StatusCodes.Status202Accepted,
             new JsonObject
@@ -71,14 +71,14 @@ internal static class ClusterChangeEndpoints
 
     private static async Task<Problem?> RemoveAsync(RequestContext context)
     {
-        if (context.RefuseQuery() is { } unknown)
+        if (context.RejectQuery() is { } unknown)
             return unknown;
         string text = context.Http.Request.RouteValues["id"] as string ?? "";
         if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) || id < 1)
             return NotAMember(context, text);
         var change = new ClusterChange(ClusterChangeKind.Remove, new NodeId(id));
-        if (await ChangeAsync(context, context.Server.Node.Shards, change) is { } refused)
-            return refused;
+        if (await ChangeAsync(context, context.Server.Node.Shards, change) is { } rejected)
+            return rejected;
         return await context.WriteAsync(StatusCodes.Status202Accepted, new JsonObject { ["id"] = id });
     }
 
@@ -90,7 +90,7 @@ internal static class ClusterChangeEndpoints
         (ClusterChangeResult result, byte version) = await ClusterUpgrade.RunAsync(context.Server.Node);
         if (result == ClusterChangeResult.Unsupported)
             return WrongState($"The cluster version cannot be raised to {version}: {Unsupported(context, version)}.");
-        return Refusal(context, new ClusterChange(ClusterChangeKind.Upgrade, NodeId.None), result)
+        return Rejection(context, new ClusterChange(ClusterChangeKind.Upgrade, NodeId.None), result)
             ?? await context.WriteAsync(StatusCodes.Status200OK, new JsonObject { ["clusterVersion"] = (int)version });
     }
 
@@ -135,18 +135,18 @@ internal static class ClusterChangeEndpoints
         ClusterChangeResult worst = results
             .Where(result => !completesEarlierRemoval || result != ClusterChangeResult.NotAMember)
             .Max();
-        Problem? refused = Refusal(context, change, worst);
+        Problem? rejected = Rejection(context, change, worst);
         bool hasBegun = Array.Exists(results, result => result is ClusterChangeResult.Done or ClusterChangeResult.InProgress);
-        if (refused is null || !hasBegun || worst == ClusterChangeResult.InProgress)
-            return refused;
+        if (rejected is null || !hasBegun || worst == ClusterChangeResult.InProgress)
+            return rejected;
         string open = string.Join(", ", shards.Where((_, i) => results[i] == worst).Select(shard => shard.Value));
         return new Problem(
             ProblemCode.OutcomeUnknown,
-            $"Some shards have changed, but shard {open} has not: {refused.Detail} It is safe to repeat the request."
+            $"Some shards have changed, but shard {open} has not: {rejected.Detail} It is safe to repeat the request."
         );
     }
 
-    private static Problem? Refusal(RequestContext context, ClusterChange change, ClusterChangeResult result) =>
+    private static Problem? Rejection(RequestContext context, ClusterChange change, ClusterChangeResult result) =>
         result switch
         {
             ClusterChangeResult.Done => null,

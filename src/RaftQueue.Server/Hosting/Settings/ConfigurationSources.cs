@@ -56,7 +56,7 @@ internal static class ConfigurationSources
         if (file is not null)
             builder.AddConfiguration(ReadFile(file));
         IConfiguration commandLine = new ConfigurationBuilder().AddCommandLine([.. settings]).Build();
-        SettingsReader.RefuseUnknownSections(commandLine, "the command line");
+        SettingsReader.RejectUnknownSections(commandLine, "the command line");
         return builder.AddEnvironmentVariables().AddConfiguration(commandLine).Build();
     }
 
@@ -80,7 +80,7 @@ internal static class ConfigurationSources
             throw new SettingsException($"--config is \"{file}\", which cannot be read as JSON: {reason}", exception);
         }
 
-        SettingsReader.RefuseUnknownSections(root, file);
+        SettingsReader.RejectUnknownSections(root, file);
         return root;
     }
 }

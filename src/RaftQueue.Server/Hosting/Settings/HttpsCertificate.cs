@@ -42,8 +42,8 @@ internal sealed class HttpsCertificate : IRenewableCertificate
         var kestrel = new SettingsSection(configuration.GetSection(SectionName));
         SettingsSection certificates = kestrel.Section("Certificates");
         SettingsSection certificate = certificates.Section("Default");
-        kestrel.RefuseUnknown();
-        certificates.RefuseUnknown();
+        kestrel.RejectUnknown();
+        certificates.RejectUnknown();
         string path = certificate.Text("Path", "a PEM or PFX file", static _ => true, defaultValue: "");
         string subject = certificate.Text(
             "Subject",
@@ -53,7 +53,7 @@ internal sealed class HttpsCertificate : IRenewableCertificate
         );
         certificate.Allow("KeyPath", "Password", "Store", "Location");
         certificate.Bool("AllowInvalid", defaultValue: false);
-        certificate.RefuseUnknown();
+        certificate.RejectUnknown();
         if (!http.IsHttps || path.Length + subject.Length > 0)
             return;
         throw new SettingsException(

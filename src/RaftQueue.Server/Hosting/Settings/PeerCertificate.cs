@@ -26,7 +26,7 @@ public sealed class PeerCertificate : IRenewableCertificate
             File("Key", "with the private key of that certificate"),
             File("CertificateAuthority", "with the certificate of the authority that issued all nodes' certificates"),
         ];
-        settings.RefuseUnknown();
+        settings.RejectUnknown();
         _contents = ReadContents();
         _tls = Load();
 

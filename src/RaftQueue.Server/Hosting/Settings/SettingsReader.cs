@@ -66,7 +66,7 @@ internal static class SettingsReader
         );
         if (!settings.Has(nameof(ServerOptions.MemoryBudgetMiB)))
             options = options with { MemoryBudgetMiB = MemoryBudget.DefaultMiB(memoryLimitMiB, options.Shards) };
-        settings.RefuseUnknown();
+        settings.RejectUnknown();
         if (listens)
             CheckAccessControl(settings, options);
         CheckConsistency(settings, options);
@@ -76,7 +76,7 @@ internal static class SettingsReader
     }
 
     /// <summary>Rejects unknown top-level sections in the settings file or on the command line.</summary>
-    public static void RefuseUnknownSections(IConfiguration configuration, string source)
+    public static void RejectUnknownSections(IConfiguration configuration, string source)
     {
         foreach (IConfigurationSection section in configuration.GetChildren())
         {
@@ -207,7 +207,7 @@ internal static class SettingsReader
                     item.Text("Http", HttpRule, IsHttpUrl)
                 )
             );
-            item.RefuseUnknown();
+            item.RejectUnknown();
         }
 
         return members;

@@ -96,7 +96,7 @@ internal sealed class SettingsSection(IConfigurationSection section)
         where T : notnull
     {
         Fill(options);
-        RefuseUnknown();
+        RejectUnknown();
         return options;
     }
 
@@ -145,7 +145,7 @@ internal sealed class SettingsSection(IConfigurationSection section)
     }
 
     /// <summary>Rejects any setting that was not read. Call this after the last setting.</summary>
-    public void RefuseUnknown()
+    public void RejectUnknown()
     {
         foreach (IConfigurationSection child in section.GetChildren())
         {

@@ -79,7 +79,7 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
     }
 
     [Fact]
-    public async Task AnotherTeamsLeaseTokenIsRefused()
+    public async Task AnotherTeamsLeaseTokenIsRejected()
     {
         string token = teams.LeaseToken;
         await ForbiddenAsync("POST /v1/leases/ack", Acks(token));
@@ -225,7 +225,7 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
     }
 
     [Fact]
-    public async Task SqsRefusesAnotherTeamsQueuesAndReceiptHandles()
+    public async Task SqsRejectsAnotherTeamsQueuesAndReceiptHandles()
     {
         string own = teams.NewQueue(1);
         await teams.EnqueueAsync(Red, own, new { });
@@ -282,7 +282,7 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
     }
 
     [Fact]
-    public async Task AnSqsBatchThatHadAnEffectIsNotRefusedAsAWhole()
+    public async Task AnSqsBatchThatHadAnEffectIsNotRejectedAsAWhole()
     {
         string own = teams.NewQueue(1);
         var release = new
@@ -307,9 +307,9 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
     }
 
     [Fact]
-    public async Task FaktoryRefusesAnotherTeamsQueuesAndIgnoresItsJobs()
+    public async Task FaktoryRejectsAnotherTeamsQueuesAndIgnoresItsJobs()
     {
-        List<string> refused = await teams.FaktoryAsync(
+        List<string> rejected = await teams.FaktoryAsync(
             $"FETCH {Blue}",
             $"QUEUE PAUSE {Blue}",
             $"QUEUE REMOVE {Blue}",
@@ -317,7 +317,7 @@ public sealed partial class TeamIsolationTests(TeamIsolationTests.Teams teams)
             $$"""PUSH {"jid":"12345678","jobtype":"x","args":[],"queue":"{{Blue}}"}""",
             """MUTATE {"cmd":"clear","target":"dead"}"""
         );
-        Assert.All(refused, line => Assert.Matches("^-ERR .* is outside the queues", line));
+        Assert.All(rejected, line => Assert.Matches("^-ERR .* is outside the queues", line));
         string leased = $$"""{"jid":"{{teams.Jobs[2]}}"}""";
         List<string> served = await teams.FaktoryAsync($"FAIL {leased}", $"ACK {leased}", "INFO", "QUEUE LATENCY *");
         Assert.All(served, line => Assert.Matches("^[+$]", line));

@@ -99,8 +99,8 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
 
         await node.OperateAsync($"/v1/queues/{_payments}/purge");
         Assert.Equal($"dependency {payment} no longer exists", (string?)(await node.AwaitAsync(shipment, "dead"))["error"]);
-        Reply refused = await node.RetryAsync(shipment);
-        Assert.Equal((409, "wrong_state"), (refused.Status, refused.Code));
+        Reply rejected = await node.RetryAsync(shipment);
+        Assert.Equal((409, "wrong_state"), (rejected.Status, rejected.Code));
     }
 
     [Theory, MemberData(nameof(Shards))]
@@ -154,7 +154,7 @@ public sealed class FlowRetryTests(TwoShardNode node) : IClassFixture<TwoShardNo
     }
 
     [Theory, MemberData(nameof(Shards))]
-    public async Task AReplacementThatWouldFormACycleIsRefused(int shard)
+    public async Task AReplacementThatWouldFormACycleIsRejected(int shard)
     {
         string first = await node.EnqueueAsync(_payments, """{"unique":{"key":"k"}}""");
         string second = await node.EnqueueAsync(node.NewQueue(shard), "{}", first);

@@ -129,7 +129,7 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
     public void InvalidTextOutsideTheLinesIsRejected(string fields)
     {
         byte[] body = Encoding.UTF8.GetBytes($$"""{"acks":[{"token":"t",{{fields}} }]}""");
-        Assert.Contains("surrogate", Parsing.ItemRefusal(body, LeaseVerb.Ack)!.Detail, StringComparison.Ordinal);
+        Assert.Contains("surrogate", Parsing.ItemRejection(body, LeaseVerb.Ack)!.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -149,7 +149,7 @@ public sealed class JobLogTests(SecuredCluster cluster) : IClassFixture<SecuredC
             scratch.Body.Write(body);
             using var request = new LeaseVerbRequest(new RequestLimits(), scratch, LeaseVerb.Ack, 1, null);
             Assert.Null(BodyParsing.Run(request, scratch, format));
-            Assert.Null(Assert.Single(request.Items).Refusal);
+            Assert.Null(Assert.Single(request.Items).Rejection);
         }
     }
 

@@ -29,8 +29,8 @@ public sealed class CapacityTests : IAsyncLifetime
         await StartAsync(("MaxStateMiB", "16"));
         await AssertMetricsAsync("""limit{bound="state_bytes"} 16777216""", """reached{bound="state_bytes"} 0""");
         string big = $$"""{"payload":"{{new string('x', 1_000_000)}}"}""";
-        for (int refused = 0; refused < 5; )
-            refused += (await Http.PostAsync("/v1/queues/big/jobs", big)).Status == 503 ? 1 : 0;
+        for (int rejected = 0; rejected < 5; )
+            rejected += (await Http.PostAsync("/v1/queues/big/jobs", big)).Status == 503 ? 1 : 0;
         Assert.Equal(201, (await PutAsync("/v1/schedules/s", """{"everyMs":1000,"missed":"all","queue":"a","job":{}}""")).Status);
         Reply schedule = await Http.GetContainingAsync("/v1/schedules/s", "lastError");
         await AssertMetricsAsync("""reached{bound="state_bytes"} 1""");
@@ -50,7 +50,7 @@ public sealed class CapacityTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Long")]
-    public async Task ARefusalIsReportedAlthoughTheUsageIsBackToZero()
+    public async Task ARejectionIsReportedAlthoughTheUsageIsBackToZero()
     {
         await StartAsync(("MaxPendingRequests", "16"));
         Task<Reply>[] leases =
@@ -79,7 +79,7 @@ public sealed class CapacityTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ADeadLetterQueueInAnotherShardIsCreatedWithTheSettingOrRefusesIt()
+    public async Task ADeadLetterQueueInAnotherShardIsCreatedWithTheSettingOrRejectsIt()
     {
         await StartAsync(("Shards", "2"), ("MaxQueues", "2"));
         (string source, string target) = (QueueOf(0, "source"), QueueOf(1, "dead"));

@@ -90,11 +90,11 @@ public sealed class ConnectionsTests : IAsyncLifetime
                     + "Content-Length: 2\r\n\r\n{}"
             )
         );
-        string refused = await added.ReceiveAsync();
-        Assert.StartsWith("HTTP/1.1 503", refused, StringComparison.Ordinal);
-        Assert.Contains("Connection: close", refused, StringComparison.Ordinal);
-        Assert.Contains("Retry-After: ", refused, StringComparison.Ordinal);
-        Assert.Contains("\"code\":\"overloaded\"", refused, StringComparison.Ordinal);
+        string rejected = await added.ReceiveAsync();
+        Assert.StartsWith("HTTP/1.1 503", rejected, StringComparison.Ordinal);
+        Assert.Contains("Connection: close", rejected, StringComparison.Ordinal);
+        Assert.Contains("Retry-After: ", rejected, StringComparison.Ordinal);
+        Assert.Contains("\"code\":\"overloaded\"", rejected, StringComparison.Ordinal);
 
         _held[0].Dispose();
         await WaitUntilAsync(async () => (await EnqueueAsync("awaited")).Status == 201);

@@ -116,8 +116,8 @@ public sealed class StallsAndStopsTests
         node.Host.Server.BeginRemoval();
         foreach (string path in new[] { "/v1/queues", "/healthz/ready" })
         {
-            Reply refused = await node.Http.GetReplyAsync(path);
-            Assert.Equal((503, "removed"), (refused.Status, refused.Code));
+            Reply rejected = await node.Http.GetReplyAsync(path);
+            Assert.Equal((503, "removed"), (rejected.Status, rejected.Code));
         }
 
         Assert.Equal(200, (await node.Http.GetReplyAsync("/healthz/live")).Status);

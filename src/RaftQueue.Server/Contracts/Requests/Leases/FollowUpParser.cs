@@ -76,7 +76,7 @@ internal sealed class FollowUpParser : IDisposable
             if (reader.TryTakeString(out ReadOnlySpan<byte> text))
                 _awaited.Add(text.ToArray());
             else
-                FieldReading.Refuse(ref reader, Errors, null, "Must be a job id or \"#ref\" as a string.");
+                FieldReading.Reject(ref reader, Errors, null, "Must be a job id or \"#ref\" as a string.");
         }
     }
 

@@ -155,13 +155,13 @@ public sealed class LeaseRequest(RequestLimits limits, RequestScratch scratch, i
             if (items.Count == 1 && hasWeight)
                 _weights = [];
             if (hasWeight != _weights is not null)
-                FieldReading.Refuse(ref reader, _errors, null, "Either all queues must have a weight or none.");
+                FieldReading.Reject(ref reader, _errors, null, "Either all queues must have a weight or none.");
             else if (hasWeight)
                 ReadWeighted(ref reader);
             else if (reader.TryTakeString(out ReadOnlySpan<byte> queue))
                 AddQueue(null, queue);
             else
-                FieldReading.Refuse(ref reader, _errors, null, "Must be a string, or an object with name and weight.");
+                FieldReading.Reject(ref reader, _errors, null, "Must be a string, or an object with name and weight.");
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     private readonly RequestErrors _errors = scratch.Errors;
     private readonly RequestErrors _values = new();
     private readonly JobParser _jobs = new(limits, scratch, default);
-    private Dictionary<string, Problem>? _refusals;
+    private Dictionary<string, Problem>? _rejections;
     private FollowUpParser? _followUps;
     private LogParser? _logs;
 
@@ -80,7 +80,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         /// The validation error in one of the item's values, or null if there is none. It rejects only this lease token, with the
         /// result <c>invalid</c>, and not the entire request.
         /// </summary>
-        public Problem? Refusal;
+        public Problem? Rejection;
     }
 
     /// <summary>Reads one item. Returns false if the entire request is invalid.</summary>
@@ -94,7 +94,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         reader.Skip();
         var repaired = new ValueReader(TextRules.RepairJson(item), BodyFormat.Json);
         bool isRead = ReadMembers(ref repaired, ref draft);
-        draft.Refusal = Intern(Problem.At(ProblemCode.InvalidRequest, BodyParsing.PointerAt(item, at), $"The text {error}."));
+        draft.Rejection = Intern(Problem.At(ProblemCode.InvalidRequest, BodyParsing.PointerAt(item, at), $"The text {error}."));
         return isRead;
     }
 
@@ -113,12 +113,12 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         if (_followUps is not null)
             draft.Update.DependsOn = _followUps.Finish();
         if (_followUps is { Errors.Any: true })
-            draft.Refusal = Problem.Invalid(_followUps.Errors);
+            draft.Rejection = Problem.Invalid(_followUps.Errors);
         ValidateItem(ref draft);
-        if (_values.Any && draft.Refusal is null)
-            draft.Refusal = Problem.Invalid(_values);
-        if (draft.Refusal is { } refusal)
-            draft.Refusal = Intern(refusal);
+        if (_values.Any && draft.Rejection is null)
+            draft.Rejection = Problem.Invalid(_values);
+        if (draft.Rejection is { } rejection)
+            draft.Rejection = Intern(rejection);
         return _errors.Count == before;
     }
 
@@ -132,12 +132,12 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
     /// Returns a shared instance for errors with the same message. This saves memory if a thousand lease tokens are rejected for
     /// the same reason, because their errors are kept until the commands for the valid tokens have been applied.
     /// </summary>
-    private Problem Intern(Problem refusal)
+    private Problem Intern(Problem rejection)
     {
-        _refusals ??= [];
-        if (_refusals.TryGetValue(refusal.Detail, out Problem? known))
+        _rejections ??= [];
+        if (_rejections.TryGetValue(rejection.Detail, out Problem? known))
             return known;
-        return _refusals[refusal.Detail] = refusal with { Errors = [refusal.Errors[0]] };
+        return _rejections[rejection.Detail] = rejection with { Errors = [rejection.Errors[0]] };
     }
 
     private void ReadField(scoped ref ValueReader reader, ref Draft draft, string name)
@@ -147,7 +147,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
             return;
         if (CheckType(reader.Kind, name, reader.Format) is { } typeError)
         {
-            FieldReading.Refuse(ref reader, _errors, name, typeError);
+            FieldReading.Reject(ref reader, _errors, name, typeError);
             return;
         }
 
@@ -160,13 +160,13 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
                     _errors.Add(name, $"Must be at most {MaxTokenBytes} bytes.");
                 break;
             case "result":
-                draft.Update.Json = ReadJson(ref reader, ref draft.Refusal, name, limits.ResultBytes);
+                draft.Update.Json = ReadJson(ref reader, ref draft.Rejection, name, limits.ResultBytes);
                 break;
             case "progress":
-                draft.Update.Json = ReadJson(ref reader, ref draft.Refusal, name, limits.ProgressBytes);
+                draft.Update.Json = ReadJson(ref reader, ref draft.Rejection, name, limits.ProgressBytes);
                 break;
             case "resumeState":
-                draft.Update.Resume.State = ReadJson(ref reader, ref draft.Refusal, name, JobLimits.MaxResumeStateBytes);
+                draft.Update.Resume.State = ReadJson(ref reader, ref draft.Rejection, name, JobLimits.MaxResumeStateBytes);
                 break;
             case "resumeSequence":
                 draft.Update.Resume.Sequence = FieldReading.Integer(ref reader, _values, name, 0, MaxResumeSequence);
@@ -237,14 +237,14 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         };
     }
 
-    private ReadOnlySpan<byte> ReadJson(scoped ref ValueReader reader, scoped ref Problem? refusal, string name, int maxBytes)
+    private ReadOnlySpan<byte> ReadJson(scoped ref ValueReader reader, scoped ref Problem? rejection, string name, int maxBytes)
     {
         if (reader.Format == BodyFormat.MessagePack && reader.TryTakeNull())
             return default;
         if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
-            FieldReading.Refuse(ref reader, _errors, name, $"It {reason}.");
+            FieldReading.Reject(ref reader, _errors, name, $"It {reason}.");
         else if (text.Length > maxBytes)
-            refusal = Problem.At(
+            rejection = Problem.At(
                 ProblemCode.PayloadTooLarge,
                 $"/{name}",
                 $"Must be at most {maxBytes} bytes, but is {text.Length}."
@@ -259,7 +259,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         int before = _errors.Count;
         if (draft.Update.HasPayload && name != "contentType")
         {
-            FieldReading.Refuse(ref reader, _errors, name, "A job's payload is either JSON or bytes, not both.");
+            FieldReading.Reject(ref reader, _errors, name, "A job's payload is either JSON or bytes, not both.");
             return;
         }
 
@@ -268,7 +268,7 @@ internal sealed class LeaseVerbItemParser(RequestLimits limits, RequestScratch s
         if (_errors.Count == before + 1 && _errors.Code == ProblemCode.PayloadTooLarge)
         {
             // An oversized payload invalidates only this token. The request itself is well formed.
-            draft.Refusal = Problem.At(ProblemCode.PayloadTooLarge, $"/{name}", _errors.Items[^1].Detail);
+            draft.Rejection = Problem.At(ProblemCode.PayloadTooLarge, $"/{name}", _errors.Items[^1].Detail);
             _errors.RemoveLast();
         }
     }

@@ -76,9 +76,9 @@ public sealed class LeaseVerbRequest(
         var draft = new LeaseVerbItemParser.Draft();
         if (!_parser.Read(ref reader, ref draft))
             return;
-        _items.Add(new LeaseVerbItem(Texts.Length, draft.Token.Length, draft.Refusal));
+        _items.Add(new LeaseVerbItem(Texts.Length, draft.Token.Length, draft.Rejection));
         Texts.Write(draft.Token);
-        if (draft.Refusal is null)
+        if (draft.Rejection is null)
             Batch.Add(draft.Token, draft.Update);
         else
             Batch.Skip();

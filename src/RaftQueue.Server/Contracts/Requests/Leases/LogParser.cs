@@ -133,7 +133,7 @@ internal sealed class LogParser : IDisposable
             else if (reader.Kind == ValueKind.String)
                 line.Message = ReadText(ref reader);
             else
-                FieldReading.Refuse(ref reader, _errors, name, "Must be a string.");
+                FieldReading.Reject(ref reader, _errors, name, "Must be a string.");
         }
 
         if (!members.Has("message"u8))
@@ -147,7 +147,7 @@ internal sealed class LogParser : IDisposable
         if (reader.TryTakeString(out ReadOnlySpan<byte> text))
             return text;
         var packed = new MessagePackReader(reader.Peek());
-        FieldReading.Refuse(ref reader, _errors, "message", "Must be valid UTF-8.");
+        FieldReading.Reject(ref reader, _errors, "message", "Must be valid UTF-8.");
         return packed.TryReadString(out text) ? TextRules.Repair(text) : [];
     }
 

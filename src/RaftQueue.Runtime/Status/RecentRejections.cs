@@ -7,18 +7,18 @@ namespace RaftQueue.Runtime;
 /// The bounds that refused a request in the last minute. The usage of a bound on requests in flight changes within milliseconds,
 /// so sampling it would miss most refusals. Thread-safe.
 /// </summary>
-public sealed class RecentRefusals(IClock clock)
+public sealed class RecentRejections(IClock clock)
 {
     private const long WindowMicroseconds = 60_000_000;
 
-    private readonly ConcurrentDictionary<string, long> _lastRefusals = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, long> _lastRejections = new(StringComparer.Ordinal);
 
     public void Add(Bound bound)
     {
         ArgumentNullException.ThrowIfNull(bound);
-        _lastRefusals[bound.Name] = clock.MonotonicMicroseconds;
+        _lastRejections[bound.Name] = clock.MonotonicMicroseconds;
     }
 
     internal bool Contains(Bound bound) =>
-        _lastRefusals.TryGetValue(bound.Name, out long at) && clock.MonotonicMicroseconds - at < WindowMicroseconds;
+        _lastRejections.TryGetValue(bound.Name, out long at) && clock.MonotonicMicroseconds - at < WindowMicroseconds;
 }

@@ -9,18 +9,18 @@ namespace RaftQueue.Server.Endpoints;
 /// Builds the problems for enqueues that are rejected for a unique key conflict or a missing dependency, with one error per
 /// offending job.
 /// </summary>
-internal static class EnqueueRefusals
+internal static class EnqueueRejections
 {
     /// <summary>Returns the problem for an enqueue that the state machine rejected, or null if it succeeded.</summary>
     public static Problem? Of(in EnqueueOutcome result) =>
         result.Outcome.Code is ResultCode.UniqueConflict or ResultCode.JobNotFound
-            ? Refused(result.Outcome.Code, result.IsSingle, result.ReadRejections())
-            : WithHistory(Outcomes.Refused(result.Outcome.Code), result.HistoryShare);
+            ? Rejected(result.Outcome.Code, result.IsSingle, result.ReadRejections())
+            : WithHistory(Outcomes.Rejected(result.Outcome.Code), result.HistoryShare);
 
     private static Problem? WithHistory(Problem? problem, string? share) =>
         problem is null || share is null ? problem : problem with { Detail = $"{problem.Detail} {share}" };
 
-    private static Problem Refused(ResultCode code, bool isSingle, IEnumerable<(int Job, JobId? Other)> jobs)
+    private static Problem Rejected(ResultCode code, bool isSingle, IEnumerable<(int Job, JobId? Other)> jobs)
     {
         bool isMissing = code == ResultCode.JobNotFound;
         string field = isMissing ? "dependsOn" : "unique";
@@ -33,7 +33,7 @@ internal static class EnqueueRefusals
             : $"Job {one.Other} holds the key."
             select new RequestError(pointer, detail, one.Other?.ToString()),
         ];
-        return Outcomes.Refused(code)! with
+        return Outcomes.Rejected(code)! with
         {
             Errors = errors,
             JobId = errors.FirstOrDefault(error => error.JobId is not null)?.JobId,

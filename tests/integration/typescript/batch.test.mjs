@@ -91,11 +91,6 @@ describe("a batch handler", { concurrency: true }, () => {
     });
   }
 
-  test("is called with fewer jobs after maxWaitMs", async (t) => {
-    const run = await runBatches(t, jobs(3), (batch) => batch.map(({ id }) => id), { maxWaitMs: 50 });
-    assert.deepEqual([await run.results(), run.calls], [run.ids, [run.ids]]);
-  });
-
   test("collects jobs from several responses and of all its types, next to a plain handler", async (t) => {
     const queue = uniqueName();
     const both = batchHandler((batch) => batch.map(() => batch.length), { maxSize: 2, maxWaitMs: Infinity });

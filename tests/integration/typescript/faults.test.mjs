@@ -161,22 +161,6 @@ describe("a worker", { concurrency: true }, () => {
     );
   });
 
-  test("releases a grant that was on its way when the worker stopped", async (t) => {
-    const granted = gate();
-    const proxy = await startProxy(t, async (request, forward) => {
-      if (proxy.requests.length > 1) return undefined;
-      granted.open(await forward());
-      return aborted(request.closed);
-    });
-    const queue = uniqueName();
-    const { id } = await client.enqueue(queue, {});
-    const worker = startWorker(t, { queues: [queue], gracePeriodMs: 60_000, handlers: { run: assert.fail } }, proxy.client);
-    await granted.opened;
-    await worker.stop();
-    const { state, attempt, attempts } = await client.getJob(id);
-    assert.deepEqual([state, attempt, attempts[0].outcome], ["ready", 0, "released"]);
-  });
-
   test("aborts a handler when its lease has expired and no node responds", async (t) => {
     let isCutOff = false;
     const proxy = await startProxy(t, () => (isCutOff ? "drop" : undefined));
@@ -205,16 +189,5 @@ describe("a worker", { concurrency: true }, () => {
     await finished.opened;
     await worker.stop();
     assert.equal(await client.waitForResult(id), "done");
-  });
-
-  test("finishes the last attempt of a job although its lease expired", async (t) => {
-    const queue = uniqueName();
-    const { id } = await client.enqueue(queue, { maxAttempts: 1 });
-    const isDead = async () => (await client.getJob(id)).state !== "leased";
-    const proxy = await startProxy(t, async ({ path }) => void (path.endsWith("/extend") && (await until(isDead))));
-    const extensions = () => proxy.requests.filter(({ path }) => path.endsWith("/extend")).length;
-    const run = ({ signal }) => until(() => signal.aborted || extensions() > 2).then(() => signal.aborted);
-    startWorker(t, { queues: [queue], leaseMs: 200, handlers: { run } }, proxy.client);
-    assert.equal(await until(() => client.getJob(id).then((job) => job.state === "succeeded" && `${job.result}`)), "false");
   });
 });

@@ -7,10 +7,9 @@ using System.Text.Json;
 namespace RaftQueue.Cli.Tests;
 
 /// <summary>
-/// Tests data directories written by earlier versions, named by their creation date. Each comes from a single node that was
-/// killed. Its checkpoint has jobs in most states, limits, groups and a schedule, and its log adds a job with a unique key, a
-/// dead job and a finished job. The directories under Refused have formats that are no longer supported.
-/// <c>tests/scripts/save-data-directory.sh</c> saves a directory of the current format.
+/// Tests the data directories and backups of earlier versions, which <c>tests/scripts/save-fixtures.sh</c> saves. Each comes from
+/// a single node that was killed. Its checkpoint and backup have jobs in most states, limits, groups and a schedule, and its log
+/// adds a job with a unique key, a dead job and a finished job. The files under Rejected have formats that are not supported.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class EarlierDirectoryTests : IDisposable
@@ -20,17 +19,20 @@ public sealed class EarlierDirectoryTests : IDisposable
     private readonly Scratch _scratch = new();
     private readonly int _port = Scratch.FreePorts(2);
 
-    public static TheoryData<string> Days => DaysIn("Earlier");
-
-    public static TheoryData<string> RefusedDays => DaysIn("Earlier/Refused");
+    public static TheoryData<string> Fixtures(string directory, string pattern) =>
+        [
+            .. Directory
+                .GetFiles(Path.Combine(AppContext.BaseDirectory, directory), pattern)
+                .Select(path => Path.GetRelativePath(AppContext.BaseDirectory, path)),
+        ];
 
     public void Dispose() => _scratch.Dispose();
 
     [Theory]
-    [MemberData(nameof(Days))]
-    public async Task AnEarlierVersionsDirectoryIsServedAndPassesTheCheck(string day)
+    [MemberData(nameof(Fixtures), "Earlier", "*.tar.br")]
+    public async Task AnEarlierVersionsDirectoryIsServedAndPassesTheCheck(string fixture)
     {
-        string data = await UnpackAsync(Path.Combine("Earlier", day));
+        string data = await UnpackAsync(fixture);
         (await Run.ToEndAsync("check", data)).Ok();
         await AssertServedAsync(data);
         (await Run.ToEndAsync("check", data)).Ok();
@@ -42,10 +44,10 @@ public sealed class EarlierDirectoryTests : IDisposable
     /// ones, it would discard them one after the other.
     /// </summary>
     [Theory]
-    [MemberData(nameof(RefusedDays))]
-    public async Task ADirectoryOfAnotherFormatIsRejectedAndLeftUnchanged(string day)
+    [MemberData(nameof(Fixtures), "Earlier/Rejected", "*.tar.br")]
+    public async Task ADirectoryOfAnotherFormatIsRejectedAndLeftUnchanged(string fixture)
     {
-        string data = await UnpackAsync(Path.Combine("Earlier", "Refused", day));
+        string data = await UnpackAsync(fixture);
         Dictionary<string, string> before = Contents(data);
         foreach (string[] command in new[] { new[] { "check", data }, ["serve", "--config", await ConfigAsync(data)] })
         {
@@ -60,26 +62,51 @@ public sealed class EarlierDirectoryTests : IDisposable
         Assert.Equal(before, Contents(data));
     }
 
-    private static TheoryData<string> DaysIn(string directory) =>
-        [
-            .. Directory
-                .GetFiles(Path.Combine(AppContext.BaseDirectory, directory))
-                .Select(path => Path.GetFileName(path).Split('.')[0]),
-        ];
+    [Theory]
+    [MemberData(nameof(Fixtures), "Earlier", "*.rq.br")]
+    public async Task AnEarlierVersionsBackupIsRestoredAndServed(string fixture)
+    {
+        string data = _scratch.Path("data");
+        (await RestoreAsync(fixture, data)).Ok();
+        await AssertServedAsync(data, hasLog: false);
+        (await Run.ToEndAsync("check", data)).Ok();
+    }
+
+    [Theory]
+    [MemberData(nameof(Fixtures), "Earlier/Rejected", "*.rq.br")]
+    public async Task ABackupOfAnotherFormatIsRejectedAndWritesNothing(string fixture)
+    {
+        string data = Directory.CreateDirectory(_scratch.Path("data")).FullName;
+        Run.Result rejected = await RestoreAsync(fixture, data);
+        Assert.NotEqual(0, rejected.Code);
+        Assert.Contains("incompatible prerelease", rejected.Error, StringComparison.Ordinal);
+        Assert.Empty(Contents(data));
+    }
+
+    private static BrotliStream Open(string fixture) =>
+        new(File.OpenRead(Path.Combine(AppContext.BaseDirectory, fixture)), CompressionMode.Decompress);
 
     private static Dictionary<string, string> Contents(string directory) =>
         Directory
             .GetFiles(directory, "*", SearchOption.AllDirectories)
             .ToDictionary(path => path, path => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path))));
 
-    private async Task<string> UnpackAsync(string day)
+    private async Task<string> UnpackAsync(string fixture)
     {
         string data = _scratch.Path("data");
         Directory.CreateDirectory(data);
-        await using FileStream file = File.OpenRead(Path.Combine(AppContext.BaseDirectory, day + ".tar.br"));
-        await using var content = new BrotliStream(file, CompressionMode.Decompress);
+        await using BrotliStream content = Open(fixture);
         await TarFile.ExtractToDirectoryAsync(content, data, overwriteFiles: false);
         return data;
+    }
+
+    private async Task<Run.Result> RestoreAsync(string fixture, string data)
+    {
+        string backup = _scratch.Path("backup.rq");
+        await using (BrotliStream content = Open(fixture))
+        await using (FileStream file = File.Create(backup))
+            await content.CopyToAsync(file);
+        return await Run.ToEndAsync("restore", backup, "--config", await ConfigAsync(data));
     }
 
     private async Task<string> ConfigAsync(string data)
@@ -98,7 +125,7 @@ public sealed class EarlierDirectoryTests : IDisposable
         return config;
     }
 
-    private async Task AssertServedAsync(string data)
+    private async Task AssertServedAsync(string data, bool hasLog = true)
     {
         string address = $"http://127.0.0.1:{_port}";
         string config = await ConfigAsync(data);
@@ -112,7 +139,8 @@ public sealed class EarlierDirectoryTests : IDisposable
 
         Assert.Equal(1, (await JobAsync("job", Ready)).GetProperty("payload").GetProperty("n").GetInt32());
         JsonElement holder = await JobAsync("enqueue", "kept", "null", "--unique-key", "one");
-        Assert.Equal(WithKey, holder.GetProperty("id").GetString());
+        Assert.Equal(hasLog, holder.GetProperty("id").GetString() == WithKey);
+        Assert.Equal("0 0 1 1 *", (await JobAsync("schedules", "show", "yearly")).GetProperty("cron").GetString());
         node.StandardInput.Close();
         Assert.True(await Run.ExitAsync(node) == 0, await output);
 

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# save-data-directory.sh FILE.tar.br: saves a small data directory of the current format for EarlierDirectoryTests, and prints the
-# job ids that the test expects. Run it whenever the data directory format changes. Needs curl and node.
-file="$(realpath "${1:?usage: save-data-directory.sh FILE.tar.br}")"
+# Saves a small data directory as NAME.tar.br and its backup as NAME.rq.br for EarlierDirectoryTests, and prints the job ids that
+# the tests expect. Run it for every release, and whenever a format changes.
+#
+# Usage: save-fixtures.sh NAME. Needs curl and node.
+name="$(realpath "${1:?usage: save-fixtures.sh NAME}")"
 cd "$(dirname "$0")/../.." || exit 1
 source tests/scripts/suite.sh
 port="${PORT:-18451}"
@@ -38,6 +40,7 @@ check "the node stores the jobs" fill
 clean_up
 # Parameter 1 is the quality; the default takes minutes.
 compress='process.stdin.pipe(require("zlib").createBrotliCompress({ params: { 1: 5 } })).pipe(process.stdout)'
-tar -c --owner=0 --group=0 --numeric-owner --exclude="*.spare" -C "$scratch/data" . | node -e "$compress" >"$file" ||
+tar -c --owner=0 --group=0 --numeric-owner --exclude="*.spare" -C "$scratch/data" . | node -e "$compress" >"$name.tar.br" ||
   abort "the archive is written"
+node -e "$compress" <"$scratch/backup" >"$name.rq.br" || abort "the backup is written"
 finish

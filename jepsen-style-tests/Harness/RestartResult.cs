@@ -17,7 +17,7 @@ internal sealed partial record RestartResult(TimeSpan Elapsed, long? ReplayedEnt
         Thread.Sleep(LogFlushDelay);
         long? entries = nodes
             .SelectMany((node, index) => ReplayMessage().Matches(File.ReadAllText(node.LogFile), offsets[index]))
-            .Max(match => (long?)long.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture));
+            .Max(match => (long?)long.Parse(match.Groups["count"].Value, CultureInfo.InvariantCulture));
         return new RestartResult(elapsed, entries);
     }
 
@@ -25,6 +25,6 @@ internal sealed partial record RestartResult(TimeSpan Elapsed, long? ReplayedEnt
         $"ready after {Elapsed.TotalSeconds:0.00} s, "
         + (ReplayedEntries is { } entries ? $"{entries:N0} entries replayed" : "fewer than 100 entries replayed");
 
-    [GeneratedRegex(@"caught up by applying (\d+) entries")]
+    [GeneratedRegex(@"caught up by applying (?<count>\d+) entries", RegexOptions.None, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex ReplayMessage();
 }

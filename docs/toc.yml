@@ -198,3 +198,4 @@
         - href: decisions/0041-order-does-not-depend-on-timing.md
         - href: decisions/0042-large-payloads.md
         - href: decisions/0043-a-node-inside-the-application.md
+        - href: decisions/0044-ids-never-repeat.md

@@ -21,7 +21,7 @@ public static class NodeIdentityFile
     /// The directory format. Change it whenever a new version can no longer read some file of a directory created by an earlier
     /// version.
     /// </summary>
-    private const string Format = "raftqueue-directory-13";
+    private const string Format = "raftqueue-directory-14";
 
     /// <summary>The logs of these formats would be replayed by other rules than those that first applied them.</summary>
     private static readonly string[] PrereleaseFormats =
@@ -29,6 +29,7 @@ public static class NodeIdentityFile
         "raftqueue-directory-10",
         "raftqueue-directory-11",
         "raftqueue-directory-12",
+        "raftqueue-directory-13",
     ];
 
     public static bool Exists(IDisk disk, string directory) =>

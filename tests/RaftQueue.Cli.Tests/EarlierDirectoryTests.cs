@@ -14,8 +14,6 @@ namespace RaftQueue.Cli.Tests;
 [Trait("Category", "Long")]
 public sealed class EarlierDirectoryTests : IDisposable
 {
-    private const string Ready = "0000000000000g000000000001";
-    private const string WithKey = "00000000000050000000000009";
     private readonly Scratch _scratch = new();
     private readonly int _port = Scratch.FreePorts(2);
 
@@ -34,9 +32,9 @@ public sealed class EarlierDirectoryTests : IDisposable
     {
         string data = await UnpackAsync(fixture);
         (await Run.ToEndAsync("check", data)).Ok();
-        await AssertServedAsync(data);
+        await AssertServedAsync(fixture, data);
         (await Run.ToEndAsync("check", data)).Ok();
-        await AssertServedAsync(data);
+        await AssertServedAsync(fixture, data);
     }
 
     /// <summary>
@@ -68,7 +66,7 @@ public sealed class EarlierDirectoryTests : IDisposable
     {
         string data = _scratch.Path("data");
         (await RestoreAsync(fixture, data)).Ok();
-        await AssertServedAsync(data, hasLog: false);
+        await AssertServedAsync(fixture, data, hasLog: false);
         (await Run.ToEndAsync("check", data)).Ok();
     }
 
@@ -125,8 +123,11 @@ public sealed class EarlierDirectoryTests : IDisposable
         return config;
     }
 
-    private async Task AssertServedAsync(string data, bool hasLog = true)
+    private async Task AssertServedAsync(string fixture, string data, bool hasLog = true)
     {
+        string idsFile = Path.ChangeExtension(Path.ChangeExtension(fixture, null), ".ids");
+        string[] ids = await File.ReadAllLinesAsync(Path.Combine(AppContext.BaseDirectory, idsFile));
+        (string ready, string withKey) = (ids[0], ids[1]);
         string address = $"http://127.0.0.1:{_port}";
         string config = await ConfigAsync(data);
         using Process node = Run.Start(environment: null, "serve", "--config", config, "--stop-with-input");
@@ -137,9 +138,9 @@ public sealed class EarlierDirectoryTests : IDisposable
             return (await Run.ToEndAsync("health", address)).Code == 0;
         });
 
-        Assert.Equal(1, (await JobAsync("job", Ready)).GetProperty("payload").GetProperty("n").GetInt32());
+        Assert.Equal(1, (await JobAsync("job", ready)).GetProperty("payload").GetProperty("n").GetInt32());
         JsonElement holder = await JobAsync("enqueue", "kept", "null", "--unique-key", "one");
-        Assert.Equal(hasLog, holder.GetProperty("id").GetString() == WithKey);
+        Assert.Equal(hasLog, holder.GetProperty("id").GetString() == withKey);
         Assert.Equal("0 0 1 1 *", (await JobAsync("schedules", "show", "yearly")).GetProperty("cron").GetString());
         node.StandardInput.Close();
         Assert.True(await Run.ExitAsync(node) == 0, await output);

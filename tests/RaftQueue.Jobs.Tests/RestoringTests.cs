@@ -19,15 +19,57 @@ public sealed class RestoringTests
         using Shard shard = Backup(out JobId leased, out LeaseToken token);
         Restore(shard, afterMs: HourMs);
         (JobId created, LeaseToken next) = EnqueueAndLease(shard, 5, HourMs);
-        Assert.InRange(created.Sequence - leased.Sequence, (ulong)HourMs * 1_000, (ulong)HourMs * 1_100);
-        Assert.InRange(next.Fence - token.Fence, (ulong)HourMs * 1_000, (ulong)HourMs * 1_100);
+        Assert.InRange(created.Sequence - leased.Sequence, (ulong)HourMs * 1_000, 1UL << 44);
+        Assert.InRange(next.Fence - token.Fence, (ulong)HourMs * 1_000, (ulong)(shard.Now + HourMs) * 1_000);
 
         // A cluster that is restored later from the same backup issues different ids and fences.
         using Shard later = Backup(out _, out _);
         Restore(later, afterMs: 2 * HourMs);
         (JobId other, LeaseToken fence) = EnqueueAndLease(later, 5, 2 * HourMs);
-        Assert.True(other.Sequence > created.Sequence + 1_000_000_000);
+        Assert.True(Math.Abs((long)other.Sequence - (long)created.Sequence) > 1_000_000_000);
         Assert.True(fence.Fence > next.Fence + 1_000_000_000);
+    }
+
+    [Fact]
+    public void AnIdWithTheSameSequenceButAnotherClustersTagNamesNoJob()
+    {
+        using var shard = new Shard();
+        shard.RunTogether([Entries.Membership()]);
+        JobId before = Assert.Single(shard.Enqueue("q", _job));
+        shard.BeginRestored();
+        JobId after = Assert.Single(shard.Enqueue("q", _job));
+        long tags = (before.Slot ^ after.Slot) >> 32 << 32;
+        foreach (JobId id in new[] { before, after })
+        {
+            Assert.NotNull(shard.Replica.Job(id));
+            Assert.Null(shard.Replica.Job(id with { Slot = id.Slot ^ tags }));
+        }
+    }
+
+    [Fact]
+    public void ThousandsOfRestoresInSuccessionKeepTheJobsInOrder()
+    {
+        using var shard = new Shard(new Replica(checkReads: false));
+        shard.RunTogether([Entries.Membership()]);
+        List<JobId> ids = [];
+        for (int restore = 0; restore < 3_000; restore++)
+        {
+            shard.BeginRestored();
+            if (restore % 100 == 99)
+                ids.AddRange(shard.Enqueue("q", _job with { DelayMs = 1 }));
+        }
+
+        shard.Advance(1);
+        Assert.Equal(ids, shard.Lease("q", maxJobs: 100).Select(token => token.Job));
+    }
+
+    [Fact]
+    public void FencesStayExactInJavaScriptWhateverTheClockShows()
+    {
+        using var shard = new Shard { Now = new DateTimeOffset(2400, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds() };
+        shard.RunTogether([Entries.Membership()]);
+        shard.Enqueue("q", _job);
+        Assert.InRange(Assert.Single(shard.Lease("q")).Fence, 1UL << 52, (1UL << 53) - (1UL << 50));
     }
 
     [Fact]

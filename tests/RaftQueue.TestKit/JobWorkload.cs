@@ -20,6 +20,9 @@ public sealed class JobWorkload : IDisposable
     /// <summary>Gets or sets the timestamp of the next entry, in Unix milliseconds.</summary>
     public long NowMs { get; set; } = 1_800_000_000_000;
 
+    /// <summary>Returns a cluster's first entry, which gives ids and fences their real size.</summary>
+    public byte[] StartCluster() => Seal((CommandType)CommandFrame.MembershipType);
+
     /// <summary>Enqueues jobs that are either due now or scheduled over 30 days.</summary>
     public byte[] Enqueue(int jobs, bool isScheduled)
     {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Saves a small data directory as NAME.tar.br and its backup as NAME.rq.br for EarlierDirectoryTests, and prints the job ids that
-# the tests expect. Run it for every release, and whenever a format changes.
+# Saves a small data directory as NAME.tar.br, its backup as NAME.rq.br, and two of its job ids as NAME.ids, for
+# EarlierDirectoryTests. Run it for every release, and whenever a format changes.
 #
 # Usage: save-fixtures.sh NAME. Needs curl and node.
 name="$(realpath "${1:?usage: save-fixtures.sh NAME}")"
@@ -11,14 +11,14 @@ url="http://127.0.0.1:$port"
 publish "$scratch/bin"
 raftqueue() { "$scratch/bin/raftqueue" "$@" --server "$url"; }
 send() { curl -fsS -X "$1" "$url/v1/$2" -H 'Content-Type: application/json' -d "$3"; } # send METHOD PATH BODY
-enqueue() { send POST "queues/$1/jobs" "$2" | grep -o '"id":"[^"]*"' | head -1; }      # enqueue QUEUE JOB
+enqueue() { send POST "queues/$1/jobs" "$2" | grep -o '"id":"[^"]*"' | head -1 | cut -d'"' -f4; } # enqueue QUEUE JOB
 finish_one() { # finish_one QUEUE: leases and acks a job
   send POST leases/ack "{\"acks\":[{$(send POST leases "{\"queues\":[\"$1\"]}" | grep -o '"token":"[^"]*"')}]}" >/dev/null
 }
 
 fill() {
   local century=3153600000000
-  echo "Ready:   $(enqueue kept '{"payload":{"n":1}}')" &&
+  enqueue kept '{"payload":{"n":1}}' >"$name.ids" &&
     send PUT limits/api '{"concurrency":2}' >/dev/null &&
     send PUT schedules/yearly '{"cron":"0 0 1 1 *","queue":"fired","job":{"payload":1}}' >/dev/null &&
     enqueue kept "{\"jobs\":[{\"delayMs\":$century},{\"group\":\"g\"},{\"group\":\"g\"},{\"limits\":[\"api\"]}]}" >/dev/null &&
@@ -26,7 +26,7 @@ fill() {
     finish_one other &&
     send POST leases '{"queues":["other"]}' >/dev/null &&
     raftqueue backup "$scratch/backup" >/dev/null && # takes a checkpoint
-    echo "WithKey: $(enqueue kept '{"unique":{"key":"one"}}')" &&
+    enqueue kept '{"unique":{"key":"one"}}' >>"$name.ids" &&
     enqueue late '{"jobs":[{},{"state":"dead","error":"failed"}]}' >/dev/null &&
     finish_one late
 }

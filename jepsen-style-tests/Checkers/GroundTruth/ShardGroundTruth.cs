@@ -203,6 +203,8 @@ public sealed class ShardGroundTruth
         ReadOnlySpan<byte> commands = entry[EntryHeader.Size..];
         while (CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
+            if (frame.Type == CommandFrame.MembershipType && header.Index.Value == 1)
+                _model.StartNewCluster(entry);
             if (frame.Type < CommandFrame.FirstJobType)
                 continue;
             if (isBetween && !IsInternalCommand((CommandType)frame.Type))

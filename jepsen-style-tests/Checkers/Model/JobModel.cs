@@ -132,6 +132,13 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// </summary>
     public ModelCoverage Coverage { get; } = new();
 
+    /// <summary>Applies a new cluster's first entry: sequences begin at a random number, and fences at the time.</summary>
+    public void StartNewCluster(ReadOnlySpan<byte> firstEntry)
+    {
+        _sequence = _operationNumber = new IdSeed(firstEntry).InitialSequence;
+        _fence = (ulong)Now * 1_000;
+    }
+
     public void Set(ReplicatedSettings settings)
     {
         bool keepsOther = settings.DefaultKeepFinished != Settings.DefaultKeepFinished;

@@ -51,8 +51,8 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
     public DependencyRecord this[long slot] => _records.Read<DependencyRecord>(slot);
 
     /// <summary>
-    /// Returns the tree key for a job: the lower 48 bits of its sequence number. Keys do not collide, because two sequence
-    /// numbers that are 2^48 apart are never in use at the same time.
+    /// Returns the tree key for a job: the lower 48 bits of its sequence number. Keys collide only if two sequence numbers
+    /// in use are exactly 2^48 apart, which takes a job that outlives dozens of restores, whose random steps add up to that.
     /// </summary>
     public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxMajor);
 

@@ -366,7 +366,7 @@ internal sealed partial class Enqueues(
     {
         long runAt = Math.Min(_entry.DueTime(spec.DelayMs, spec.RunAtMs), (_entry.Now + spec.UniqueMaxDelayMs) ?? long.MaxValue);
         int district = _state.DistrictOf(runAt);
-        long slot = _jobs.Allocate(district, isPacked: runAt > _entry.Now);
+        long slot = _jobs.Allocate(_state.Root.SlotTag, district, isPacked: runAt > _entry.Now);
         var job = new JobRecord
         {
             Sequence = ++_state.Root.LastSequence,

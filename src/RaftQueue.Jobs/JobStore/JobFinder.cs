@@ -131,7 +131,7 @@ internal sealed class JobFinder(ShardState state, StateChanges states, ViewWrite
         {
             Examine(ref search, queue, slot);
             if (hasText ? IsTextStepOver(textWorkBefore) : slot % PagesPerStep == 0 && IsSlow(search))
-                return slot;
+                return JobLocations.PositionOf(slot);
         }
 
         return last < _jobs.HighWater ? last : 0;

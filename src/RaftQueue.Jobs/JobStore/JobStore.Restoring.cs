@@ -5,9 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Handles the first log entry of a cluster that was restored from a backup. The original cluster, or another one restored from
-/// the same backup, may have issued more ids and numbers since the backup. The restored cluster skips ahead so that it reuses
-/// none of them.
+/// Handles the first log entry of a cluster, which is new or restored from a backup. Other systems may have stored the ids and
+/// fences of a cluster that this one replaces, or of another restore of the same backup, so the counters skip ahead.
 /// </summary>
 public sealed partial class JobStore
 {
@@ -24,10 +23,13 @@ public sealed partial class JobStore
     private const long VersionGap = 1L << 32;
 
     /// <summary>
-    /// How far a restore advances the counters for job sequence numbers and fencing tokens, per millisecond since the backup. A
-    /// shard cannot issue numbers this fast, so none that the original cluster issued is reused.
+    /// A rate at which no shard can issue sequence numbers or fences. A counter that advances with time at this rate therefore
+    /// passes every number that an earlier cluster issued.
     /// </summary>
     private const ulong NumbersPerMs = 1_000;
+
+    /// <summary>Keeps fences below 2^53, and so exact in JavaScript, even if the clocks are centuries ahead.</summary>
+    private const ulong MaxInitialFence = 3UL << 51;
 
     /// <summary>The maximum assumed clock skew between the original cluster and the restored one.</summary>
     private const long MaxClockSkewMs = 60_000;
@@ -65,15 +67,23 @@ public sealed partial class JobStore
         Root.Save(_pages);
     }
 
-    private static bool IsFirstEntryAfterRestore(ReadOnlySpan<byte> commands) =>
-        CommandFrame.TryTake(ref commands, out CommandFrame frame) && frame.Type == CommandFrame.RestoredMembershipType;
+    private static bool BeginsWith(ReadOnlySpan<byte> commands, ushort type) =>
+        CommandFrame.TryTake(ref commands, out CommandFrame frame) && frame.Type == type;
 
-    private void ResumeFromBackup()
+    private void StartNewCluster(IdSeed seed) => StartNumbers(seed.InitialSequence, seed.SlotTag);
+
+    private void StartNumbers(ulong skipped, ushort slotTag)
+    {
+        Root.LastSequence += skipped;
+        _operations.SkipNumbers(skipped);
+        Root.SlotTag = slotTag;
+        Root.LastFence = Math.Max(Root.LastFence, Math.Min(NumbersPerMs * (ulong)_entry.Now, MaxInitialFence));
+    }
+
+    private void ResumeFromBackup(IdSeed seed)
     {
         ulong gap = NumbersPerMs * (ulong)(_entry.Now - LastTimestampMs + MaxClockSkewMs);
-        Root.LastSequence += gap;
-        Root.LastFence += gap;
-        _operations.SkipNumbers(gap);
+        StartNumbers(gap + seed.StepAfter(Root.LastSequence + gap), seed.SlotTag);
         Root.Delivery.UntilMs = 0;
         // Do not count the time between the backup and the restore toward the expiry of idempotency keys. A client may have
         // been unable to retry a request while the cluster was down, and the key must still identify that retry as a duplicate

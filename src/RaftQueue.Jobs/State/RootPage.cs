@@ -46,10 +46,10 @@ internal struct RootPage
     public long LastTimestampMs;
     public ulong StateHash;
 
-    /// <summary>The sequence of the newest job; 0 before the first.</summary>
+    /// <summary>The last sequence that was issued or skipped (see <see cref="IdSeed"/>).</summary>
     public ulong LastSequence;
 
-    /// <summary>The fencing token of the newest lease, or 0 if no lease has been granted yet.</summary>
+    /// <summary>The fencing token of the newest lease. It begins at the cluster's first start, in Unix microseconds.</summary>
     public ulong LastFence;
 
     /// <summary>
@@ -100,6 +100,9 @@ internal struct RootPage
 
     /// <summary>The number of cancelled jobs in all queues.</summary>
     public long CancelledJobs;
+
+    /// <inheritdoc cref="IdSeed.SlotTag"/>
+    public ushort SlotTag;
 
     public static RootPage Create(PageStore pages, ShardId shard)
     {

@@ -9,7 +9,7 @@ namespace RaftQueue.Runtime;
 /// <summary>A backup that has been read in full and verified to be complete and intact.</summary>
 public sealed class BackupFile : IDisposable
 {
-    private const int LastPrereleaseFormat = 5;
+    private const int LastPrereleaseFormat = 6;
     private readonly Stream _stream;
     private readonly string _name;
     private readonly byte[] _block = new byte[BackupBlock.HeaderBytes + BackupBlock.MaxBytes];

@@ -14,7 +14,7 @@ namespace RaftQueue.Runtime;
 internal sealed class BackupWriter(string clusterId, int shards, Stream output, (IClock Clock, Delays Delays)? pace)
 {
     /// <summary>The backup format version that this program writes and reads.</summary>
-    public const int Format = 6;
+    public const int Format = 7;
 
     private const int PagesPerBlock = 64;
 

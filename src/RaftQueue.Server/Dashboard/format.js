@@ -15,14 +15,10 @@ export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? '
 export const list = (words) => [words.slice(0, -1).join(', '), words.at(-1)].filter(Boolean).join(' and ');
 
 /**
- * Abbreviates a job ID to the job's sequence number, followed by its shard unless that is 0, such as "#1207" or "#1207-2". Unlike
- * any few characters of the ID, this is unique in the cluster. The layout must match JobId.cs.
+ * Abbreviates a job ID to seven of its characters, such as "#k3f9a20". They hold the low 31 bits of the job's sequence number
+ * (see JobId.cs), whereas many jobs share the beginning or the end of their IDs.
  */
-export function shortId(id) {
-  const bits = [...id].reduce((value, digit) => value * 32n + BigInt(parseInt(digit, 32)), 0n);
-  const shard = (bits >> 48n) & 0xffffn;
-  return `#${bits >> 64n}${shard ? `-${shard}` : ''}`;
-}
+export const shortId = (id) => `#${id.slice(7, 14)}`;
 
 /** Abbreviates the job ID in the error of a job that ended because of a dependency. */
 export const withShortId = (error) => error.replace(/(?<=^dependency )[0-9a-v]{26}\b/, shortId);

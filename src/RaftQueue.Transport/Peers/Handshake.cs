@@ -55,6 +55,9 @@ public sealed record Handshake : IControlMessage<Handshake>
     /// <summary>Gets whether the sender hashes its state as release 1.0 does. Earlier prereleases omit the field.</summary>
     public bool HasFinalHashes { get; init; } = true;
 
+    /// <summary>Gets whether the sender issues job ids as release 1.0 does. Earlier prereleases omit the field.</summary>
+    public bool HasFinalIds { get; init; } = true;
+
     /// <summary>
     /// Returns null if the two handshakes are compatible. Otherwise describes the first difference from the viewpoint of
     /// <paramref name="mine"/>, such as "Shards is 1 here and 4 on node 2".
@@ -75,14 +78,14 @@ public sealed record Handshake : IControlMessage<Handshake>
     /// version 2, but applies it by different rules.
     /// </summary>
     internal static string? RejectPrerelease(Handshake theirs) =>
-        theirs.HasFinalHashes
+        theirs is { HasFinalHashes: true, HasFinalIds: true }
             ? null
             : $"node {theirs.Node} runs an incompatible prerelease ({theirs.DescribeRelease()}), whose cluster cannot be "
                 + "upgraded. Keep all its nodes on that prerelease, and start a new cluster with the newer release";
 
     static int IControlMessage<Handshake>.FieldCount => 15;
 
-    static int IControlMessage<Handshake>.OptionalFieldCount => 1;
+    static int IControlMessage<Handshake>.OptionalFieldCount => 2;
 
     static Handshake IControlMessage<Handshake>.ReadFields(ref MessagePackReader reader) =>
         new()
@@ -103,13 +106,14 @@ public sealed record Handshake : IControlMessage<Handshake>
             PeerAddress = reader.ReadText(),
             Process = reader.ReadUInt64(),
             HasFinalHashes = false,
+            HasFinalIds = false,
         };
 
-    static Handshake IControlMessage<Handshake>.ReadOptionalField(
-        Handshake message,
-        int position,
-        ref MessagePackReader reader
-    ) => message with { HasFinalHashes = reader.ReadBoolean() };
+    static Handshake IControlMessage<Handshake>.ReadOptionalField(Handshake message, int position, ref MessagePackReader reader)
+    {
+        bool value = reader.ReadBoolean();
+        return position == 0 ? message with { HasFinalHashes = value } : message with { HasFinalIds = value };
+    }
 
     void IControlMessage<Handshake>.WriteFields(ref MessagePackWriter writer)
     {
@@ -129,6 +133,7 @@ public sealed record Handshake : IControlMessage<Handshake>
         writer.Write(PeerAddress);
         writer.Write(Process);
         writer.Write(HasFinalHashes);
+        writer.Write(HasFinalIds);
     }
 
     public bool IsValid() => Node.Value > 0 && Target.Value >= 0;

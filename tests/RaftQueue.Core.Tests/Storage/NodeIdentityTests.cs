@@ -217,7 +217,7 @@ public sealed class NodeIdentityTests
             using IDiskFile file = disk.Open($"/node/{name}", create: false);
             string text = Encoding.UTF8.GetString(disk.ReadAll($"/node/{name}"));
             text = text[..text.IndexOf("crc32c=", StringComparison.Ordinal)]
-                .Replace("directory-13", format, StringComparison.Ordinal);
+                .Replace("directory-14", format, StringComparison.Ordinal);
             file.WriteAt(0, Encoding.UTF8.GetBytes($"{text}crc32c={Crc32C.Compute(Encoding.UTF8.GetBytes(text)):x8}\n"));
         }
 

@@ -43,7 +43,14 @@ public sealed class HandshakeTests
     public async Task APrereleaseIsRejectedAndReceivesTheReason(byte minVersion)
     {
         await using var current = new TestNode(1);
-        await using var old = new TestNode(2, mine => mine with { MinClusterVersion = minVersion, HasFinalHashes = false });
+        await using var old = new TestNode(2, mine =>
+            mine with
+            {
+                MinClusterVersion = minVersion,
+                HasFinalHashes = minVersion > 1,
+                HasFinalIds = false,
+            }
+        );
         current.Start();
         old.Start(current);
         foreach (TestNode node in new[] { current, old })

@@ -130,7 +130,7 @@ internal sealed class RecordedCluster(byte version) : IDisposable
         _version = raisedTo ?? _version;
         _term++;
         for (int shard = 0; shard < GoldenFiles.Shards; shard++)
-            Apply(shard, ConsensusCommand(CommandFrame.TermStartType));
+            Apply(shard, Logs[shard].Count == 0 ? Entries.Membership() : ConsensusCommand(CommandFrame.TermStartType));
     }
 
     /// <summary>Continues as a cluster that was restored from a backup of the current state.</summary>

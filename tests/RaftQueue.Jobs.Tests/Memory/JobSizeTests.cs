@@ -17,6 +17,7 @@ public sealed class JobSizeTests : IDisposable
     public JobSizeTests()
     {
         _store = JobStore.Create(_pages, new ShardId(0));
+        _workload.Apply(_store, _workload.StartCluster());
         for (int done = 0; done < Jobs; done += Batch)
             _workload.Apply(_store, _workload.Enqueue(Batch, isScheduled: true));
     }

@@ -74,6 +74,11 @@ public sealed partial class ModelRun : IDisposable
         GroupWatch.Attach(_model, Assert.Fail);
         FairnessWatch.Attach(_model, Assert.Fail);
         UniqueWatch.Attach(_model, Assert.Fail);
+        byte[] first = _encodeEntry(++_index, _now, [Entries.Membership()]);
+        _local.Apply(first);
+        _follower.Apply(first);
+        _model.Begin(_now);
+        _model.StartNewCluster(first);
         Add(CommandType.Settings, Bodies.Settings(Settings), () => ResultText.Head(ResultCode.Ok, false, _index));
         Flush();
     }

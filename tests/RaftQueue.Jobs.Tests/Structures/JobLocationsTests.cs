@@ -14,14 +14,16 @@ public sealed class JobLocationsTests
             using PageStore pages = TestPages.Create();
             var locations = new JobLocations(pages, PageNumber.Root, TestPages.HeaderOffset);
             var model = new SortedDictionary<long, BlobRef>();
+            ushort AnyTag() => random.Below(2) == 0 ? ushort.MinValue : ushort.MaxValue;
+            long AnySlot() => ((long)AnyTag() << 32) + random.Below(3 * maxSlots / 2);
             for (int step = 0; step < 60_000; step++)
             {
-                BlobRef location = BlobRef.InCell(1 + (uint)random.Below(int.MaxValue), random.Below(256), random.Below(2_000));
-                long any = random.Below(3 * maxSlots);
+                BlobRef location = BlobRef.InCell(1 + (uint)random.Below(int.MaxValue), random.Below(256), random.Below(256));
+                long any = AnySlot();
                 bool settles = step / 7_000 % 3 != 1;
                 if (model.Count < maxSlots && random.Below(step / 20_000 % 2 == 0 ? 3 : 6) == 0)
                 {
-                    model.Add(locations.Allocate(location), location);
+                    model.Add(locations.Allocate(AnyTag(), location), location);
                 }
                 else if (model.ContainsKey(any))
                 {
@@ -37,7 +39,7 @@ public sealed class JobLocationsTests
                     }
                 }
 
-                long queried = random.Below(50) == 0 ? (long)random.NextUInt64() : random.Below(3 * maxSlots);
+                long queried = random.Below(50) == 0 ? (long)random.NextUInt64() : AnySlot();
                 Assert.Equal(model.TryGetValue(queried, out BlobRef expected), locations.TryGet(queried, out BlobRef found));
                 if (expected != default)
                     Assert.Equal(expected, found);
@@ -45,6 +47,9 @@ public sealed class JobLocationsTests
                 Assert.Equal(model.Count, locations.Count);
             }
 
+            long listed = 0;
+            foreach (long slot in model.Keys.OrderBy(JobLocations.PositionOf))
+                Assert.Equal(slot, listed = locations.NextAfter(listed, locations.HighWater));
             foreach ((long slot, BlobRef location) in model)
             {
                 Assert.True(locations.TryGet(slot, out BlobRef found));

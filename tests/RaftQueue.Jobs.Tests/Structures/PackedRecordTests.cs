@@ -33,7 +33,10 @@ public sealed class PackedRecordTests
             var blobs = new BlobStore(pages, PageNumber.Root, RootPage.JobBlobsHeader);
             QueueBytes bytes = new ShardState(pages, RootPage.Create(pages, default)).Bytes;
             using var table = new JobTable(pages, PageNumber.Root, RootPage.JobsHeader, blobs, () => isLarge, bytes);
-            long[] slots = [.. Enumerable.Range(0, 200).Select(i => table.Allocate(district: 0, isPacked: i % 2 == 0))];
+            long[] slots =
+            [
+                .. Enumerable.Range(0, 200).Select(i => table.Allocate(slotTag: 7, district: 0, isPacked: i % 2 == 0)),
+            ];
             var expected = new JobRecord[slots.Length];
             for (int step = 0; step < 5_000; step++)
             {

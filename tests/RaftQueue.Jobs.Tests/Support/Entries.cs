@@ -4,6 +4,9 @@ namespace RaftQueue.Jobs.Tests.Support;
 
 public static class Entries
 {
+    /// <summary>Returns a cluster's first command. A shard that begins without it numbers its jobs and fences from 1.</summary>
+    public static Command Membership() => new((CommandType)CommandFrame.MembershipType, Incarnation.None, 0, []);
+
     public static byte[] Build(
         long index,
         long timestampMs,

@@ -23,7 +23,11 @@ internal sealed class SizeBenchmark : IDisposable
     private double _applyMs;
     private long _peakPages;
 
-    private SizeBenchmark() => _jobs = JobStore.Create(_pages, new ShardId(0));
+    private SizeBenchmark()
+    {
+        _jobs = JobStore.Create(_pages, new ShardId(0));
+        _workload.Apply(_jobs, _workload.StartCluster());
+    }
 
     public static void Run(long jobs)
     {

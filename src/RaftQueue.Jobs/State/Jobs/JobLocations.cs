@@ -8,11 +8,17 @@ namespace RaftQueue.Jobs.State;
 /// Maps each job slot to the location of its record. In a large state, updates are buffered in a small tree and flushed to the
 /// table one page at a time, as in <see cref="LsmTree"/>.
 /// </summary>
+/// <remarks>
+/// A slot consists of a tag (see <see cref="IdSeed"/>) and a 32-bit position in the table. The tag is stored with the
+/// location, so restored jobs keep their slots, and a slot with another tag is not in use.
+/// </remarks>
 internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int headerOffset)
 {
     /// <summary>The size of the header in bytes.</summary>
     public const int HeaderSize = NextField + sizeof(long);
 
+    private const int PositionBits = 32;
+    private const int LocationBits = 48; // A record is shorter than 256 bytes, so its reference leaves 16 bits for the tag.
     private const int LocationSize = sizeof(ulong);
     private const int RecentField = RecordSlab.HeaderSize;
     private const int NextField = RecentField + OrderedTree.HeaderSize;
@@ -25,7 +31,7 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     private readonly PageHeader _header = new(pages, headerPage, headerOffset, HeaderSize);
     private readonly RecordSlab _slots = new(pages, headerPage, headerOffset, LocationSize);
 
-    // Location updates that have not been flushed yet. Each entry holds a slot and its new location.
+    // Location updates that have not been flushed yet. Each entry holds a position, and the tag and new location of its slot.
     private readonly OrderedTree _recent = new(pages, headerPage, headerOffset + RecentField);
 
     // A direct-mapped cache of recent lookups, indexed by the slot's low bits. It helps because a job is typically looked up
@@ -34,24 +40,32 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
 
     public long Count => _slots.Count;
 
-    /// <summary>No slot above this is in use.</summary>
+    /// <summary>No position above this is in use.</summary>
     public long HighWater => _slots.HighWater;
 
-    /// <summary>Returns the next slot in use, or 0 if there is none up to <paramref name="through"/>.</summary>
-    public long NextAfter(long after, long through) => _slots.NextAllocated(after, through);
+    public static long PositionOf(long slot) => slot & uint.MaxValue;
+
+    /// <summary>Returns the next slot in use, or 0 if there is none up to the position <paramref name="through"/>.</summary>
+    public long NextAfter(long after, long through)
+    {
+        long position = _slots.NextAllocated(PositionOf(after), through);
+        return position == 0 ? 0 : SlotOf(position, _slots.Read<ulong>(position));
+    }
 
     /// <summary>Allocates a slot for the record at this location.</summary>
-    public long Allocate(BlobRef location)
+    public long Allocate(ushort tag, BlobRef location)
     {
-        long slot = _slots.Allocate();
-        _slots.Write(slot, location);
+        long position = _slots.Allocate();
+        Invariant.That(position <= uint.MaxValue, "the largest state has fewer than 2^32 jobs");
+        long slot = ((long)tag << PositionBits) | position;
+        _slots.Write(position, Encode(slot, location));
         return slot;
     }
 
     public void Free(long slot)
     {
         RemoveBuffered(slot);
-        _slots.Free(slot);
+        _slots.Free(PositionOf(slot));
         CacheEntryFor(slot) = default;
     }
 
@@ -65,15 +79,20 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
             return true;
         }
 
-        bool isRecent = TryGetRecent(slot, out location);
+        location = default;
+        bool isRecent = TryFindRecent(slot, out TreeEntry entry);
+        ulong stored = StoredIn(entry);
         if (!isRecent)
         {
-            if (!_slots.TryPin(slot, PageIntent.Read, out RecordHandle handle))
+            if (!_slots.TryPin(PositionOf(slot), PageIntent.Read, out RecordHandle handle))
                 return false;
-            location = new BlobRef(handle.Bytes.GetUInt64(0));
+            stored = handle.Bytes.GetUInt64(0);
             handle.Dispose();
         }
 
+        if (SlotOf(PositionOf(slot), stored) != slot)
+            return false;
+        location = new BlobRef(stored & ((1UL << LocationBits) - 1));
         cached = new CacheEntry(slot, location, isRecent);
         return true;
     }
@@ -86,8 +105,8 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
         page = default;
         if (CacheEntryFor(slot).Slot == slot)
             return true;
-        page = _slots.PageOf(slot);
-        return !_header.Pages.IsAllocated(page) || _header.Pages.IsInMemory(page) || TryGetRecent(slot, out _);
+        page = _slots.PageOf(PositionOf(slot));
+        return !_header.Pages.IsAllocated(page) || _header.Pages.IsInMemory(page) || TryFindRecent(slot, out _);
     }
 
     /// <summary>Updates the location of a job's record.</summary>
@@ -100,39 +119,33 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
     {
         RemoveBuffered(slot);
         CacheEntryFor(slot) = new CacheEntry(slot, location, isBuffered);
+        ulong stored = Encode(slot, location);
         if (!isBuffered)
         {
-            _slots.Write(slot, location);
+            _slots.Write(PositionOf(slot), stored);
             return;
         }
 
         Invariant.That(
-            _recent.Insert(new TreeEntry(slot, location.Length, PackLocation(location))),
+            _recent.Insert(new TreeEntry(PositionOf(slot), (long)(stored >> LocationBits), (long)location.Value)),
             "a slot has at most one buffered location"
         );
         if (_recent.Count > Math.Max(MinRecent, _slots.Count / RecentShare))
             FlushNextPage();
     }
 
-    private static long PackLocation(BlobRef location) => location.Page | ((long)location.Cell << 32);
-
-    private static BlobRef LocationOf(in TreeEntry entry) =>
-        BlobRef.InCell((uint)entry.Value, (int)(entry.Value >> 32), (int)entry.Minor);
-
-    private bool TryFindRecent(long slot, out TreeEntry entry)
+    private static ulong Encode(long slot, BlobRef location)
     {
-        entry = default;
-        return slot is > 0 and <= TreeEntry.MaxMajor
-            && _recent.TryNext(new TreeEntry(slot, 0, 0), out entry)
-            && entry.Major == slot;
+        Invariant.That(location.Value >> LocationBits == 0, "a job record is in a cell of fewer than 256 bytes");
+        return ((ulong)slot >> PositionBits << LocationBits) | location.Value;
     }
 
-    private bool TryGetRecent(long slot, out BlobRef location)
-    {
-        bool isFound = TryFindRecent(slot, out TreeEntry entry);
-        location = isFound ? LocationOf(entry) : default;
-        return isFound;
-    }
+    private static long SlotOf(long position, ulong stored) => (long)(stored >> LocationBits << PositionBits) | position;
+
+    private static ulong StoredIn(in TreeEntry entry) => ((ulong)entry.Minor << LocationBits) | (ulong)entry.Value;
+
+    private bool TryFindRecent(long slot, out TreeEntry entry) =>
+        _recent.TryNext(new TreeEntry(PositionOf(slot), 0, 0), out entry) && entry.Major == PositionOf(slot);
 
     private void RemoveBuffered(long slot)
     {
@@ -156,7 +169,7 @@ internal sealed class JobLocations(PageStore pages, PageNumber headerPage, int h
         Span<TreeEntry> moving = stackalloc TreeEntry[MaxFlushedEntries];
         moving = moving[.._recent.TakeRun(next, new TreeEntry(_slots.EndOfPage(next.Major), 0, 0), moving)];
         foreach (ref readonly TreeEntry entry in moving)
-            _slots.Write(entry.Major, LocationOf(entry));
+            _slots.Write(entry.Major, StoredIn(entry));
         _header.SetInt64(NextField, moving[^1].Major);
         if (_cache.Length < MaxCacheSize && _slots.Count > _cache.Length * 64L)
             _cache = new CacheEntry[_cache.Length * 4];

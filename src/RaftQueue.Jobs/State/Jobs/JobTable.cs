@@ -68,8 +68,8 @@ internal sealed class JobTable : IDisposable
     /// Allocates a slot with an empty job record. <c>district</c> selects the group of pages in which the record is stored (see
     /// <see cref="DueTimeClustering"/>), and <c>isPacked</c> selects its form (see <see cref="PackedRecord"/>).
     /// </summary>
-    public long Allocate(int district, bool isPacked) =>
-        _locations.Allocate(AllocateCell(district, isPacked ? PackedRecord.MinLength : JobRecord.RecordSize));
+    public long Allocate(ushort slotTag, int district, bool isPacked) =>
+        _locations.Allocate(slotTag, AllocateCell(district, isPacked ? PackedRecord.MinLength : JobRecord.RecordSize));
 
     /// <summary>
     /// Evaluates the filter conditions that need data outside the job record. It uses separate buffers, so earlier results of
@@ -173,12 +173,12 @@ internal sealed class JobTable : IDisposable
         return true;
     }
 
-    /// <summary>The upper bound of the storage slots in use: no higher slot holds a job record.</summary>
+    /// <inheritdoc cref="JobLocations.HighWater"/>
     public long HighWater => _locations.HighWater;
 
     /// <summary>
     /// Returns the next slot that holds a record, even one that only holds a unique key (<c>JobFlags.Ghost</c>), or 0 if there is
-    /// none up to <paramref name="through"/>.
+    /// none up to the position <paramref name="through"/>. <paramref name="after"/> is a slot or a position.
     /// </summary>
     public long Next(long after, long through) => _locations.NextAfter(after, through);
 

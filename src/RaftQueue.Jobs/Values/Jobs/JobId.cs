@@ -8,6 +8,7 @@ namespace RaftQueue.Jobs;
 /// <summary>
 /// The permanent id of a job: its enqueue sequence, which the shard never reuses, the shard, and the slot of its record. The text
 /// is 26 base32hex digits and sorts by sequence. If the slot now holds a different sequence, the job no longer exists.
+/// The sequence and the slot both contain random bits (see <see cref="IdSeed"/>), so other clusters issue other ids.
 /// </summary>
 public readonly record struct JobId(ulong Sequence, ShardId Shard, long Slot)
 {

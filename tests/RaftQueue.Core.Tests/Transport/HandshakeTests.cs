@@ -144,7 +144,7 @@ public sealed class HandshakeTests
     {
         Handshake handshake = TestNode.HandshakeOf(1, 2);
         byte[] longer = [.. Wire.Encode(handshake), 0x91, 0xa1, 0x41];
-        Assert.Equal([0xdc, 0, 16], longer[..3]);
+        Assert.Equal([0xdc, 0, 17], longer[..3]);
         longer[2]++;
         Assert.True(ControlMessageCodec.TryDecode(longer, out Handshake? read));
         Assert.Equal(handshake, read);

@@ -26,9 +26,9 @@ public sealed class RecordedBytesTests
     };
 
     private static readonly string s_handshakeHex =
-        "dc0010a74772c3bcc39f6502ccffa3312e30ce00010000ac71756f72756d2d6673796e6332ccc87fcfffffffffffffffffce7fffffffc3"
+        "dc0011a74772c3bcc39f6502ccffa3312e30ce00010000ac71756f72756d2d6673796e6332ccc87fcfffffffffffffffffce7fffffffc3"
         + "d9206868686868686868686868686868686868686868686868686868686868686868"
-        + "a0cdffffc3";
+        + "a0cdffffc3c3";
 
     [Fact]
     public void HandshakeKeepsItsBytes() => AssertBytes(s_handshakeHex, s_handshake);

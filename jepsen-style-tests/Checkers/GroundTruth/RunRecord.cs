@@ -215,6 +215,14 @@ public sealed partial class RunRecord
             && MayHaveBeenProcessed(BulkAction.Retry, job, after, through);
     }
 
+    /// <summary>
+    /// Returns whether a client's "Retry now" may have ended the job's backoff between two log indexes. If the log is known, the
+    /// operation must have selected the job, and have reached it in that range.
+    /// </summary>
+    public bool MayHaveBeenRetriedNow(JobId job, LogIndex after, LogIndex through) =>
+        BulkChangesAffecting(BulkAction.RetryNow, job).Any(call => call.IsOpen || call.Index <= through)
+        && MayHaveBeenProcessed(BulkAction.RetryNow, job, after, through);
+
     public bool MayHaveBeenRetriedById(JobId job, LogIndex after, LogIndex through) =>
         CallsByJob[job.Key()]
             .Any(call =>

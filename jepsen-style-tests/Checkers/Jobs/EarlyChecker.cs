@@ -10,7 +10,8 @@ namespace RaftQueue.Checkers;
 /// delay. A nack without a delay implies the shortest backoff that the job's retry policy allows. The checker compares log
 /// timestamps exactly if the log is known, and also uses the harness clock, allowing for the lag of cluster time. A lease request
 /// with <c>pullAheadMs</c> may get a job that many ms before it is due, unless the job was nacked. Delays are taken from the
-/// requests and the policy, not from what the server computed.
+/// requests and the policy, not from what the server computed. "Retry now" ends the delay of a nack when it reaches the job, and
+/// never any other delay.
 /// </remarks>
 public static class EarlyChecker
 {
@@ -146,6 +147,8 @@ public static class EarlyChecker
         if (Next(record, job, grants, call) is not { } next)
             return;
         (Operation lease, Grant grant) = next;
+        if (call.Kind == OperationKind.Nack && record.MayHaveBeenRetriedNow(job, call.Index, lease.Index))
+            delayMs = 0;
         delayMs -= AllowedAheadMs(call, lease);
         if (record.StampOf(job, call.Index) is { } from && record.StampOf(job, lease.Index) is { } at)
             Require.That(

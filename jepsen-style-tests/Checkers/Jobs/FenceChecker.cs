@@ -158,7 +158,10 @@ public static class FenceChecker
             .ThenBy(call => call.ExpiresAtMs)
             .FirstOrDefault();
         long ends = extend?.ExpiresAtMs ?? earlier.Grant.ExpiresAtMs;
-        bool backsOff = sameJob && !record.MayHaveBeenRevived(job, JobState.Dead, earlier.Call.Index, later.Call.Index);
+        bool backsOff =
+            sameJob
+            && !record.MayHaveBeenRevived(job, JobState.Dead, earlier.Call.Index, later.Call.Index)
+            && !record.MayHaveBeenRetriedNow(job, earlier.Call.Index, later.Call.Index);
         long failures = record.FailuresAfter(job, earlier.Grant.Fence)!.Value;
         long backOffMs = backsOff && record.RetryOf(job) is { } retry ? ModelBackOff.MinMs(retry, failures) : 0;
         if (record.StampOf(job, later.Call.Index) is { } at)

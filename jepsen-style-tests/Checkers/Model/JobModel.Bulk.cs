@@ -41,14 +41,6 @@ public sealed partial class JobModel
         return Accept(key, "");
     }
 
-    /// <summary>Returns whether the bulk operation would select the job if the job were in the given state.</summary>
-    private static bool Matches(ModelOperation operation, ModelJob job, JobState state) =>
-        job.Sequence <= operation.Through
-        && (operation.Queue ?? job.Queue) == job.Queue
-        && (operation.IsPurge ? state != JobState.Leased : AppliesTo(operation.Action, job, state))
-        && operation.Filter.MatchesSummary(job, state)
-        && operation.Filter.MatchesDetails(job);
-
     /// <summary>Applies the operation to a job that the real store reports having processed in this entry.</summary>
     private void Process(ModelOperation operation, ModelJob job)
     {
@@ -100,28 +92,10 @@ public sealed partial class JobModel
         return !job.IsRemoved;
     }
 
-    /// <summary>
-    /// Returns whether an action applies to a job in a state: cancel to unfinished jobs and those that a dependency cancelled,
-    /// retry to dead and cancelled jobs, delete to finished jobs, and move to jobs that are not leased, succeeded or cancelled.
-    /// </summary>
-    private static bool AppliesTo(BulkAction action, ModelJob job, JobState state) =>
-        action switch
-        {
-            BulkAction.Cancel when state == JobState.Cancelled => job.EndedByDependency,
-            BulkAction.Cancel => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Leased,
-            BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,
-            BulkAction.Move or BulkAction.MoveBack => state
-                is JobState.Scheduled
-                    or JobState.Blocked
-                    or JobState.Ready
-                    or JobState.Dead,
-            _ => state is JobState.Succeeded or JobState.Dead or JobState.Cancelled,
-        };
-
     private bool TryChange(ModelOperation operation, ModelJob job)
     {
         if (operation.Action == BulkAction.Cancel)
-            return AppliesTo(BulkAction.Cancel, job, job.State) && TryCancel(job);
+            return operation.AppliesTo(job, job.State) && TryCancel(job);
         if (
             operation.Action != BulkAction.Delete
             && job is { State: JobState.Dead or JobState.Cancelled, Reason: JobReason.External }
@@ -132,19 +106,31 @@ public sealed partial class JobModel
         }
 
         if (operation.Action is BulkAction.Move or BulkAction.MoveBack)
-            return AppliesTo(BulkAction.Move, job, job.State) && TryMove(operation, job);
-        if (!operation.IsPurge && !Matches(operation, job, job.State))
+            return operation.AppliesTo(job, job.State) && TryMove(operation, job);
+        if (!operation.IsPurge && !operation.Matches(job, job.State))
             return false;
         if (operation.Action == BulkAction.Retry)
         {
-            bool isOverruled = _running.Exists(cancel => Overrules(cancel, operation) && Matches(cancel, job, JobState.Ready));
+            bool isOverruled = _running.Exists(cancel => Overrules(cancel, operation) && cancel.Matches(job, JobState.Ready));
             if (job.DependsOnRejection)
                 Coverage.Add("dependents of rejections that a bulk retry skipped");
             return !isOverruled && !job.DependsOnRejection && MakeReadyAgain(job) == ResultCode.Ok;
         }
 
-        Delete(job);
+        if (operation.Action == BulkAction.RetryNow)
+            EndBackoff(job);
+        else
+            Delete(job);
         return true;
+    }
+
+    private void EndBackoff(ModelJob job)
+    {
+        RemoveFromLists(job);
+        job.Retrying = false;
+        job.Version++;
+        WaitUntil(job, Math.Min(job.RunAt, Now), retry: false);
+        OnJobChanged(job);
     }
 
     /// <summary>

@@ -104,7 +104,7 @@ public sealed partial class JobModel
         };
         List<ModelJob> scope = [.. _jobs.Values.Where(job => !job.IsRemoved && (queue ?? job.Queue) == job.Queue)];
         operation.JobsInScope = scope.Count;
-        operation.Selected.AddRange(scope.Where(job => Matches(operation, job, job.State)));
+        operation.Selected.AddRange(scope.Where(job => operation.Matches(job, job.State)));
         operation.Pending.UnionWith(operation.Selected.Select(job => job.Sequence));
         _operations.Add(operation.Number, operation);
         AllOperations.Add(operation);

@@ -288,7 +288,9 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     private void BackOff(ModelJob job, long? delayMs = null, long notBefore = 0)
     {
         long runAt = Now + (delayMs ?? ModelBackOff.DelayMs(job.Retry, job.Sequence, job.Failures));
-        WaitUntil(job, Math.Max(runAt, notBefore), retry: true);
+        bool isPostponed = notBefore > Now;
+        WaitUntil(job, Math.Max(runAt, notBefore), retry: !isPostponed);
+        job.IsSleeping = isPostponed;
     }
 
     /// <summary>

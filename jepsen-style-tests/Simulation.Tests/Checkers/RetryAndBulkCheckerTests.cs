@@ -128,6 +128,24 @@ public sealed class RetryAndBulkCheckerTests
         }
     }
 
+    [Theory]
+    [InlineData(OperationKind.Nack, "q", 11, true)]
+    [InlineData(OperationKind.Nack, "other", 11, false)]
+    [InlineData(OperationKind.Nack, "q", 13, false)]
+    [InlineData(OperationKind.Release, "q", 11, false)]
+    [InlineData(OperationKind.Reschedule, "q", 11, false)]
+    public void P5RetryNowEndsOnlyABackoff(OperationKind ending, string queue, int index, bool holds)
+    {
+        HistoryBuilder history = new();
+        history.Enqueue(2, (50, 60), 8);
+        history.Lease(2, (70, 80), 9, 2);
+        history.OnLease(ending, 2, (90, 95), 10, 2, delayMs: 1_000);
+        var filter = new ModelFilter { Queue = queue, Retrying = true };
+        history.Add(Call(history, OperationKind.Bulk, 200, null, BulkAction.RetryNow, filter), index);
+        history.Lease(2, (200, 210), 12, 3);
+        Expect(holds, "P5", "too early", record => EarlyChecker.Check(record), history);
+    }
+
     [Fact]
     public void ABulkChangeIsReadBackFromAHistory()
     {

@@ -26,13 +26,10 @@ internal sealed partial class ClientRequests
         string queue = AnyQueue();
         ShardId shard = only ?? ShardOf(queue);
         bool allQueues = OneIn(3) || ShardOf(queue) != shard;
-        BulkAction action = _random.NextBelow(7) switch
-        {
-            0 or 1 => BulkAction.Cancel,
-            2 or 3 => BulkAction.Retry,
-            4 => BulkAction.Delete,
-            _ => BulkAction.Move,
-        };
+        BulkAction[] frequent = [BulkAction.Cancel, BulkAction.Retry, BulkAction.RetryNow, BulkAction.Move];
+        BulkAction action = OneIn(9) ? BulkAction.Delete : frequent[_random.NextBelow(frequent.Length)];
+        bool isNarrow = action is BulkAction.Cancel or BulkAction.Move && !OneIn(6);
+        ModelFilter filter = Filter(allQueues ? null : queue, isNarrow);
         var change = new Operation
         {
             Id = history.NextId,
@@ -45,7 +42,7 @@ internal sealed partial class ClientRequests
             IdempotencyKey = key,
             KeyBody = key is null ? null : $"{_step.Number}",
             Action = action,
-            Filter = Filter(allQueues ? null : queue, isNarrow: action is BulkAction.Cancel or BulkAction.Move && !OneIn(6)),
+            Filter = action == BulkAction.RetryNow ? filter with { States = [], Retrying = true } : filter,
             To = action == BulkAction.Move ? AnyQueue() : null,
         };
         return Submit(change, ClientCommands.Bulk(change));

@@ -6,7 +6,10 @@ public enum BulkAction
     /// <summary>Cancels unfinished jobs, and confirms the cancellation of jobs that a dependency cancelled.</summary>
     Cancel,
 
-    /// <summary>Makes dead or cancelled jobs ready again and resets their attempt counts.</summary>
+    /// <summary>
+    /// Makes dead or cancelled jobs ready again and resets their attempt counts. If <see cref="JobFilter.Retrying"/> is true, it
+    /// instead makes the jobs that wait in their backoff due, and keeps their attempt counts.
+    /// </summary>
     Retry,
 
     /// <summary>Deletes finished jobs.</summary>

@@ -25,6 +25,7 @@ internal static class MutateHandler
         {
             "clear" or "discard" => isDead ? BulkAction.Delete : BulkAction.Cancel,
             "requeue" when isDead => BulkAction.Retry,
+            "requeue" when target == "retries" => BulkAction.RetryNow,
             "requeue" or "kill" => throw new FaktoryException(
                 $"RaftQueue cannot {change} {target} jobs; use the HTTP API to change them individually"
             ),

@@ -21,4 +21,7 @@ public enum BulkAction : byte
     /// Moves each dead letter to the queue in which it died. Other jobs move to the operation's target queue, if it has one.
     /// </summary>
     MoveBack = 5,
+
+    /// <summary>Ends the backoff of jobs that have failed. The filter must have <see cref="JobFilter.Retrying"/> set.</summary>
+    RetryNow = 6,
 }

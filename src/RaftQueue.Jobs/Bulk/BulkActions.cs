@@ -14,6 +14,7 @@ public static class BulkActions
             BulkAction.Cancel => state is not (JobState.Succeeded or JobState.Dead),
             BulkAction.Move or BulkAction.MoveBack => state == JobState.Dead || (!state.IsFinished() && state != JobState.Leased),
             BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,
+            BulkAction.RetryNow => state == JobState.Scheduled,
             _ => state.IsFinished(),
         };
 }

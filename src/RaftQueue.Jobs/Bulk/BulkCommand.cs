@@ -38,6 +38,7 @@ public ref struct BulkCommand
             && JobFilter.TryRead(filter, out command.Filter)
             && (reader.TryReadAbsent(ref rest) || reader.TryReadQueueName(out command.To))
             && (command.Action == BulkAction.MoveBack || command.To.IsEmpty == (command.Action != BulkAction.Move))
+            && (command.Action != BulkAction.RetryNow || command.Filter.Retrying == true)
             && reader.TryEndRecord(rest);
     }
 }

@@ -276,7 +276,10 @@ internal sealed class BulkOperations(
             return false;
         if (action == BulkAction.Retry)
             return !_operations.IsOverruled(operation, job) && commands.TryRetry(queue, slot, job.Sequence) == ResultCode.Ok;
-        lifecycle.Delete(queue, slot, ref job);
+        if (action == BulkAction.RetryNow)
+            lifecycle.EndBackoff(queue, slot, ref job);
+        else
+            lifecycle.Delete(queue, slot, ref job);
         return true;
     }
 

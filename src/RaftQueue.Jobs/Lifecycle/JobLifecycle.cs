@@ -254,7 +254,20 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
         RetryPolicy retry = _jobs.Rare(job).Retry ?? RetryPolicy.Default;
         job.RunAt = Math.Max(notBeforeMs, _entry.Now + (delayMs ?? retry.DelayMs(job.Sequence, _jobs.Run.CountedAttempts(job))));
         SaveRun(ref job, _state.DistrictOf(job.RunAt));
-        _states.Wait(queue, slot, ref job, retry: true);
+        // A postponed job waits for a time of its own, which "Retry now" must not shorten. Like a retry, it is not pulled ahead.
+        bool isPostponed = notBeforeMs > _entry.Now;
+        if (isPostponed)
+            job.Set(JobFlags.Returned);
+        _states.Wait(queue, slot, ref job, retry: !isPostponed);
+    }
+
+    /// <summary>Makes a retrying job due. It keeps its failures and its group slot, and an expired token stays valid.</summary>
+    public void EndBackoff(QueueState queue, long slot, ref JobRecord job)
+    {
+        _states.Leave(queue, slot, ref job);
+        job.RunAt = Math.Min(job.RunAt, _entry.Now);
+        job.Version++;
+        _states.Wait(queue, slot, ref job, retry: false);
     }
 
     /// <summary>Returns the time at which the most recent attempt reaches the job's timeout.</summary>

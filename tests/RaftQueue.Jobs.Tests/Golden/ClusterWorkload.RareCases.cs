@@ -17,6 +17,7 @@ internal sealed partial class ClusterWorkload
         RetryDependencies();
         MoveJobsOfAGroup();
         OverruleARedrive();
+        EndBackoffs();
         ReachTheLimitsOfTheState();
         cluster.Settle(HourMs);
     }
@@ -27,6 +28,23 @@ internal sealed partial class ClusterWorkload
 
     private void KillAll(string queue) =>
         cluster.Run(queue, CommandType.Nack, Bodies.Nack(cluster.Lease(queue, 100), "fatal", dead: true));
+
+    /// <summary>Retries failed jobs now, except one that was postponed before its late nack.</summary>
+    private void EndBackoffs()
+    {
+        string queue = QueueOf(0, "outage");
+        var job = new PlainJob { Retry = new RetryPolicy(BackoffKind.Fixed, HourMs, HourMs, 0) };
+        cluster.Enqueue(queue, job, job, job, job with { Group = "g" }, job with { Group = "g" }, job with { DelayMs = HourMs });
+        List<LeaseToken> expired = cluster.Lease(queue, 2, leaseMs: 100);
+        cluster.Run(queue, CommandType.Nack, Bodies.Nack(cluster.Lease(queue, 2)));
+        cluster.Settle(100);
+        cluster.Run(queue, CommandType.Change, Bodies.Change(expired[0].Job, ChangedFields.Schedule, new() { DelayMs = HourMs }));
+        cluster.Run(queue, CommandType.Nack, Bodies.Nack([expired[0]]));
+        cluster.Run(queue, CommandType.Bulk, Bodies.Bulk(BulkAction.RetryNow, new() { Queue = queue, Retrying = true }));
+        cluster.Settle();
+        cluster.Run(queue, CommandType.Release, Bodies.Release([expired[1]]));
+        Assert.Equal(3, cluster.Lease(queue, 10).Count);
+    }
 
     /// <summary>A command must apply the passed deadlines of the jobs that it touches, although their timers are late.</summary>
     private void TouchJobsDuringATimerBacklog()

@@ -96,6 +96,7 @@ internal static class CommandExamples
             (CommandType.Change, [Bodies.Change(Id, ChangedFields.Payload, new PlainJob())]),
             (CommandType.Change, [Bodies.Change(Id, ChangedFields.Priority | ChangedFields.Tags, FullJob, 1, Key)]),
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new()), Bodies.Bulk(BulkAction.Move, FullFilter, Key, "to")]),
+            (CommandType.Bulk, [Bodies.Bulk(BulkAction.RetryNow, new() { Retrying = true })]),
             (CommandType.StopMove, [Bodies.StopMove(1)]),
             (CommandType.HoldDependencies, [Bodies.HoldDependencies(Id)]),
             (CommandType.Delivered, [Bodies.Delivered(Id, null), Bodies.Delivered(Id, Id)]),

@@ -426,6 +426,8 @@ public sealed partial class ModelRun : IDisposable
         (int, int)? key = Key(choices, 19);
         if (action == BulkAction.Move && choices.OneIn(4))
             (action, to) = (BulkAction.MoveBack, choices.OneIn(2) ? to : null);
+        else if (choices.OneIn(5))
+            (action, to, filter) = (BulkAction.RetryNow, null, (choices.OneIn(3) ? filter : new()) with { Retrying = true });
         Add(CommandType.Bulk, Bodies.Bulk(action, filter, key, to), () => _model.Bulk(action, filter, key, to));
         if (choices.OneIn(6))
         {

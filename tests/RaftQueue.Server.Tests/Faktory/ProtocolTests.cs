@@ -169,6 +169,17 @@ public sealed class ProtocolTests(FaktoryNode node) : IClassFixture<FaktoryNode>
             await client.RequestAsync("""MUTATE {"cmd":"requeue","target":"dead","filter":{"jobtype":"deadly"}}""")
         );
         Assert.Equal("dead-0001", (await client.FetchSoonAsync("dead"))["jid"]!.GetValue<string>());
+        await client.PushAsync("""{"jid":"again-001","queue":"again","jobtype":"again","args":[]}""");
+        Reply leased = await node.Http.PostAsync("/v1/leases", """{"queues":["again"]}""");
+        await node.Http.PostAsync(
+            "/v1/leases/nack",
+            $$"""{"nacks":[{"token":"{{leased.Json["jobs"]![0]!["lease"]!["token"]}}","delayMs":3600000}]}"""
+        );
+        Assert.Equal(
+            "+OK",
+            await client.RequestAsync("""MUTATE {"cmd":"requeue","target":"retries","filter":{"jobtype":"again"}}""")
+        );
+        Assert.Equal("again-001", (await client.FetchSoonAsync("again"))["jid"]!.GetValue<string>());
         Assert.StartsWith(
             "-ERR ",
             await client.RequestAsync("""MUTATE {"cmd":"kill","target":"retries"}"""),

@@ -342,7 +342,7 @@ public sealed class ModelJob
 
     public bool Retrying { get; set; }
 
-    /// <summary>Whether the job, if it is scheduled, waits for a delay that its handler has asked for.</summary>
+    /// <summary>Whether the job, if it is scheduled, waits for its handler's delay, or was postponed and then nacked.</summary>
     public bool IsSleeping { get; set; }
 
     public bool IsRemoved { get; set; }

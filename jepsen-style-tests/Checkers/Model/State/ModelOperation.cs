@@ -77,6 +77,33 @@ public sealed class ModelOperation
 
     internal bool IsPurge => Type is CommandType.Purge or CommandType.DeleteQueue;
 
+    /// <summary>Returns whether the bulk operation would select the job if the job were in the given state.</summary>
+    internal bool Matches(ModelJob job, JobState state) =>
+        job.Sequence <= Through
+        && (Queue ?? job.Queue) == job.Queue
+        && (IsPurge ? state != JobState.Leased : AppliesTo(job, state))
+        && Filter.MatchesSummary(job, state)
+        && Filter.MatchesDetails(job);
+
+    /// <summary>
+    /// Returns whether the action applies to a job in a state: cancel to unfinished jobs and those that a dependency cancelled,
+    /// retry to dead and cancelled jobs, delete to finished jobs, and move to jobs that are not leased, succeeded or cancelled.
+    /// </summary>
+    internal bool AppliesTo(ModelJob job, JobState state) =>
+        Action switch
+        {
+            BulkAction.Cancel when state == JobState.Cancelled => job.EndedByDependency,
+            BulkAction.Cancel => state is JobState.Scheduled or JobState.Blocked or JobState.Ready or JobState.Leased,
+            BulkAction.Retry => state is JobState.Dead or JobState.Cancelled,
+            BulkAction.RetryNow => state == JobState.Scheduled && job.Retrying,
+            BulkAction.Move or BulkAction.MoveBack => state
+                is JobState.Scheduled
+                    or JobState.Blocked
+                    or JobState.Ready
+                    or JobState.Dead,
+            _ => state is JobState.Succeeded or JobState.Dead or JobState.Cancelled,
+        };
+
     public override string ToString() =>
         ResultText.Operation(DoneAt is not null && LastMessage is not { IsDelivered: false }, Matched, Changed, Skipped);
 }

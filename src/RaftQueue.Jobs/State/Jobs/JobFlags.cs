@@ -34,7 +34,8 @@ internal enum JobFlags : ushort
 
     /// <summary>
     /// The job is ready again because a worker released its lease, and is stored in the queue's <see cref="ReturnedJobs"/>.
-    /// If the job is scheduled, its handler has released it with a delay, so it must not be pulled ahead.
+    /// If the job is scheduled, it must not be pulled ahead: its handler has released it with a delay, or has nacked it after it
+    /// was postponed.
     /// </summary>
     Returned = 1 << 10,
 

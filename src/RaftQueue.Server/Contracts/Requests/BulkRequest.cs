@@ -65,6 +65,8 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
 
         JobFilter filter = _filter.ToFilter();
         _searchesPayloads = filter.SearchesPayloads;
+        if (action == BulkAction.Retry && filter.Retrying == true)
+            action = BulkAction.RetryNow;
         if (filter.IsEmpty && !_all)
             _errors.Add("filter", "Must have at least one criterion. To select all jobs in all queues, set \"all\": true.");
         if (filter.Retrying == true && !filter.AllowsState(JobState.Scheduled))
@@ -92,8 +94,9 @@ public sealed class BulkRequest(RequestLimits limits, RequestScratch scratch, Id
             BulkAction.Delete => "Only finished jobs can be deleted. Cancel the jobs first ('raftqueue jobs cancel'), "
                 + "or delete all of a queue's jobs that are not running ('raftqueue queues purge').",
             BulkAction.Cancel => "Succeeded and dead jobs cannot be cancelled. Delete them instead ('raftqueue jobs delete').",
-            BulkAction.Retry => "Only dead and cancelled jobs can be retried in bulk. "
-                + "Retry a succeeded job by its id ('raftqueue job retry').",
+            BulkAction.Retry =>
+                "A bulk retry applies to dead and cancelled jobs or, with the filter \"retrying\", to jobs in their "
+                    + "backoff ('raftqueue jobs retry --retrying'). Retry a succeeded job by its id ('raftqueue job retry').",
             _ => "Only waiting and dead jobs can be moved. Retry cancelled jobs first ('raftqueue jobs retry').",
         };
 

@@ -238,6 +238,21 @@ groups:
           summary: Queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} holds {{ $value | humanizePercentage }} of its maxJobs.
           runbook: docs/operations/runbooks.md#17-a-queue-is-nearly-full
 
+      # Jobs in a long backoff rarely fail, so they count too. "for" exceeds the range, so that a short outage does not fire it.
+      - alert: RaftQueueJobsFailing
+        expr: |
+          max by (raftqueue_cluster, queue) (
+            increase(raftqueue_queue_failed_total[10m]) + raftqueue_queue_retrying_jobs
+              > increase(raftqueue_queue_succeeded_total[10m])
+            and ignoring (queue) raftqueue_ready == 1
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs in queue {{ $labels.queue }} of cluster {{ $labels.raftqueue_cluster }} keep failing.
+          runbook: docs/operations/runbooks.md#23-jobs-keep-failing
+
       - alert: RaftQueueDeadJobs
         expr: |
           max by (raftqueue_cluster, queue) (

@@ -57,6 +57,46 @@ tests:
               runbook: docs/operations/runbooks.md#8-jobs-wait-too-long
       - { alertname: RaftQueueGroupBlocked, eval_time: 7m, exp_alerts: [] }
 
+  - name: jobs that keep failing
+    interval: 1m
+    input_series:
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a1"}', values: 1x45 }
+      - { series: 'raftqueue_ready{raftqueue_cluster="a", instance="a2"}', values: 0x45 }
+      # All jobs wait in a long backoff, so no further attempt fails until they are retried.
+      - { series: 'raftqueue_queue_failed_total{raftqueue_cluster="a", instance="a1", queue="mail"}', values: 200x45 }
+      - { series: 'raftqueue_queue_retrying_jobs{raftqueue_cluster="a", instance="a1", queue="mail"}', values: 200x30 0x14 }
+      - { series: 'raftqueue_queue_succeeded_total{raftqueue_cluster="a", instance="a1", queue="mail"}', values: 0x30 200x14 }
+      # Node a2 is cut off, so its state is outdated.
+      - { series: 'raftqueue_queue_failed_total{raftqueue_cluster="a", instance="a2", queue="mail"}', values: 200x45 }
+      - { series: 'raftqueue_queue_retrying_jobs{raftqueue_cluster="a", instance="a2", queue="mail"}', values: 200x45 }
+      - { series: 'raftqueue_queue_succeeded_total{raftqueue_cluster="a", instance="a2", queue="mail"}', values: 0x45 }
+      # Jobs have only one attempt, so none is retrying.
+      - { series: 'raftqueue_queue_failed_total{raftqueue_cluster="a", instance="a1", queue="once"}', values: 0+5x30 150x14 }
+      - { series: 'raftqueue_queue_retrying_jobs{raftqueue_cluster="a", instance="a1", queue="once"}', values: 0x45 }
+      - { series: 'raftqueue_queue_succeeded_total{raftqueue_cluster="a", instance="a1", queue="once"}', values: 0x30 5+5x14 }
+      # A tenth of the attempts fail.
+      - { series: 'raftqueue_queue_failed_total{raftqueue_cluster="a", instance="a1", queue="busy"}', values: 0+10x45 }
+      - { series: 'raftqueue_queue_retrying_jobs{raftqueue_cluster="a", instance="a1", queue="busy"}', values: 50x45 }
+      - { series: 'raftqueue_queue_succeeded_total{raftqueue_cluster="a", instance="a1", queue="busy"}', values: 0+90x45 }
+      # An outage of two minutes ends by itself.
+      - { series: 'raftqueue_queue_failed_total{raftqueue_cluster="a", instance="a1", queue="blip"}', values: 0 300 600x43 }
+      - { series: 'raftqueue_queue_retrying_jobs{raftqueue_cluster="a", instance="a1", queue="blip"}', values: 0 100 100 0x42 }
+      - { series: 'raftqueue_queue_succeeded_total{raftqueue_cluster="a", instance="a1", queue="blip"}', values: 0 0 0 100x42 }
+    alert_rule_test:
+      - { alertname: RaftQueueJobsFailing, eval_time: 15m, exp_alerts: [] }
+      - alertname: RaftQueueJobsFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: warning, raftqueue_cluster: a, queue: mail }
+            exp_annotations:
+              summary: Jobs in queue mail of cluster a keep failing.
+              runbook: docs/operations/runbooks.md#23-jobs-keep-failing
+          - exp_labels: { severity: warning, raftqueue_cluster: a, queue: once }
+            exp_annotations:
+              summary: Jobs in queue once of cluster a keep failing.
+              runbook: docs/operations/runbooks.md#23-jobs-keep-failing
+      - { alertname: RaftQueueJobsFailing, eval_time: 40m, exp_alerts: [] }
+
   - name: dead jobs
     interval: 1m
     input_series:

@@ -8,6 +8,7 @@ import { Pipeline } from "./middleware.js";
 import { requireAtLeast } from "./settings.js";
 import { Transport, type ApiRequest } from "./transport.js";
 import type {
+  BulkFilter,
   CallOptions,
   ClientArguments,
   ClientOptions,
@@ -269,6 +270,15 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
     return this.#post(`${queuePath(name)}/redrive`, options);
   }
 
+  /**
+   * Starts to end the backoff of a queue's jobs that match the filter, and returns the id of that operation. The jobs keep their
+   * failures. Jobs that wait for their own delay or a sleep are not affected.
+   */
+  async retryNow(queue: string, filter: BulkFilter = {}, options: WriteOptions = {}): Promise<{ operation: string }> {
+    const conditions = { ...bulkConditions(queue, filter), retrying: true };
+    return this.#post("v1/jobs/bulk", options, JSON.stringify({ action: "retry", filter: conditions }));
+  }
+
   /** Starts to delete all jobs of a queue that are not running, and returns the id of that operation. The settings are kept. */
   async purgeQueue(name: string, options: WriteOptions = {}): Promise<{ operation: string }> {
     return this.#post(`${queuePath(name)}/purge`, options);
@@ -276,20 +286,14 @@ export class RaftQueue<Jobs extends object = AnyJobs> {
 
   /** Starts to delete the finished jobs of a queue that match the filter, and returns the id of that operation. */
   async deleteJobs(queue: string, filter: DeletionFilter = {}, options: WriteOptions = {}): Promise<{ operation: string }> {
-    if (Object.prototype.toString.call(filter) !== "[object Object]") throw new TypeError("The filter must be a plain object.");
-    const conditions = { ...filter, queue };
-    // A value that is missing by accident must not widen a deletion.
-    requireFinite(conditions);
-    for (const [name, value] of Object.entries(conditions)) {
-      if (value === undefined || value === null) throw new TypeError(`${name} must not be ${value}.`);
-    }
+    const conditions = bulkConditions(queue, filter);
     if (![filter.state ?? []].flat().every((state) => FINISHED_STATES.includes(state))) {
       throw new TypeError("Only finished jobs can be deleted. Cancel the others first, or purge the queue.");
     }
     return this.#post("v1/jobs/bulk", options, JSON.stringify({ action: "delete", filter: conditions }));
   }
 
-  /** Waits until a purge, a redrive or a deletion is done. */
+  /** Waits until a bulk operation, such as a purge, is done. */
   async waitForOperation(id: string, { signal }: CallOptions = {}): Promise<Operation> {
     const path = `v1/operations/${segment(id)}`;
     for (let round = 0; ; round++) {
@@ -400,4 +404,15 @@ function hasDied(job: Job): boolean {
 function decodeSchedule(schedule: Schedule): Schedule {
   decodePayload(schedule.job);
   return schedule;
+}
+
+function bulkConditions(queue: string, filter: BulkFilter): object {
+  if (Object.prototype.toString.call(filter) !== "[object Object]") throw new TypeError("The filter must be a plain object.");
+  const conditions = { ...filter, queue };
+  // A value that is missing by accident must not widen the operation.
+  requireFinite(conditions);
+  for (const [name, value] of Object.entries(conditions)) {
+    if (value === undefined || value === null) throw new TypeError(`${name} must not be ${value}.`);
+  }
+  return conditions;
 }

@@ -34,7 +34,7 @@ internal static class OperationCommand
             Words.Count(operation.Changed, "job")
                 + (
                     operation.Skipped > 0
-                        ? $", {operation.Skipped} skipped (for example: unique key in use, or completed with an error)"
+                        ? $", {operation.Skipped} skipped (for example: state changed, or unique key in use)"
                         : ""
                 )
         );

@@ -71,7 +71,12 @@ internal static class Examples
             "raftqueue jobs move mail --state dead --to mail-review",
             "raftqueue jobs move mail --tag newsletter --to newsletters",
         ],
-        ["raftqueue jobs retry"] = ["raftqueue jobs retry mail --state dead", "raftqueue jobs retry --type invoice"],
+        ["raftqueue jobs retry"] =
+        [
+            "raftqueue jobs retry mail --state dead",
+            "raftqueue jobs retry --type invoice",
+            "raftqueue jobs retry mail --retrying",
+        ],
         ["raftqueue jobs cancel"] = ["raftqueue jobs cancel mail --state scheduled", "raftqueue jobs cancel --tag campaign-7"],
         ["raftqueue jobs delete"] = ["raftqueue jobs delete mail --state dead", "raftqueue jobs delete --all"],
         ["raftqueue queues"] = ["raftqueue queues", "raftqueue queues --json"],

@@ -139,6 +139,42 @@ public sealed partial class JobsTests(Chromium chromium, LocalCluster cluster) :
         });
     }
 
+    [Theory]
+    [InlineData("outage", "queues/outage")]
+    [InlineData("outage-list", "jobs?queue=outage-list&state=retrying")]
+    public async Task JobsInABackoffAreRetriedNow(string queue, string view)
+    {
+        await cluster.PostAsync($"v1/queues/{queue}/jobs", """{"jobs":[{"type":"Sync"},{"delayMs":600000}]}""");
+        string token = (await LeaseAsync(queue))[0].GetProperty("lease").GetProperty("token").GetString()!;
+        await cluster.PostAsync("v1/leases/nack", $$"""{"nacks":[{"token":"{{token}}","error":"Busy","delayMs":600000}]}""");
+        await chromium.VisitAsync(cluster.Http(1), view, async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "Retry now" }).ClickAsync();
+            ILocator dialog = page.GetByRole(AriaRole.Dialog);
+            await Expect(dialog).ToContainTextAsync($"Retry 1 job in {queue} now?");
+            await Chromium.SaveScreenshotsAsync(page, queue);
+            await dialog.GetByRole(AriaRole.Button, new() { Name = "Retry jobs" }).ClickAsync();
+            await Expect(page.GetByText("1 job retried.")).ToBeVisibleAsync();
+            Assert.Equal((1, 1), (await cluster.CountAsync(queue, "ready"), await cluster.CountAsync(queue, "scheduled")));
+        });
+    }
+
+    [Fact]
+    public async Task ACancelReportsTheJobsThatStillMatch()
+    {
+        await cluster.PostAsync("v1/queues/chain/jobs", """{"type":"Hop"}""");
+        await LeaseAsync("chain");
+        await chromium.VisitAsync(cluster.Http(1), "jobs?queue=chain&type=Hop", async page =>
+        {
+            await page.GetByRole(AriaRole.Button, new() { Name = "Cancel all" }).ClickAsync();
+            await page.GetByRole(AriaRole.Button, new() { Name = "Cancel jobs" }).ClickAsync();
+            await Expect(page.GetByText("1 job cancelled.")).ToBeVisibleAsync();
+            await cluster.PostAsync("v1/queues/chain/jobs", """{"jobs":[{"type":"Hop"},{"type":"Hop"},{"type":"Other"}]}""");
+            await Expect(page.GetByText("The filter still matches 2 unfinished jobs")).ToBeVisibleAsync();
+            await Chromium.SaveScreenshotsAsync(page, "still-matching");
+        });
+    }
+
     [Fact]
     public async Task RetryingJobsAreListedAndCancelledSeparately()
     {

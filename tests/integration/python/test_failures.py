@@ -5,7 +5,7 @@ import contextlib
 import itertools
 from subprocess import PIPE
 
-from support import DEAD_SERVER, PATIENCE_SECONDS, SERVER, Case, api, new_name, until
+from support import DEAD_SERVER, NEVER_AGAIN, PATIENCE_SECONDS, SERVER, Case, api, new_name, until
 from test_docs import examples
 
 import raftqueue
@@ -46,6 +46,18 @@ class FailureTests(Case):
     async def test_the_handler_for_every_type_takes_only_the_remaining_jobs(self):
         self.start(lambda job: "any", job_type="*").handler("a")(lambda job: "a")
         self.assertEqual(["a", "any", "any"], [await self.result(await self.enqueue(type=kind)) for kind in ("a", "b", None)])
+
+    async def test_retry_now_runs_only_the_failed_step_again(self):
+        def handle(job):
+            return [job.step("a", lambda: job.attempt), job.step("b", lambda: 6 // (job.attempt - 1))]
+
+        self.start(handle, job_type="*")
+        job = await self.enqueue(type="t", retry=NEVER_AGAIN)
+        await until(lambda: api("GET", f"queues/{self.queue}")["retrying"])
+        with raftqueue.Client(retry_for=PATIENCE_SECONDS) as client:
+            self.assertRaises(TypeError, client.retry_now, self.queue, state="dead")
+            self.assertEqual([0, 1], [client.wait_for_operation(client.retry_now(self.queue, type=t)).changed for t in "ut"])
+        self.assertEqual([1, 6], await self.result(job))
 
     async def test_delete_redrive_and_purge(self):
         for kind in "abb":

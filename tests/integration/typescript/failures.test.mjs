@@ -51,6 +51,18 @@ test("the handler for every type takes only the remaining jobs", async (t) => {
   assert.deepEqual(await Promise.all(jobs.map(async ({ id }) => (await finished(id)).result)), ["a", "any", "any"]);
 });
 
+test("a job in its backoff is retried now", async (t) => {
+  const queue = uniqueName();
+  const changed = async (filter) => (await client.waitForOperation((await client.retryNow(queue, filter)).operation)).changed;
+  let runs = 0;
+  startWorker(t, { queues: [queue], handlers: { a: () => assert.ok(runs++ > 0) } });
+  const { id } = await client.enqueue(queue, { type: "a", retry: { backoff: "fixed", baseMs: 3_600_000 } });
+  await jobWhere(id, (job) => job.state === "scheduled");
+  await assert.rejects(client.retryNow(queue, { type: undefined }), /must not be/);
+  assert.deepEqual([await changed({ type: "b" }), await changed()], [0, 1]);
+  assert.equal((await finished(id)).state, "succeeded");
+});
+
 test("jobs are deleted, redriven and purged", async () => {
   const queue = uniqueName();
   const changed = async (call) => (await client.waitForOperation((await call).operation)).changed;

@@ -225,6 +225,7 @@ class Client:
     delete_queue = _blocking(AsyncClient.delete_queue)
     purge_queue = _blocking(AsyncClient.purge_queue)
     redrive_queue = _blocking(AsyncClient.redrive_queue)
+    retry_now = _blocking(AsyncClient.retry_now)
     delete_jobs = _blocking(AsyncClient.delete_jobs)
     wait_for_operation = _blocking(AsyncClient.wait_for_operation)
     watch = _iterating(AsyncClient.watch)

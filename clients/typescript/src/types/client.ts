@@ -104,8 +104,11 @@ export interface WaitOptions extends CallOptions {
 
 type FinishedState = "succeeded" | "dead" | "cancelled";
 
+/** Limits a bulk operation to the jobs that match all of the given fields. */
+export type BulkFilter = Omit<JobFilter, "queue" | "state" | "holdsLimit" | "retrying" | "order">;
+
 /** Selects the finished jobs that match all of the given fields. */
-export interface DeletionFilter extends Omit<JobFilter, "queue" | "state" | "holdsLimit" | "retrying" | "order"> {
+export interface DeletionFilter extends BulkFilter {
   state?: FinishedState | readonly FinishedState[];
 }
 

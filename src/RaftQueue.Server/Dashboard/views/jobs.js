@@ -2,7 +2,7 @@
 import { html, useReducer, useState } from '../lib/preact.js';
 import { change, useLive } from '../api.js';
 import { to } from '../address.js';
-import { count, list } from '../format.js';
+import { count, list, plural } from '../format.js';
 import { bulkFilter, readJobs } from '../job-lists.js';
 import { JobTable, shownFields } from '../job-table.js';
 import { Action, Failure, Heading, stateName } from '../parts.js';
@@ -11,7 +11,7 @@ import { useSample } from '../samples.js';
 import { SearchStatus, isTextSearch, useTextSearch } from '../search/text-search.js';
 import { isRestricted, may } from '../session.js';
 import { JobFilter, countJobs, read, words } from '../job-filter.js';
-import { Operation } from '../operation.js';
+import { Operation, retryNowQuestion } from '../operation.js';
 
 const pageSize = 50;
 const searchBudgetMs = 1000;
@@ -70,7 +70,8 @@ export function Jobs({ filter: address }) {
       action,
       filter: { ...fields, ...(states[0] === 'retrying' ? { state: undefined, retrying: true } : { state: states }) },
     });
-    setOperation({ id, done });
+    const criteria = to('', '', { ...filter, state: states, order: 'newest' }).split('?')[1];
+    setOperation({ id, done, remainingPath: action === 'cancel' ? `jobs?${criteria}` : null });
   };
   const found = data?.jobs.length > 0;
   const mayChangeAll = may('operate') && (filter.queue !== undefined || !isRestricted());
@@ -82,9 +83,10 @@ export function Jobs({ filter: address }) {
         found &&
         !filter.error &&
         !filter.holdsLimit &&
-        changes.map(
+        html`<${RetryNow} filter=${filter} sample=${sample} begin=${begin} />
+        ${changes.map(
           (one) => html`<${BulkAction} key=${one.action} one=${one} filter=${filter} sample=${sample} begin=${begin} />`,
-        )
+        )}`
       }
     <//>
     <${JobFilter} filter=${filter} sample=${sample} />
@@ -120,6 +122,14 @@ function none(filter) {
     `No ${filter.state ? `${filter.state.map(stateName).join(' or ')} ` : ''}jobs${words(filter)}.` +
     `${isKept ? '' : ' Finished jobs are retained for a limited time.'}`
   );
+}
+
+function RetryNow({ filter, sample, begin }) {
+  const number = countJobs(sample, filter, ['retrying']);
+  if (String(filter.state) !== 'retrying' || number === 0) return null;
+  const question = retryNowQuestion(`${number === null ? 'all retrying jobs' : plural(number, 'job')}${words(filter)}`);
+  const press = () => begin({ action: 'retry', done: 'retried' }, ['retrying']);
+  return html`<${Action} press=${press} question=${question}>Retry now<//>`;
 }
 
 /** A bulk action button for all matching jobs on all pages. It is shown only if the action applies to the selected states. */

@@ -5,7 +5,7 @@ import { to } from '../address.js';
 import { capital, count, duration, plural } from '../format.js';
 import { History } from '../history/history.js';
 import { Limits, describeLimits } from '../limits.js';
-import { Operation } from '../operation.js';
+import { Operation, retryNowQuestion } from '../operation.js';
 import { Action, Failure, Heading, countOf, stateName, states } from '../parts.js';
 import { may } from '../session.js';
 import { WhyWaiting, useWhyWaiting } from '../waiting.js';
@@ -76,7 +76,7 @@ export function Queue({ address }) {
     ${history}`;
 }
 
-function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) {
+function Buttons({ queue: { name, paused, counts, retrying, settings }, refresh, begin }) {
   const path = `queues/${name}`;
   const unfinished = counts.ready + counts.leased + counts.scheduled + counts.blocked;
   const all = Object.values(counts).reduce((sum, jobs) => sum + jobs, 0);
@@ -88,10 +88,15 @@ function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) 
     const { operation: id } = await change('POST', `${path}/${what}`);
     begin({ id, done });
   };
+  const retryNow = async () => {
+    const { operation: id } = await change('POST', 'jobs/bulk', { action: 'retry', filter: { queue: name, retrying: true } });
+    begin({ id, done: 'retried' });
+  };
   const remove = async () => {
     await change('DELETE', `${path}${unfinished > 0 ? '?force=true' : ''}`);
     location.hash = to('queues');
   };
+  const retryQuestion = retryNowQuestion(`${plural(retrying, 'job')} in ${name}`);
   const redriveQuestion = {
     title: `Retry ${plural(counts.dead, 'dead job')} in ${name}?`,
     text: 'The jobs will run again with their attempt counts reset.',
@@ -114,6 +119,7 @@ function Buttons({ queue: { name, paused, counts, settings }, refresh, begin }) 
   return html`
     <${Action} press=${pause}>${paused ? 'Resume' : 'Pause'}<//>
     <${Limits} name=${name} settings=${settings} saved=${refresh} />
+    ${retrying > 0 && html`<${Action} key="retry-now" press=${retryNow} question=${retryQuestion}>Retry now<//>`}
     ${
       counts.dead > 0 &&
       html`<${Action} key="redrive" press=${start('redrive', 'retried')} question=${redriveQuestion}>Retry dead jobs<//>`

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Text.Json;
 using RaftQueue.Client;
 using RaftQueue.Output;
@@ -93,7 +94,9 @@ internal sealed class JobsCommand
         Command command = ClientCommand.Build("jobs", "List jobs, oldest first.", symbols, run =>
             listing.ListAsync(run, run.Parsed.GetValue(newest), run.Parsed.GetValue(limit))
         );
-        command.Add(BuildChange("retry", "Make all matching dead and cancelled jobs ready again.", BulkAction.Retry));
+        command.Add(
+            BuildChange("retry", "Retry all matching dead and cancelled jobs, or end backoffs with --retrying.", BulkAction.Retry)
+        );
         command.Add(BuildChange("cancel", "Cancel all matching unfinished jobs.", BulkAction.Cancel));
         command.Add(BuildChange("delete", "Delete all matching finished jobs.", BulkAction.Delete));
         command.Add(BuildChange("move", "Move all matching waiting or dead jobs to another queue.", BulkAction.Move));
@@ -131,8 +134,48 @@ internal sealed class JobsCommand
                 isAll,
                 action == BulkAction.Move ? run.Parsed.GetValue(to) : null
             );
-            return await OperationCommand.FollowAsync(run, id);
+            int code = await OperationCommand.FollowAsync(run, id);
+            if (action == BulkAction.Cancel && code == ExitCode.Success)
+                await ReportRemainingAsync(run, filter);
+            return code;
         });
+    }
+
+    /// <summary>A cancel misses the jobs that arrive after it, such as follow-up jobs in transit between shards.</summary>
+    private static async Task ReportRemainingAsync(ClientCommand run, JobFilter filter)
+    {
+        const int MaxCounted = 1_000;
+        const int WatchMs = 500;
+        JobState[] unfinished = [JobState.Scheduled, JobState.Blocked, JobState.Ready, JobState.Leased];
+        JobState[] states = [.. unfinished.Intersect(filter.States ?? unfinished)];
+        if (states.Length == 0)
+            return;
+        string path = $"v1/jobs?limit={MaxCounted}&fields=cancelRequested{(filter with { States = states }).ToQuery()}";
+        try
+        {
+            // A listing does not show jobs in transit either, so one empty result says little about a fast chain.
+            var watch = Stopwatch.StartNew();
+            int count;
+            while ((count = await CountAsync()) == 0 && watch.ElapsedMilliseconds < WatchMs)
+                await Task.Delay(WatchMs / 20);
+            if (count == 0)
+                return;
+            string jobs = "at least " + Words.Count(count, "unfinished job");
+            Console.Error.WriteLine(
+                $"raftqueue: the filter still matches {jobs}. A cancel misses jobs that arrive later; repeat it to include them."
+            );
+        }
+        catch (RaftQueueException exception)
+        {
+            // The cancel has succeeded, and a token may be allowed to cancel jobs but not to list them.
+            Console.Error.WriteLine($"raftqueue: could not check whether jobs still match: {exception.Message}");
+        }
+
+        ValueTask<int> CountAsync() =>
+            run.ListAsync(path, "jobs")
+                .Where(job => !(job.TryGetProperty("cancelRequested", out JsonElement requested) && requested.GetBoolean()))
+                .Take(MaxCounted)
+                .CountAsync();
     }
 
     private JobFilter Filter(ParseResult parsed)

@@ -11,8 +11,7 @@ from .._options import strings, timestamp
 _Finished = Literal["succeeded", "dead", "cancelled"]
 
 
-class DeletionFilter(TypedDict, total=False):
-    state: _Finished | Sequence[_Finished]
+class BulkFilter(TypedDict, total=False):
     type: str
     tags: Sequence[str]
     group: str
@@ -25,6 +24,10 @@ class DeletionFilter(TypedDict, total=False):
     error_contains: str
 
 
+class DeletionFilter(BulkFilter, total=False):
+    state: _Finished | Sequence[_Finished]
+
+
 @dataclass(frozen=True)
 class Operation:
     """The numbers of jobs that a bulk operation has matched, has changed, and could not change."""
@@ -34,12 +37,14 @@ class Operation:
     skipped: int
 
 
-def filter_json(conditions: Mapping[str, Any]) -> Json:
-    converted: Json = {}
+def filter_json(queue: str, conditions: Mapping[str, Any], allowed: type) -> Json:
+    if not queue:
+        raise ValueError("A queue is required.")
+    converted: Json = {"queue": queue}
     for name, value in conditions.items():
-        if name not in DeletionFilter.__annotations__:
+        if name not in allowed.__annotations__:
             raise TypeError(f"{name!r} is not a filter.")
-        if value is None:  # A value that is missing by accident must not widen a deletion.
+        if value is None:  # A value that is missing by accident must not widen the operation.
             raise TypeError(f"{name} must not be None.")
         if name == "state":
             converted[name] = [value] if isinstance(value, str) else list(value)

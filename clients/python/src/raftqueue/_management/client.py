@@ -11,7 +11,7 @@ from .._errors import RaftQueueError
 from .._models import Job, Json, job_fields
 from .._options import encode, strings, timestamp, without_none
 from .._transport import backoff_seconds, path_of
-from .bulk import DeletionFilter, Operation, filter_json
+from .bulk import BulkFilter, DeletionFilter, Operation, filter_json
 from .models import Limit, Queue, Rate, parse_limit, parse_queue
 from .settings import QueueSettings, rate_json, settings_patch, without_nulls
 
@@ -116,15 +116,21 @@ class Management(abc.ABC):
         """Starts to retry a queue's dead jobs, except those that moved to a dead letter queue. Returns the operation's id."""
         return str((await self._request("POST", path_of("queues", name) + "/redrive"))["operation"])
 
+    async def retry_now(self, queue: str, **conditions: Unpack[BulkFilter]) -> str:
+        """Starts to end the backoff of a queue's jobs that match as in `list_jobs`, and returns the operation's id.
+
+        The jobs keep their failures. Jobs that wait for their own delay or a sleep are not affected.
+        """
+        body = encode({"action": "retry", "filter": {**filter_json(queue, conditions, BulkFilter), "retrying": True}})
+        return str((await self._request("POST", "/v1/jobs/bulk", body))["operation"])
+
     async def delete_jobs(self, queue: str, **conditions: Unpack[DeletionFilter]) -> str:
         """Starts to delete a queue's finished jobs that match as in `list_jobs`, and returns the operation's id."""
-        if not queue:
-            raise ValueError("A queue is required.")
-        body = encode({"action": "delete", "filter": {"queue": queue, **filter_json(conditions)}})
+        body = encode({"action": "delete", "filter": filter_json(queue, conditions, DeletionFilter)})
         return str((await self._request("POST", "/v1/jobs/bulk", body))["operation"])
 
     async def wait_for_operation(self, operation_id: str) -> Operation:
-        """Waits until a purge, a redrive or a deletion is done."""
+        """Waits until a bulk operation, such as a purge, is done."""
         polls = 0
         while (data := await self._request("GET", path_of("operations", operation_id)))["state"] != "done":
             await asyncio.sleep(backoff_seconds(polls))

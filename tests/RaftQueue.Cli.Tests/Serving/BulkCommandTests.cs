@@ -1,0 +1,44 @@
+using RaftQueue.Client;
+
+namespace RaftQueue.Cli.Tests;
+
+[Trait("Category", "Long")]
+public sealed class BulkCommandTests(LocalCluster cluster) : IClassFixture<LocalCluster>
+{
+    [Fact]
+    public async Task JobsInABackoffAreRetriedNow()
+    {
+        using var client = new RaftQueueClient(cluster.Http(1));
+        (await cluster.CommandAsync("enqueue", "outage", "1")).Ok();
+        Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["outage"])));
+        await client.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
+        Assert.Equal("1 job", (await cluster.CommandAsync("jobs", "retry", "outage", "--retrying")).Ok());
+        Assert.Equal(1, await cluster.CountAsync("outage", "ready"));
+    }
+
+    [Fact]
+    public async Task ACancelDoesNotReportTheJobsThatItReached()
+    {
+        using var client = new RaftQueueClient(cluster.Http(1));
+        foreach (string type in new[] { "a", "a", "b" })
+            (await cluster.CommandAsync("enqueue", "reached", "1", "--type", type)).Ok();
+        Assert.Single(await client.LeaseAsync(new LeaseRequest(["reached"])));
+        Run.Result result = await cluster.CommandAsync("jobs", "cancel", "reached", "--type", "a");
+        Assert.Equal("2 jobs", result.Ok());
+        Assert.DoesNotContain("match", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ACancelReportsTheJobsThatStillMatch()
+    {
+        // One body serves as the response to the bulk request, the operation and the listing.
+        const string Body = """
+            {"operation":"o","state":"done","matched":55,"changed":55,"skipped":0,
+             "jobs":[{"id":"a"},{"id":"b"},{"id":"c","cancelRequested":true}]}
+            """;
+        using var server = new FixedResponseServer($"HTTP/1.1 200 OK\r\nContent-Length: {Body.Length}\r\n\r\n{Body}");
+        Run.Result result = await Run.ToEndAsync("jobs", "cancel", "--tag", "chain", "--server", server.Address);
+        Assert.Equal("55 jobs", result.Ok());
+        Assert.Contains("the filter still matches at least 2 unfinished jobs", result.Error, StringComparison.Ordinal);
+    }
+}

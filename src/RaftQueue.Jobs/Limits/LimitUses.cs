@@ -146,9 +146,9 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
         LimitUse use = _slab.Read<LimitUse>(slot);
         use.Running += jobs;
         Primitives.Invariant.That(use.Running >= 0, "a permit is released only once");
-        PermitLoans.UseSpares(ref use);
+        PermitLoans.UseSpares(ref use, jobs);
         _slab.Write(slot, use);
-        if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 && Holds(limit)))
+        if (use.Borrowed > 0 || use.Claim.ReservesSlot || (jobs < 0 ? Holds(limit) : Loans.MissingPermits(use, name) > 0))
             ScheduleCheck(limit, slot, now);
         else if (jobs < 0)
             SetTimerOrFree(limit, slot, now);
@@ -209,7 +209,7 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             LimitUse use = _slab.Read<LimitUse>(next.Value);
             if (use.Claim != default)
                 _slab.Write(next.Value, use with { Claim = default });
-            if (Holds(next.Major))
+            if (Holds(next.Major) || (use.Running > use.Borrowed && Loans.MissingPermits(use, NameOf(use)) > 0))
                 ScheduleCheck(next.Major, next.Value, now);
         }
     }
@@ -368,13 +368,13 @@ internal sealed partial class LimitUses(ShardState state, int header, BlobStore 
             ScheduleCheck(limit, slot, Math.Max(now, use.TurnUntilMs));
         if (use.Spare > 0)
             ScheduleCheck(limit, slot, now + PermitLoans.UnusedMs - ((now - use.BorrowedAt) % PermitLoans.UnusedMs));
-        if (use.Requested > 0)
-            ScheduleCheck(limit, slot, Math.Max(now, use.RequestedAt + PermitLoans.RequestRetryMs));
+        if (use.AwaitsResponse)
+            ScheduleCheck(limit, slot, Math.Max(now, use.RequestedAt + PermitLoans.ResponseTimeoutMs));
         if (rate is not null && (use.Claim.ReservesSlot || use.TurnUntilMs != 0))
             AwaitPermits(limit, slot, rate, 1, now);
         if (rate is not null && holds)
             AwaitPermits(limit, slot, rate, use.Claim.ReservesStart || use.TurnUntilMs != 0 ? 2 : 1, now);
-        if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0 })
+        if (holds || use is not { Running: 0, Lent: 0, Unreported: 0, Borrowed: 0, Requested: 0 })
             return;
 
         // Keep the record until the last job start has left the rate's interval, because it counts against the rate until then.

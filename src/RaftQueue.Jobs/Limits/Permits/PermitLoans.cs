@@ -23,8 +23,11 @@ internal sealed class PermitLoans(ShardState state, LimitUses uses, RecordSlab s
     /// </summary>
     public const long UnusedMs = 1_000;
 
-    /// <summary>A request for permits that has had no response for this long is repeated.</summary>
-    public const long RequestRetryMs = 60_000;
+    /// <summary>
+    /// A request for permits that has had no response for this long counts as queued. It is never repeated, because messages are
+    /// not lost and the home shard adds up a shard's requests.
+    /// </summary>
+    public const long ResponseTimeoutMs = 60_000;
 
     /// <summary>
     /// How long the shard that manages a cluster-wide limit offers a free permit to its own workers before lending it to another
@@ -48,7 +51,7 @@ internal sealed class PermitLoans(ShardState state, LimitUses uses, RecordSlab s
     /// permits.
     /// </summary>
     public bool HasRemoteHome(ReadOnlySpan<byte> name) =>
-        state.Limits.For(name) is { IsClusterWide: true } && state.Settings.Shards > 1 && !state.IsOwn(name);
+        state.Settings.Shards > 1 && state.Limits.For(name) is { IsClusterWide: true } && !state.IsOwn(name);
 
     /// <summary>
     /// Requests permits from the shard that manages a cluster-wide limit, because a worker could start <c>permits</c> jobs. Does
@@ -220,8 +223,8 @@ internal sealed class PermitLoans(ShardState state, LimitUses uses, RecordSlab s
 
         use.Borrowed -= report.Released + report.Unused;
         use.Spare -= report.Unused;
-        if (now >= use.RequestedAt + RequestRetryMs)
-            (use.Requested, use.AwaitsResponse) = (0, false);
+        if (now >= use.RequestedAt + ResponseTimeoutMs)
+            use.AwaitsResponse = false;
         long wanted = Math.Max(use.Wanted, holdsJobs ? 1 : 0);
         (use.Started, use.Wanted) = (0, 0);
         if (wanted > 0 && HasRemoteHome(name))
@@ -229,15 +232,28 @@ internal sealed class PermitLoans(ShardState state, LimitUses uses, RecordSlab s
             // Request extra permits for running jobs that have none, because they were leased before the limit was set. Those
             // jobs use up the first permits that arrive.
             wanted += Math.Max(0, use.Running - use.Borrowed) + (holdsJobs && use.Claim.ReservesSlot ? 1 : 0);
-            report.Requested = Math.Max(0, wanted - use.Spare - use.Requested);
-            use.Requested += report.Requested;
+        }
+        else
+        {
+            wanted = MissingPermits(use, name);
         }
 
+        report.Requested = Math.Max(0, wanted - use.Spare - use.Requested);
+        use.Requested += report.Requested;
         if (use is { Requested: > 0, AwaitsResponse: false } && NeedsResponse(report))
             (use.RequestedAt, use.AwaitsResponse) = (now, true);
         if (report is not { Requested: 0, Started: 0, Unused: 0, Released: 0 })
             Send(state.ShardOf(name), report);
     }
+
+    /// <summary>
+    /// Returns how many permits to borrow for jobs that were leased before the limit applied to them, so that they count against
+    /// its concurrency in the other shards too.
+    /// </summary>
+    public long MissingPermits(in LimitUse use, ReadOnlySpan<byte> name) =>
+        use.Running > use.Borrowed && HasRemoteHome(name)
+            ? Math.Max(0, Math.Min(use.Running, state.Limits.For(name)!.Concurrency ?? 0) - use.Borrowed)
+            : 0;
 
     /// <summary>
     /// Returns how many unused permits are due to be returned. One stays while it is reserved. A permit of a job's first limit is
@@ -260,9 +276,13 @@ internal sealed class PermitLoans(ShardState state, LimitUses uses, RecordSlab s
     /// Assigns unused borrowed permits to running jobs that have no permit, such as jobs that were leased before the limit was
     /// set.
     /// </summary>
-    public static void UseSpares(ref LimitUse use)
+    /// <param name="newJobs">
+    /// How many jobs have just begun to run. They must not inherit the permits of ended jobs that have yet to be returned,
+    /// because the home shard would not count their starts.
+    /// </param>
+    public static void UseSpares(ref LimitUse use, long newJobs = 0)
     {
-        long used = Math.Max(0, use.Spare - Math.Max(0, use.Borrowed - use.Running));
+        long used = Math.Max(Math.Clamp(newJobs, 0, use.Spare), use.Spare - Math.Max(0, use.Borrowed - use.Running));
         use.Spare -= used;
         use.Started += used;
     }

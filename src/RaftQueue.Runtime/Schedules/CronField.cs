@@ -49,10 +49,17 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
             return true;
         }
 
+        if (this == DayOfMonth && text is ['-', .. var number] && TryParseValue(number, out int fromEnd))
+        {
+            string last = fromEnd == 1 ? "L" : $"L-{fromEnd - 1}";
+            error = $"\"{text}\" is not a valid {Name}: to count from the end of the month, use {last}.";
+            return false;
+        }
+
         error = "";
         foreach (string part in text.Split(','))
         {
-            error = Add(part, values);
+            error = part.Length == 0 ? $"\"{text}\" is not a valid {Name}: the list has an empty item." : Add(part, values);
             if (error.Length > 0)
                 break;
         }
@@ -93,7 +100,7 @@ internal sealed record CronField(string Name, int Min, int Max, params string[] 
     {
         string[] steps = part.Split('/');
         string[] ends = steps[0] is "*" or "?" ? [] : steps[0].Split('-');
-        if (steps.Length > 2 || ends.Length > 2)
+        if (steps.Length > 2 || ends.Length > 2 || ends.Contains(""))
             return $"\"{part}\" is not a valid {Name}: use {AllowedValues}, a range such as {Min}-{Max}, or a step such as */2.";
         int step = 1;
         if (steps.Length == 2 && !(int.TryParse(steps[1], NumberStyles.None, CultureInfo.InvariantCulture, out step) && step > 0))

@@ -158,7 +158,11 @@ public sealed class CronTests
         "* * * *",
         "Has 4 fields, but must have five (minute, hour, day of the month, month, day of the week) or six with seconds first."
     )]
-    [InlineData("1,,2 * * * *", " is not a valid minute: use 0 to 59.")]
+    [InlineData("1,,2 * * * *", "\"1,,2\" is not a valid minute: the list has an empty item.")]
+    [InlineData("0 12 -7 * *", "\"-7\" is not a valid day of the month: to count from the end of the month, use L-6.")]
+    [InlineData("0 12 -1 * *", "\"-1\" is not a valid day of the month: to count from the end of the month, use L.")]
+    [InlineData("0 -7 * * *", "\"-7\" is not a valid hour: use 0 to 23, a range such as 0-23, or a step such as */2.")]
+    [InlineData("0 7- * * *", "\"7-\" is not a valid hour: use 0 to 23, a range such as 0-23, or a step such as */2.")]
     [InlineData(
         "@reboot",
         "Unknown macro. The supported macros are @yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly, "

@@ -6,15 +6,21 @@ block() { # block GUIDE HEADING NUMBER: prints that fenced block of the section
 }
 
 mail_jobs() { # prints the jobs without the fields that differ in a copy. An enqueue replaces a past runAt with the current time.
-  raftqueue jobs mail --json --limit 10000 | sed -E 's/"(id|createdAt|source)":"[^"]*",//g; /"scheduled"/!s/"runAt":"[^"]*",//'
+  raftqueue jobs mail --json --limit 10000 | sed -E 's/"(id|createdAt)":"[^"]*",//g; /"scheduled"/!s/"runAt":"[^"]*",//'
 }
 
 restore_step() { runs "$(block operations/backup.md "Restore one queue" "$1" | sed "s/:8080/:$((port + 5))/")"; }
 
+exact_payload='{"amount" : 12345678901234.5678, "to": "Zo\u00eb, Zoë", "payload": 1E2}'
+
+has_exact_payload() { through_nginx '/v1/jobs?queue=mail&uniqueKey=k' >"$output" && grep -qF "$exact_payload" "$output"; }
+
 has_same_jobs() { mail_jobs | diff jobs-before - >"$output"; }
 
-enqueue_jobs_without_copies() { # an external job, its dependent, and a job with stored progress
-  local token
+enqueue_jobs_without_copies() { # a join that is ready, an external job, its dependent, and a job with stored progress
+  local token input
+  input="$(raftqueue enqueue inputs)" && through_nginx /v1/queues/mail/jobs --json "{\"dependsOn\":[\"$input\"]}" &&
+    raftqueue work inputs --drain -- echo 1 || return 1
   through_nginx /v1/queues/mail/jobs --json '{"jobs":[{"external":true,"ref":"a"},{"dependsOn":["#a"]},{"priority":9}]}' &&
     token="$(through_nginx /v1/leases --json '{"queues":["mail"]}' | grep -o '"token":"[^"]*"')" &&
     through_nginx /v1/leases/release --json "{\"releases\":[{$token,\"resumeState\":1}]}"
@@ -27,11 +33,15 @@ check_queue_restore() {
       raftqueue enqueue mail 12345678901234567891 --type t --tag a --group g --limit l --priority 3 --max-attempts 2 &&
       seq 3 | raftqueue enqueue mail - --group g &&
       through_nginx /v1/queues/mail/jobs --json '{"payloadBase64":"AAE=","contentType":"image/png","headers":{"a":"b"}}' &&
+      through_nginx /v1/queues/mail/jobs --json "{\"payload\":$exact_payload,\"unique\":{\"key\":\"k\"}}" &&
       mail_jobs >jobs-before && enqueue_jobs_without_copies && raftqueue backup monday.rq && raftqueue queues purge mail
   } >"$output" 2>&1 || abort "a queue is backed up and purged" "$output"
   check "guide: Restore one queue, export" restore_step 1
   check "guide: Restore one queue, enqueue" restore_step 2
-  check "the script lists the three jobs that it cannot copy" [ "$(grep -c '^Not copied' "$output")" = 3 ]
+  check "the script lists the four jobs that it cannot copy" [ "$(grep -c '^Not copied' "$output")" = 4 ]
+  check "the script reports that it cannot read expiries" grep -q expireAfterMs "$output"
+  check "the script reports that it cannot read how long a key is held" grep -q '^Changed: .* unique key' "$output"
+  check "a copy has the payload's exact text and the unique key" has_exact_payload
   check "the script can be repeated" restore_step 2
   check "the queue has the same jobs as before the purge" has_same_jobs
 }

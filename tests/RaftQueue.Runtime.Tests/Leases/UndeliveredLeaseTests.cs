@@ -1,4 +1,6 @@
+using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
 using RaftQueue.Jobs.Views;
 using RaftQueue.MessagePack;
 using RaftQueue.Simulation;
@@ -105,6 +107,63 @@ public sealed class UndeliveredLeaseTests
         if (!isSecondJobReady)
             cluster.Enqueue(leader, "work", "2");
         Assert.Equal(1, AttemptOf(Await(cluster, Lease(follower, key: 2))));
+    }
+
+    /// <summary>
+    /// A follower resends a request without a key, as it does after a leader change, and the copy is granted the second job.
+    /// Until the follower revokes that grant, only a group or a limit keeps the third job from overtaking it.
+    /// </summary>
+    [Theory]
+    [InlineData(null, "unset", "1 3 2")]
+    [InlineData("g", "unset", "1 2 3")]
+    [InlineData(null, "one", "1 2 3")]
+    public void ASecondGrantKeepsTheOrderOfAGroupAndOfALimitOfOne(string? group, string limit, string order)
+    {
+        using SimulatedCluster cluster = Started(out SimulatedNode leader, out SimulatedNode follower);
+        using PooledBuffer putLimit = new(),
+            enqueue = new();
+        PutLimitCommand.Write(new MessagePackWriter(putLimit), default, "one"u8, new Limit(1, null));
+        Submit(CommandType.PutLimit, putLimit.WrittenSpan);
+        EnqueueCommand.WriteStart(new MessagePackWriter(enqueue), default, "work"u8, single: false, 3);
+        for (int i = 1; i <= 3; i++)
+            new PlainJob
+            {
+                Payload = $"{i}",
+                Group = group,
+                Limits = [limit],
+            }.Write(new MessagePackWriter(enqueue));
+        var received = new List<string>();
+
+        Task<CommandOutcome> resent = Lease(follower, key: 0);
+        cluster.RunFor(100);
+        cluster.Network.Clog(follower.Id, leader.Id, cluster.Clock.MonotonicMicroseconds + 100_000);
+        ReplicaLoop loop = follower.Node!.Parts.Replica;
+        loop.Post(now => loop.Shard(default).Router.LeaderChanged(now));
+        cluster.RunFor(1);
+        Submit(CommandType.Enqueue, enqueue.WrittenSpan);
+        Work(resent);
+        follower.Loops!.Hold(Loop.Apply, cluster.Clock.MonotonicMicroseconds + 300_000);
+        cluster.RunFor(150);
+        Work(Lease(leader, key: 0, waitMs: 0));
+        Assert.DoesNotContain("2", received);
+
+        cluster.RunFor(1_000);
+        Work(Lease(leader, key: 0, waitMs: 0));
+        Work(Lease(leader, key: 0, waitMs: 0));
+        Assert.Equal(order, string.Join(' ', received));
+
+        void Submit(CommandType type, ReadOnlySpan<byte> body) =>
+            Assert.Equal(ResultCode.Ok, cluster.Await(leader.Node!.SubmitAsync(default, type, body), "a response").Code);
+
+        void Work(Task<CommandOutcome> lease)
+        {
+            if (Await(cluster, lease) is not { Code: ResultCode.Ok } outcome)
+                return;
+            Assert.Equal(1, AttemptOf(outcome));
+            (JobId job, ulong fence, string payload) = Assert.Single(TestCommands.Grants(outcome));
+            received.Add(payload);
+            Submit(CommandType.Ack, TestCommands.Ack(job, fence));
+        }
     }
 
     private static SimulatedCluster Started(out SimulatedNode leader, out SimulatedNode follower)

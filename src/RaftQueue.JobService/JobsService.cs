@@ -93,8 +93,15 @@ public sealed class JobsService(Node node)
         CancelOrRetryAsync(caller, CommandType.Cancel, id, ifVersion, key: null, force);
 
     /// <summary>Runs a finished job again. If <paramref name="ifVersion"/> is set, the job must have that version.</summary>
-    public Task<JobOutcome> RetryAsync(Caller caller, JobId id, long? ifVersion, IdempotencyKey? key, bool force = false) =>
-        CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key, force);
+    /// <param name="resumeState">The JSON text that replaces the job's resume state, or null to keep it.</param>
+    public Task<JobOutcome> RetryAsync(
+        Caller caller,
+        JobId id,
+        long? ifVersion,
+        IdempotencyKey? key,
+        bool force = false,
+        byte[]? resumeState = null
+    ) => CancelOrRetryAsync(caller, CommandType.Retry, id, ifVersion, key, force, resumeState);
 
     public async Task<JobOutcome> ChangeAsync(Caller caller, JobChange change)
     {
@@ -113,11 +120,21 @@ public sealed class JobsService(Node node)
         JobId id,
         long? ifVersion,
         IdempotencyKey? key,
-        bool force
+        bool force,
+        byte[]? resumeState = null
     )
     {
+        if (resumeState is not null)
+            caller.RequireEditing();
         using var body = new PooledBuffer(256);
-        CancelOrRetryCommand.Write(new MessagePackWriter(body), IdempotencyKey.EnvelopeOf(key), id, ifVersion, force);
+        CancelOrRetryCommand.Write(
+            new MessagePackWriter(body),
+            IdempotencyKey.EnvelopeOf(key),
+            id,
+            ifVersion,
+            force,
+            resumeState
+        );
         return new(await node.SubmitAsync(caller, id.Shard, type, body).ConfigureAwait(false));
     }
 

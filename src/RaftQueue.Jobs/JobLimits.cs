@@ -27,7 +27,7 @@ public static class JobLimits
     public const int MaxContentTypeBytes = 512;
     public const int MaxErrorBytes = 4096;
     public const int MaxProgressBytes = 65_536;
-    public const int MaxResumeStateBytes = 65_536;
+    public const int MaxResumeStateBytes = 1 << 20;
 
     /// <summary>How often progress can reset a job's failures, so that a job that only appears to progress still dies.</summary>
     public const int MaxFailureResets = 1_000;

@@ -156,6 +156,7 @@ public sealed class HostileTests
             (CommandType.Revoke, Bodies.Release(tokens)),
             (CommandType.Cancel, Bodies.CancelOrRetry(id, 3)),
             (CommandType.Retry, Bodies.CancelOrRetry(id, 3)),
+            (CommandType.Retry, Bodies.RetryWithState(id, "[1]", 3)),
             (
                 CommandType.Change,
                 Bodies.Change(

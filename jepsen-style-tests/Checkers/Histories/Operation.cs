@@ -135,7 +135,7 @@ public sealed class Operation
     /// <summary>For releases: whether the job also continues if one of <see cref="DependsOn"/> fails.</summary>
     public bool RunsAfterFailure { get; init; }
 
-    /// <summary>For extends, nacks, releases and changes: the resume state to store, if any.</summary>
+    /// <summary>For extends, nacks, releases, retries and changes: the resume state to store, if any.</summary>
     public RequestedResume? Resume { get; init; }
 
     /// <summary>For acks and completions: the result, if any.</summary>

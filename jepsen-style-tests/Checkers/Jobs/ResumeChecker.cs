@@ -9,7 +9,8 @@ namespace RaftQueue.Checkers;
 /// </summary>
 /// <remarks>
 /// A write without a response counts if the log shows that it was accepted. An ack, a reschedule, a new payload and an explicit
-/// change clear the state. Everything else keeps it, and a moved job or a dead letter starts with the state of its origin.
+/// change clear the state, and a retry can replace it. Everything else keeps it, and a moved job or a dead letter starts
+/// with the state of its origin.
 /// </remarks>
 public static class ResumeChecker
 {
@@ -85,6 +86,7 @@ public static class ResumeChecker
         {
             { IsOk: false } or { Replayed: true } => null,
             { Kind: OperationKind.Extend } => call.TokenAccepted ? call.Resume : null,
+            { Kind: OperationKind.Retry } => call.Resume,
             { Kind: OperationKind.Change } => call.NewPayload is null || !record.NewPayloadsOf(job).Contains(call.Index.Value)
                 ? call.Resume
                 : new RequestedResume(null),

@@ -265,7 +265,7 @@ public sealed partial class JobModel
             TakeSlot(job);
         job.State = JobState.Leased;
         job.LeaseTurn = ++_leaseTurn;
-        job.DiesAtIfReleased = job is { HasBegun: false, Runs: 0 } ? job.DiesAt : null;
+        job.DiesAtIfReleased = job.HasBegun ? null : job.DiesAt;
         job.DiesAt = null;
         job.AllowsLateAck = false;
         job.StartedThisRun = true;

@@ -56,6 +56,7 @@ public sealed partial class JobModel
 
             job.Queue.Succeeded++;
             job.Runs++;
+            job.HasBegun = true;
             (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
             job.Progress = null;
             job.StartedThisRun = false;

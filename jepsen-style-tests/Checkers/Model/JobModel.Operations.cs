@@ -114,7 +114,13 @@ public sealed partial class JobModel
         return operation;
     }
 
-    public string Retry(ulong sequence, long? ifVersion, (Int128 Key, Int128 Body)? key = null, bool force = false)
+    public string Retry(
+        ulong sequence,
+        long? ifVersion,
+        (Int128 Key, Int128 Body)? key = null,
+        bool force = false,
+        string? resumeState = null
+    )
     {
         Last = new ModelEffect();
         if (TryRespondFromKey(key, out string known))
@@ -126,7 +132,7 @@ public sealed partial class JobModel
             return Head(ResultCode.JobNotFound);
         if (ifVersion is { } version && version != job.Version)
             return Head(ResultCode.VersionMismatch);
-        if (job.State == JobState.Blocked)
+        if (job.State == JobState.Blocked && resumeState is null)
         {
             if (force && job.AwaitsDependencies)
                 Refresh(job, force);
@@ -137,9 +143,19 @@ public sealed partial class JobModel
 
         if (!job.State.IsFinished())
             return Head(ResultCode.WrongState);
+        if (resumeState?.Length > (job.ResumeState?.Length ?? 0) && StateIsFull)
+            return Head(ResultCode.StateFull);
+        if (resumeState is not null && ExceededQuota([job.Queue.Name]) is var (exceeded, _))
+            return Head(exceeded);
         string label = $"manual retry of {job.State}";
         ResultCode code = MakeReadyAgain(job, force);
         Coverage.Add(code == ResultCode.Ok ? label : $"{label}, rejected");
+        if (code == ResultCode.Ok && resumeState is not null)
+        {
+            job.ResumeState = resumeState;
+            Coverage.Add("resume states of a retry");
+        }
+
         return code == ResultCode.Ok ? Accept(key, Rows([job.SnapshotForResponse(withPayload: true).ToString()])) : Head(code);
     }
 
@@ -260,6 +276,8 @@ public sealed partial class JobModel
         RemoveFromLists(job);
         InvalidateExpiredToken(job);
         (job.Attempt, job.Failures, job.FailureResets) = (0, 0, 0);
+        if (job.State == JobState.Succeeded)
+            job.Runs++;
         job.Version++;
         long runAt = job.EndedByDependency ? Math.Max(job.RunAt, Now) : Now;
         job.Reason = JobReason.None;

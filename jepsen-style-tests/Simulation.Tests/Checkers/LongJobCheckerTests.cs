@@ -67,6 +67,15 @@ public sealed class LongJobCheckerTests
     }
 
     [Fact]
+    public void P20ARetryCanReplaceTheState()
+    {
+        Lease(job: 1, fence: 1);
+        Call(OperationKind.Nack, job: 1, fence: 1, new RequestedResume("first", 9));
+        Call(OperationKind.Retry, job: 1, resume: new RequestedResume("second"));
+        AssertNextLeaseReturns("second");
+    }
+
+    [Fact]
     public void P20ACopyKeepsTheState()
     {
         Lease(job: 2, fence: 1);

@@ -120,7 +120,7 @@ internal static class ClientCommands
         }
     }
 
-    public static byte[] CancelOrRetry(Operation operation) =>
+    public static byte[] CancelOrRetry(Operation operation, string resumeState = "") =>
         Encode(
             (in MessagePackWriter writer) =>
                 CancelOrRetryCommand.Write(
@@ -128,7 +128,8 @@ internal static class ClientCommands
                     Envelope(operation),
                     operation.Job!.Value,
                     operation.IfVersion,
-                    operation.IsForced
+                    operation.IsForced,
+                    Encoding.UTF8.GetBytes(resumeState)
                 )
         );
 

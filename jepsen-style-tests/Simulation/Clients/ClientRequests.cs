@@ -358,6 +358,8 @@ internal sealed partial class ClientRequests(
 
     private ClientCall CancelOrRetry(OperationKind kind, JobId job, long? version)
     {
+        if (kind == OperationKind.Retry && UsesLongJobs && OneIn(3))
+            return RetryWithState(job, version);
         Operation operation = New(kind, "", job, key: OneIn(4) ? OwnKey : null, ifVersion: OneIn(2) ? version : null);
         return Submit(operation, ClientCommands.CancelOrRetry(operation));
     }

@@ -8,6 +8,9 @@ namespace RaftQueue.Simulation;
 /// <summary>Generates the calls of long jobs: resume states, external jobs, fan-out and waits.</summary>
 internal sealed partial class ClientRequests
 {
+    // A batch of states must fit into a simulated log segment of 1 MiB.
+    private const int MaxStateBytes = 128 * 1024;
+
     private static readonly OperationKind[] OnLongLeases =
     [
         OperationKind.Extend,
@@ -38,13 +41,18 @@ internal sealed partial class ClientRequests
         return kind != OperationKind.Extend && OneIn(6) ? item with { FollowUps = FanOut(grant, position) } : item;
     }
 
+    private ClientCall RetryWithState(JobId job, long? version)
+    {
+        var item = new ModelItem(default(LeaseToken)) { Resume = new(ResumeState(position: 0)) };
+        Operation retry = New(OperationKind.Retry, "", job, key: OneIn(4) ? OwnKey : null, ifVersion: version, item: item);
+        return Submit(retry, ClientCommands.CancelOrRetry(retry, item.Resume.State));
+    }
+
     private string ResumeState(int position)
     {
         string name = $"s{_step.Number}.{position}";
         bool isBig = _random.NextBelow(100) < workload.BigPercent;
-        return isBig
-            ? $"\"{name.PadRight((JobLimits.MaxResumeStateBytes >> (int)_random.NextBelow(4)) - 2, '~')}\""
-            : $"\"{name}\"";
+        return isBig ? $"\"{name.PadRight((MaxStateBytes >> (2 * (int)_random.NextBelow(4))) - 2, '~')}\"" : $"\"{name}\"";
     }
 
     private ModelItem WithWait(ModelItem item, Grant grant, int position)

@@ -16,6 +16,8 @@ internal static class LongJobTally
             yield break;
         if (call is { Resume: not null, IsOnLease: true })
             yield return $"resume states {call.Status}";
+        if (call is { Resume: not null, Kind: OperationKind.Retry })
+            yield return "retries that replace the resume state";
         if (call.DependsOn.Count > 0)
             yield return $"waits {call.Status}";
         foreach (Grant grant in call.Grants)

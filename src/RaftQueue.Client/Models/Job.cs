@@ -47,7 +47,7 @@ public sealed record Job
         }
     }
 
-    /// <summary>The number of times the job was rescheduled after a successful run.</summary>
+    /// <summary>The number of times the job was rescheduled or retried after a successful run.</summary>
     public long Runs { get; init; }
 
     /// <summary>A number that increases with every change to the job.</summary>

@@ -3,8 +3,8 @@ using RaftQueue.MessagePack;
 namespace RaftQueue.Jobs.Commands;
 
 /// <summary>
-/// Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ; force ]</c>. The envelope holds the idempotency
-/// key, and the slot and sequence number identify the job.
+/// Cancels or retries one job: <c>[ envelope, slot, sequence, ifVersion|nil ; force, resumeState ]</c>. The envelope holds the
+/// idempotency key, and the slot and sequence number identify the job.
 /// </summary>
 public ref struct CancelOrRetryCommand
 {
@@ -23,12 +23,16 @@ public ref struct CancelOrRetryCommand
     /// </summary>
     public bool Force;
 
+    /// <summary>For a retry, the JSON text that replaces the job's resume state. Empty to keep the state.</summary>
+    public ReadOnlySpan<byte> ResumeState;
+
     public static void Write(
         in MessagePackWriter writer,
         in CommandEnvelope envelope,
         in JobId id,
         long? ifVersion,
-        bool force = false
+        bool force = false,
+        ReadOnlySpan<byte> resumeState = default
     )
     {
         RecordWriter record = envelope.WriteStart(writer, RequiredFields);
@@ -37,6 +41,8 @@ public ref struct CancelOrRetryCommand
         writer.WriteInt64OrNil(ifVersion);
         if (record.BeginOptional(force))
             writer.WriteBool(true);
+        if (record.BeginOptional(!resumeState.IsEmpty))
+            writer.WriteBinary(resumeState);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out CancelOrRetryCommand command)
@@ -47,6 +53,10 @@ public ref struct CancelOrRetryCommand
             && reader.TryReadUInt64(out command.Sequence)
             && reader.TryReadInt64OrNil(out command.IfVersion)
             && reader.TryReadOptionalFlag(ref rest, out command.Force)
+            && (
+                reader.TryReadAbsent(ref rest)
+                || reader.TryReadBinaryOrNil(JobLimits.MaxResumeStateBytes, out command.ResumeState)
+            )
             && reader.TryEndRecord(rest);
     }
 }

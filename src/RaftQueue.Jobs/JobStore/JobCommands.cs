@@ -18,6 +18,8 @@ internal sealed class JobCommands(
     {
         if (!CancelOrRetryCommand.TryRead(body, out CancelOrRetryCommand command))
             return ResultCode.InvalidCommand;
+        if (type == CommandType.Cancel && !command.ResumeState.IsEmpty)
+            return ResultCode.InvalidCommand;
         if (_state.Caller.IsForbiddenJob(command.Slot, command.Sequence))
             return ResultCode.Forbidden;
         if (!current.TryTouch(command.Slot, command.Sequence, out JobRecord job, out QueueState queue))
@@ -34,12 +36,14 @@ internal sealed class JobCommands(
                 lifecycle.TryCancel(queue, command.Slot, ref job);
         }
         // Retrying the job's dependency may already have returned this job to the blocked state, in which case it needs no retry
-        // of its own.
-        else if (job.State != JobState.Blocked)
+        // of its own. Only a finished job can get another state.
+        else if (job.State != JobState.Blocked || !command.ResumeState.IsEmpty)
         {
             if (!job.State.IsFinished())
                 return ResultCode.WrongState;
-            ResultCode code = TryRetry(queue, command.Slot, command.Sequence, command.Force);
+            ResultCode code = command.ResumeState.IsEmpty
+                ? TryRetry(queue, command.Slot, command.Sequence, command.Force)
+                : TryRetryWithState(queue, job, command);
             if (code != ResultCode.Ok)
                 return code;
         }
@@ -54,6 +58,21 @@ internal sealed class JobCommands(
         if (_entry.NeedsResult)
             views.WriteJobResult(command.Slot);
         lifecycle.TrimAfterFinish();
+        return ResultCode.Ok;
+    }
+
+    /// <summary>Retries a finished job with another resume state. It keeps its waits, to which the state may refer.</summary>
+    private ResultCode TryRetryWithState(QueueState queue, JobRecord job, scoped in CancelOrRetryCommand command)
+    {
+        long growth = command.ResumeState.Length - _jobs.Run.BlobsOf(job.Run).ResumeState.Length;
+        ResultCode code = growth > 0 && _state.IsFull ? ResultCode.StateFull : _state.Admission.Check(queue.Name, growth);
+        if (code == ResultCode.Ok)
+            code = TryRetry(queue, command.Slot, command.Sequence, command.Force);
+        if (code != ResultCode.Ok)
+            return code;
+        job = _jobs.Load(command.Slot);
+        new ResumeStates(_state).Replace(ref job, command.ResumeState, _jobs.DistrictOf(command.Slot));
+        _jobs.Save(command.Slot, job);
         return ResultCode.Ok;
     }
 
@@ -90,6 +109,8 @@ internal sealed class JobCommands(
 
         states.Leave(queue, slot, ref job);
         JobLifecycle.InvalidateExpiredToken(ref job);
+        if (job.State == JobState.Succeeded)
+            job.Runs++;
         job.Attempt = 0;
         job.Version++;
         // A retried job is due immediately. The exception is a job that ended only because of a dependency: it keeps its original

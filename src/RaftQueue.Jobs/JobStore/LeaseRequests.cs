@@ -224,8 +224,7 @@ internal sealed class LeaseRequests(
     /// </summary>
     private bool TryCharge(in JobRecord job, scoped ref LeaseBudget budget)
     {
-        long bytes = job.Payload.Length + (long)job.Rare.Length + job.Run.Length + views.Dependencies.ResultBytes(job);
-        bytes += _jobs.Run.BlobsOf(job.Run).ResumeState.Length;
+        long bytes = ContentBytes(job) + views.Dependencies.ResultBytes(job);
         if (
             (Granted.Count > 0 && (bytes > budget.Bytes || _entry.Work.IsCommandSpent))
             || (_leasedBytes > 0 && _leasedBytes + bytes > JobLimits.LeasedBytesPerEntry)
@@ -243,6 +242,9 @@ internal sealed class LeaseRequests(
         return true;
     }
 
+    private long ContentBytes(in JobRecord job) =>
+        (long)job.Payload.Length + job.Rare.Length + job.Run.Length + _jobs.Run.BlobsOf(job.Run).ResumeState.Length;
+
     public void WriteGrants(ulong requestNumber)
     {
         int start = _entry.Reply.Length;
@@ -258,7 +260,7 @@ internal sealed class LeaseRequests(
         TryWriteGrants(requestNumber, JobParts.None);
     }
 
-    /// <summary>Returns false before it reads large payloads for which the request has no memory.</summary>
+    /// <summary>Returns false before it reads large payloads or states for which the request has no memory.</summary>
     private bool TryWriteGrants(ulong requestNumber, JobParts parts)
     {
         var writer = new MessagePackWriter(_entry.Reply);
@@ -268,7 +270,7 @@ internal sealed class LeaseRequests(
         {
             LeaseReference grant = Granted[i];
             JobRecord job = _jobs.Load(grant.Slot);
-            if (!isReserved && _entry.Reply.Length + job.Payload.Length > ReserveThresholdBytes)
+            if (!isReserved && _entry.Reply.Length + ContentBytes(job) > ReserveThresholdBytes)
             {
                 int bytes = MaxRenderedBytesFrom(i);
                 if (!_entry.Output.TryReserveGrant(requestNumber, _entry.Reply.Length + bytes))
@@ -296,7 +298,7 @@ internal sealed class LeaseRequests(
         for (int i = first; i < Granted.Count; i++)
         {
             JobRecord job = _jobs.Load(Granted[i].Slot);
-            bytes += job.Payload.Length + job.Rare.Length + job.Run.Length + JobOverheadBytes;
+            bytes += ContentBytes(job) + JobOverheadBytes;
         }
 
         return (int)Math.Min(bytes, _entry.Reply.MaxBytes - _entry.Reply.Length);

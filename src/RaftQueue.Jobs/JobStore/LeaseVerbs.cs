@@ -301,6 +301,8 @@ internal sealed class LeaseVerbs(
         int district = _state.DistrictOf(job.RunAt);
         RareFields rare = _jobs.Rare(job);
         long? expireAfterMs = rare.ExpireAfterMs;
+        if (expireAfterMs is not null)
+            job.Set(JobFlags.HasBegun);
         if (item.PayloadKind is { } kind)
         {
             rare.ContentType = item.ContentType;

@@ -27,7 +27,7 @@ internal sealed class JobLifecycle(ShardState state, StateChanges states, QueueL
     /// <param name="leaseKey">The slot of the lease request's idempotency key, or 0 if there is none.</param>
     public void Grant(QueueState queue, long slot, ref JobRecord job, long leaseMs, ReadOnlySpan<byte> worker, long leaseKey)
     {
-        bool mayExpireAgain = job.Has(JobFlags.Expires) && !job.Has(JobFlags.HasBegun) && job.Runs == 0;
+        bool mayExpireAgain = job.Has(JobFlags.Expires) && !job.Has(JobFlags.HasBegun);
         long expiresAt = mayExpireAgain ? job.Time : 0L;
         // Acquire the permits first: removing the job from its wait list checks whether permits remain for the next job.
         _states.Limited.AcquirePermits(job, starts: true);

@@ -46,6 +46,16 @@ public static class FieldReading
         return null;
     }
 
+    /// <summary>Reads any value as JSON text, and records an error if it is too large.</summary>
+    public static ReadOnlySpan<byte> Json(scoped ref ValueReader reader, RequestErrors errors, string name, int maxBytes)
+    {
+        if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
+            Reject(ref reader, errors, name, $"It {reason}.");
+        else if (text.Length > maxBytes)
+            errors.Add(ProblemCode.PayloadTooLarge, name, $"Must be at most {maxBytes} bytes, but is {text.Length}.");
+        return text;
+    }
+
     /// <summary>
     /// Reads a string of 1 to <paramref name="maxBytes"/> bytes of UTF-8. Returns an empty span if the value is null or invalid.
     /// </summary>

@@ -138,10 +138,12 @@ internal static class JobEndpoints
             return keyError;
         if (ReadVersion(context.Http.Request, out long? version) is { } problem)
             return problem;
+        if (request?.ResumeState is not null && version is null)
+            return Problem.Invalid("resumeState needs the job's version in If-Match, so that it cannot replace a newer state.");
         if (!TryReadId(context, out JobId id))
             return Outcomes.Rejected(ResultCode.JobNotFound);
         return await context.RespondAsync(
-            context.Services.Jobs.RetryAsync(context.Caller, id, version, key, request?.Force ?? false),
+            context.Services.Jobs.RetryAsync(context.Caller, id, version, key, request?.Force ?? false, request?.ResumeState),
             WriteJobAsync,
             static code => code == ResultCode.WrongState ? new Problem(ProblemCode.WrongState, NotRetriable) : null
         );

@@ -130,8 +130,8 @@ internal static class Finishing
         );
 
     /// <summary>
-    /// Returns the lease that has replaced <paramref name="lost"/>, or null if the job is not leased, is in another queue, or was
-    /// rescheduled and may therefore represent other work.
+    /// Returns the lease that has replaced <paramref name="lost"/>, or null if the job is not leased, is in another queue, or has
+    /// succeeded before and may therefore represent other work.
     /// </summary>
     private static LeaseToken? LaterLeaseOf(in ReadOutcome read, LeaseToken lost, byte[] queue)
     {

@@ -92,6 +92,18 @@ public sealed class DashboardProxyTests : IAsyncLifetime, IDisposable
         Assert.Equal("200 200 201 200", string.Join(' ', await TryAllAsync()));
     }
 
+    [Theory]
+    [InlineData(false, 403)]
+    [InlineData(true, 200)]
+    public async Task OnlyAUserWhoCanEditReplacesAResumeState(bool canEdit, int status)
+    {
+        string id = (await Client.EnqueueAsync("mail", "secret")).Id;
+        await Client.CancelAsync(id);
+        _access = new() { CanOperate = true, CanEdit = canEdit };
+        _http.DefaultRequestHeaders.Add("If-Match", "\"2\"");
+        Assert.Equal(status, await StatusAsync($"POST jobs/{id}/retry", """{"resumeState":1}"""));
+    }
+
     [Fact]
     public async Task AUserNeverHasMoreRightsThanTheApplicationsToken()
     {

@@ -24,6 +24,9 @@ internal static class LeaseCosts
                 dead: true
             )
         ),
+        new(CommandType.Nack, "200 dead letters with states of 1 MB", s =>
+            Bodies.Nack(WithLargeStates(s.Configure(Map("deadLetterQueue", "dead"))), dead: true)
+        ),
         new(CommandType.Extend, "1,000 lines for a full log", AppendToFullLog),
         new(CommandType.Release, "100 waits with 10,000 references each", WaitForChildren),
         new(CommandType.Reschedule, "1,000 jobs during 64 scans for tags", s =>
@@ -33,6 +36,17 @@ internal static class LeaseCosts
     ];
 
     private static JobId[] Tagged(CostScenario s) => s.Enqueue(1_000, new() { Tags = Tags });
+
+    private static LeaseToken[] WithLargeStates(CostScenario s)
+    {
+        LeaseToken[] tokens = s.Lease(s.Enqueue(200, new()));
+        foreach (LeaseToken token in tokens)
+            s.Run(
+                CommandType.Extend,
+                ItemBodies.Of(CommandType.Extend, [new(token) { LeaseMs = DayMs, Resume = new(Megabyte) }])
+            );
+        return tokens;
+    }
 
     /// <summary>Starts operations that must examine each job before it changes.</summary>
     private static T Scan<T>(CostScenario s, T jobs)

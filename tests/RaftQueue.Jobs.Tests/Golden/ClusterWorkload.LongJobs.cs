@@ -15,6 +15,7 @@ internal sealed partial class ClusterWorkload
         CopyLongJobs();
         InterruptWaits();
         ResetFailures();
+        RetryWithStates();
         EndChains();
         (string queue, string other) = (QueueOf(0, "importing"), QueueOf(1, "importing"));
         List<JobId> events = cluster.Enqueue(other, Jobs(2, i => new()
@@ -51,6 +52,18 @@ internal sealed partial class ClusterWorkload
             cluster.Run(queue, CommandType.Release, ItemBodies.Of(CommandType.Release, [item]));
             cluster.Settle();
         }
+    }
+
+    /// <summary>Retries a dead job with the largest state, and again with a small one after it has succeeded.</summary>
+    private void RetryWithStates()
+    {
+        string queue = QueueOf(0, "rewound");
+        JobId job = cluster.Enqueue(queue, new PlainJob())[0];
+        var nack = new ModelItem(cluster.Lease(queue, 1)[0]) { Dead = true, Resume = new("1") };
+        cluster.Run(queue, CommandType.Nack, ItemBodies.Of(CommandType.Nack, [nack]));
+        cluster.Run(queue, CommandType.Retry, Bodies.RetryWithState(job, new string('2', JobLimits.MaxResumeStateBytes)));
+        cluster.Run(queue, CommandType.Ack, Bodies.Ack(cluster.Lease(queue, 1)));
+        cluster.Run(queue, CommandType.Retry, Bodies.RetryWithState(job, "3"));
     }
 
     /// <summary>Leaves a job that has survived its last attempt by progressing, and one that waits for its group.</summary>

@@ -92,7 +92,7 @@ internal static class CommandExamples
             (CommandType.Reschedule, [Bodies.Reschedule(Tokens), Bodies.Reschedule(Tokens, 1, null, "2", 3, Key, FollowUps)]),
             (CommandType.Reschedule, [Bodies.Reschedule(Tokens, runAtMs: 1)]),
             (CommandType.Cancel, [Bodies.CancelOrRetry(Id), Bodies.CancelOrRetry(Id, 1, Key)]),
-            (CommandType.Retry, [Bodies.CancelOrRetry(Id)]),
+            (CommandType.Retry, [Bodies.CancelOrRetry(Id), Bodies.RetryWithState(Id, "[1]", 1)]),
             (CommandType.Change, [Bodies.Change(Id, ChangedFields.Payload, new PlainJob())]),
             (CommandType.Change, [Bodies.Change(Id, ChangedFields.Priority | ChangedFields.Tags, FullJob, 1, Key)]),
             (CommandType.Bulk, [Bodies.Bulk(BulkAction.Cancel, new()), Bodies.Bulk(BulkAction.Move, FullFilter, Key, "to")]),

@@ -76,5 +76,17 @@ public sealed class ExpiryAfterReleaseTests : IDisposable
         Assert.Equal((JobState.Ready, JobReason.None), Outcome);
     }
 
+    [Fact]
+    public void ASucceededJobThatIsRetriedStillExpiresAfterARelease()
+    {
+        _shard.Run(CommandType.Ack, Bodies.Ack(Lease()));
+        _shard.Run(CommandType.Retry, Bodies.CancelOrRetry(_job));
+
+        _shard.Run(CommandType.Release, Bodies.Release(Lease()));
+        _shard.Advance(5000);
+
+        Assert.Equal((JobState.Dead, JobReason.Expired), Outcome);
+    }
+
     private List<LeaseToken> Lease() => [Assert.Single(_shard.Lease("g"))];
 }

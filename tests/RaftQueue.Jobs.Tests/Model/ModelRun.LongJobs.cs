@@ -259,6 +259,13 @@ public sealed partial class ModelRun
         {
             Add(CommandType.Redrive, Bodies.Operation(queue), () => _model.PurgeOrRedrive(queue, isPurge: false));
         }
+        else if (choices.OneIn(job.State.IsFinished() ? 5 : 20))
+        {
+            (string state, long version) = (Resume(choices).State, job.Version);
+            Add(CommandType.Retry, Bodies.RetryWithState(id, state, version), () =>
+                _model.Retry(id.Sequence, version, resumeState: state)
+            );
+        }
         else if (job.State.IsFinished() && !choices.OneIn(3))
         {
             Add(CommandType.Retry, Bodies.CancelOrRetry(id), () => _model.Retry(id.Sequence, null));

@@ -85,6 +85,7 @@ public sealed class QuotaPathTests
                 "move" => Move(),
                 "dead-lettering" => DeadLetter(),
                 "retry" => On(Dead(), CommandType.Retry, id => Bodies.CancelOrRetry(id)),
+                "retry with a larger `resumeState`" => On(Dead(), CommandType.Retry, id => Bodies.RetryWithState(id, Large)),
                 "redrive" => On(Dead(), CommandType.Redrive, _ => Bodies.Operation(_queue)),
                 "ack with a result" => Finish(CommandType.Ack, tokens => Bodies.Ack(tokens, Large)),
                 "reschedule with a payload" => Finish(CommandType.Reschedule, tokens =>

@@ -139,6 +139,12 @@ public static class Bodies
     public static byte[] CancelOrRetry(JobId id, long? ifVersion = null, (int Key, int Body)? idempotency = null) =>
         Command.Encode((in MessagePackWriter writer) => CancelOrRetryCommand.Write(writer, Envelope(idempotency), id, ifVersion));
 
+    public static byte[] RetryWithState(JobId id, string state, long? ifVersion = null) =>
+        Command.Encode(
+            (in MessagePackWriter writer) =>
+                CancelOrRetryCommand.Write(writer, default, id, ifVersion, resumeState: Encoding.UTF8.GetBytes(state))
+        );
+
     public static byte[] ForceRetry(JobId id) => ForceCancel(id);
 
     public static byte[] ForceCancel(JobId id, long? ifVersion = null) =>

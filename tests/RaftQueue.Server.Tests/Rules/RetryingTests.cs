@@ -14,6 +14,20 @@ public sealed class RetryingTests
     private static readonly string Other = VirtualNode.QueueIn(2, 4);
 
     [Theory]
+    [InlineData("ack", "", 2)]
+    [InlineData("nack", "'dead':true", 0)]
+    public Task OnlyTheRetryOfASucceededJobBeginsAnotherRun(string verb, string members, int runs) =>
+        LongJobNode.RunAsync(1, node =>
+        {
+            string id = node.Enqueue("$a");
+            node.Accepted(verb, node.Lease("$a"), members);
+            node.Ok($"POST /v1/jobs/{id}/retry");
+            node.Accepted(verb, node.Lease("$a"), members);
+            node.Ok($"POST /v1/jobs/{id}/retry");
+            Assert.Equal(runs, (int)node.Lease("$a")!["runs"]!);
+        });
+
+    [Theory]
     [InlineData(1, false)]
     [InlineData(1, true)]
     [InlineData(4, false)]

@@ -112,6 +112,21 @@ public sealed partial class HistoryTests : IAsyncLifetime
         });
     }
 
+    [Fact]
+    public async Task TheTimelineOfARetriedSuccessShowsNoEarlierAttempts()
+    {
+        JsonNode job = await PostAsync("queues/reports/jobs", new { type = "Export" });
+        await AdvanceAsync(12);
+        JsonNode? token = Assert.Single(await LeaseAsync("reports"))!["lease"]!["token"];
+        await AdvanceAsync(5);
+        await PostAsync("leases/ack", new { acks = new[] { new { token } } });
+        await PostAsync($"jobs/{job["id"]}/retry", new { });
+        await VisitAsync($"jobs/{job["id"]}", page =>
+            Expect(page.GetByLabel("Timeline").Locator("li small").First)
+                .ToHaveTextAsync("started after 12 s, succeeded after 5 s")
+        );
+    }
+
     /// <summary>A node in this process cannot crash, so the test adds the gap to the node's response.</summary>
     [Fact]
     public async Task AGapIsNamedAndShaded()

@@ -47,7 +47,7 @@ class Job:
         attempt: The number of the current or last attempt, which is 0 before the first.
         failures: The attempts that have failed since the job last finished a step or moved a cursor. The job dies when this
             reaches `max_attempts`.
-        runs: How often the job has been rescheduled.
+        runs: How often the job has been rescheduled or retried after a successful run.
         external: Whether the job waits for `complete_job` instead of a worker.
         completed_by: The name of the token that completed an external job.
         expires_at: When a waiting external job times out.

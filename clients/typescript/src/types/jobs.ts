@@ -101,7 +101,7 @@ export interface Job<Payload = unknown> {
   maxAttempts: number;
   /** The attempts that have failed since the job last finished a step or moved a cursor. */
   failures: number;
-  /** How often the job has been rescheduled. */
+  /** How often the job has been rescheduled or retried after a successful run. */
   runs: number;
   version: number;
   createdAt: string;

@@ -77,7 +77,13 @@ internal static class CommandText
                 return model.Cancel(cancel.Sequence, cancel.IfVersion, KeyOf(cancel.Envelope), cancel.Force);
             case CommandType.Retry:
                 Require.Readable(CancelOrRetryCommand.TryRead(frame.Body, out CancelOrRetryCommand retry));
-                return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope), retry.Force);
+                return model.Retry(
+                    retry.Sequence,
+                    retry.IfVersion,
+                    KeyOf(retry.Envelope),
+                    retry.Force,
+                    ViewText.Text(retry.ResumeState)
+                );
             case CommandType.Complete:
                 return Complete(model, frame.Body);
             case CommandType.Purge or CommandType.Redrive:

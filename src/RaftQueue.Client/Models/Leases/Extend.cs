@@ -9,7 +9,7 @@ public sealed record Extend(string Token, [property: JsonPropertyName("leaseMs")
     public IReadOnlyList<NewLogLine>? Logs { get; init; }
 
     /// <summary>
-    /// Replaces <see cref="Job.ResumeState"/> with any JSON value of at most 64 KiB. JSON <c>null</c>, which is
+    /// Replaces <see cref="Job.ResumeState"/> with any JSON value of at most 1 MiB. JSON <c>null</c>, which is
     /// <c>default(JsonText)</c>, clears the state, and a null property leaves it unchanged.
     /// </summary>
     public JsonText? ResumeState { get; init; }

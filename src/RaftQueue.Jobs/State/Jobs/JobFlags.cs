@@ -40,8 +40,8 @@ internal enum JobFlags : ushort
     Returned = 1 << 10,
 
     /// <summary>
-    /// The job has <c>expireAfterMs</c>, and has failed or was released after its handler had begun. A release therefore never
-    /// arms its expiry again, not even after a retry.
+    /// The job has <c>expireAfterMs</c>, and has failed, was rescheduled, or was released after its handler had begun. A release
+    /// therefore never arms its expiry again, not even after a retry.
     /// </summary>
     HasBegun = 1 << 11,
 

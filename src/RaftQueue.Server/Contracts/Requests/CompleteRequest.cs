@@ -27,7 +27,7 @@ public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch
         while (members.Next(ref reader, out string name))
         {
             if (name == "result")
-                result = ReadResult(ref reader, name);
+                result = FieldReading.Json(ref reader, _errors, name, limits.ResultBytes);
             else if (FieldReading.TryTakeDiagnostic(ref reader, _errors, name, out error) && error.IsEmpty)
                 _errors.Add(name, "Must not be empty.");
         }
@@ -45,14 +45,5 @@ public sealed class CompleteRequest(RequestLimits limits, RequestScratch scratch
                 result,
                 TextRules.Truncate(error, limits.ErrorBytes)
             );
-    }
-
-    private ReadOnlySpan<byte> ReadResult(scoped ref ValueReader reader, string name)
-    {
-        if (!reader.TryTakeJsonText(out ReadOnlySpan<byte> text, out string? reason))
-            FieldReading.Reject(ref reader, _errors, name, $"It {reason}.");
-        else if (text.Length > limits.ResultBytes)
-            _errors.Add(ProblemCode.PayloadTooLarge, name, $"Must be at most {limits.ResultBytes} bytes, but is {text.Length}.");
-        return text;
     }
 }

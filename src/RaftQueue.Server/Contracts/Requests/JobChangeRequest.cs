@@ -49,7 +49,12 @@ public sealed class JobChangeRequest(RequestLimits limits, RequestScratch scratc
             if (name != "resumeState")
                 parser.ReadField(ref reader, ref job, name);
             else if (!reader.TryTakeNull())
-                FieldReading.Reject(ref reader, _errors, name, "Must be null, which clears it. Only a worker can store a state.");
+                FieldReading.Reject(
+                    ref reader,
+                    _errors,
+                    name,
+                    "Must be null, which clears it. A worker or a retry can store one."
+                );
         }
 
         parser.Finish(ref job);

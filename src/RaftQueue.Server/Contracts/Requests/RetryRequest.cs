@@ -1,19 +1,31 @@
+using RaftQueue.Jobs;
+
 namespace RaftQueue.Server.Contracts;
 
 /// <summary>The optional body of a job's retry.</summary>
 public sealed class RetryRequest(RequestScratch scratch) : BodyRequest
 {
-    private static readonly Fields Names = new("force");
+    private static readonly Fields Names = new("force", "resumeState");
 
     public bool Force { get; private set; }
 
-    public override bool IsShownInAudit => Force;
+    /// <summary>The job's new resume state as JSON text, or null if the job keeps its state.</summary>
+    public byte[]? ResumeState { get; private set; }
+
+    public override bool IsShownInAudit => Force && ResumeState is null;
+
+    public override string AuditSummary => ResumeState is null ? "" : "replace the resume state" + (Force ? ", with force" : "");
 
     public override void Read(scoped ref ValueReader reader)
     {
         if (!Names.TryOpen(ref reader, scratch.Errors, null, out ObjectMembers members))
             return;
         while (members.Next(ref reader, out string name))
-            Force = FieldReading.Bool(ref reader, scratch.Errors, name) ?? false;
+        {
+            if (name == "force")
+                Force = FieldReading.Bool(ref reader, scratch.Errors, name) ?? false;
+            else if (!reader.TryTakeNull())
+                ResumeState = FieldReading.Json(ref reader, scratch.Errors, name, JobLimits.MaxResumeStateBytes).ToArray();
+        }
     }
 }

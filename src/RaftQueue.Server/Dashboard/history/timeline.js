@@ -11,11 +11,17 @@ const maxSummaryLength = 160;
 const runs = { succeeded: 'succeeded after', failed: 'failed after', expired: 'lease expired after', running: 'running for' };
 const hasFailed = (attempt) => ['failed', 'expired'].includes(attempt?.outcome);
 
+/** A success that was followed by a retry counts in `runs`, but unlike a rescheduled run, it stays among the attempts. */
+function hasUnlistedRuns(job) {
+  const successes = job.attempts.filter(({ outcome }) => outcome === 'succeeded').length;
+  return job.runs > Math.max(0, successes - (job.state === 'succeeded' ? 1 : 0));
+}
+
 /** Describes the time before an attempt. A job keeps only its latest due time, so earlier backoffs include their waits. */
 function pauseOf(job, before, next, to) {
   const from = Date.parse(before?.endedAt ?? job.createdAt);
   const whole = (kind, text) => [{ kind, text, from, to }];
-  if (next?.attempt > (before?.attempt ?? 0) + 1 || (next && !before && job.runs > 0))
+  if (next?.attempt > (before?.attempt ?? 0) + 1 || (next && !before && hasUnlistedRuns(job)))
     return whole('idle', 'earlier attempts took');
   if (hasFailed(before) && (next ? next.attempt > 0 && next.attempt <= before.attempt : job.attempt === 0)) {
     return whole('idle', next ? 'retried manually after' : 'retried manually, not started for');

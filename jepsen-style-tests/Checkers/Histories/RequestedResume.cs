@@ -1,3 +1,4 @@
+using System.Text;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
 
@@ -11,4 +12,9 @@ public sealed record RequestedResume(string? State, long? Sequence = null, bool 
 {
     /// <summary>Formats a state that is given as JSON text, and shortens a long one. Returns null if the text is empty.</summary>
     public static string? Text(ReadOnlySpan<byte> json) => json.IsEmpty ? null : ViewText.PayloadText(PayloadKind.Bytes, json);
+
+    public static RequestedResume? Of(ModelItem? item) =>
+        item?.Resume is (string state, var sequence, bool progressed)
+            ? new RequestedResume(Text(Encoding.UTF8.GetBytes(state)), sequence, progressed)
+            : null;
 }

@@ -216,4 +216,23 @@ internal static class ClientCommands
     }
 
     private static byte[] Hash(string text) => SHA256.HashData(Encoding.UTF8.GetBytes(text))[..CommandEnvelope.HashBytes];
+
+    public static RequestedJob ToRequestedJob(PlainJob job) =>
+        new()
+        {
+            Payload = job.Payload is null ? "" : ViewText.PayloadText(job.PayloadKind, Encoding.UTF8.GetBytes(job.Payload)),
+            UniqueKey = job.Key,
+            Until = job.Until,
+            WindowMs = job.WindowMs,
+            OnConflict = job.OnConflict,
+            DelayMs = job.DelayMs,
+            RunAtMs = job.RunAtMs,
+            ExpireAfterMs = job.ExpireAfterMs,
+            Retry = job.Retry,
+            Group = job.Group,
+            DependsOn = job.DependsOn,
+            RunsAfterFailure = job.RunsAfterFailure,
+            IsDead = job.IsDead,
+            IsExternal = job.IsExternal,
+        };
 }

@@ -56,7 +56,7 @@ internal sealed partial class ClientRequests
             InvokedNs = history.NextNs(),
             Queue = Burst.Queue,
             IsList = plain.Count > 1,
-            Jobs = plain.ConvertAll(ToRequestedJob),
+            Jobs = plain.ConvertAll(ClientCommands.ToRequestedJob),
         };
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
     }

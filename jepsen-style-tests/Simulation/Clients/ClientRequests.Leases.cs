@@ -1,4 +1,3 @@
-using System.Text;
 using RaftQueue.Checkers;
 using RaftQueue.Checkers.Model;
 using RaftQueue.Jobs;
@@ -82,7 +81,7 @@ internal sealed partial class ClientRequests
                     FollowUps = items[i].FollowUps,
                     DependsOn = items[i].DependsOn,
                     RunsAfterFailure = items[i].RunsAfterFailure,
-                    Resume = ResumeOf(items[i]),
+                    Resume = RequestedResume.Of(items[i]),
                     Result = kind == OperationKind.Ack ? items[i].Text : null,
                 }
             );
@@ -112,11 +111,6 @@ internal sealed partial class ClientRequests
         };
         return UsesLongJobs ? WithLongJob(kind, item, grant, position) : item;
     }
-
-    private static RequestedResume? ResumeOf(ModelItem? item) =>
-        item?.Resume is (string state, var sequence, bool progressed)
-            ? new RequestedResume(RequestedResume.Text(Encoding.UTF8.GetBytes(state)), sequence, progressed)
-            : null;
 
     private List<ModelFollowUp> FollowUps(int position)
     {

@@ -123,7 +123,7 @@ internal sealed partial class ClientRequests
             Shard = ShardOf(queue),
             InvokedNs = history.NextNs(),
             Queue = queue,
-            Jobs = plain.ConvertAll(ToRequestedJob),
+            Jobs = plain.ConvertAll(ClientCommands.ToRequestedJob),
             IsList = count > 1,
             WaitMs = 1 + _random.NextBelow(4_000),
             Mark = mark,

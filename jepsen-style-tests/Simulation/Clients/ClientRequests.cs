@@ -114,7 +114,7 @@ internal sealed partial class ClientRequests(
             Queue = queue,
             IdempotencyKey = key,
             KeyBody = $"{_step.Number}",
-            Jobs = plain.ConvertAll(ToRequestedJob),
+            Jobs = plain.ConvertAll(ClientCommands.ToRequestedJob),
             IsList = plain.Count > 1 || OneIn(8),
         };
         return Submit(operation, ClientCommands.Enqueue(operation, plain));
@@ -202,25 +202,6 @@ internal sealed partial class ClientRequests(
 
     /// <summary>Returns a random time between 0.5 s ago and 3.5 s from now.</summary>
     private long SomeTime() => cluster.Clock.WallUnixMs - 500 + _random.NextBelow(4_000);
-
-    private static RequestedJob ToRequestedJob(PlainJob job) =>
-        new()
-        {
-            Payload = job.Payload is null ? "" : ViewText.PayloadText(job.PayloadKind, Encoding.UTF8.GetBytes(job.Payload)),
-            UniqueKey = job.Key,
-            Until = job.Until,
-            WindowMs = job.WindowMs,
-            OnConflict = job.OnConflict,
-            DelayMs = job.DelayMs,
-            RunAtMs = job.RunAtMs,
-            ExpireAfterMs = job.ExpireAfterMs,
-            Retry = job.Retry,
-            Group = job.Group,
-            DependsOn = job.DependsOn,
-            RunsAfterFailure = job.RunsAfterFailure,
-            IsDead = job.IsDead,
-            IsExternal = job.IsExternal,
-        };
 
     /// <summary>
     /// Resends an earlier call that had an idempotency key, byte for byte, to the node chosen for this step. Occasionally sends a
@@ -497,7 +478,7 @@ internal sealed partial class ClientRequests(
             FollowUps = item?.FollowUps ?? [],
             DependsOn = item?.DependsOn ?? [],
             RunsAfterFailure = item?.RunsAfterFailure == true,
-            Resume = ResumeOf(item),
+            Resume = RequestedResume.Of(item),
             Result = kind == OperationKind.Ack ? item?.Text : null,
             IfVersion = ifVersion,
             Stale = stale,

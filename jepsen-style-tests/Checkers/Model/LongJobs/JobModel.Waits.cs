@@ -21,7 +21,7 @@ public sealed partial class JobModel
         {
             if (RejectionOfIds(followUp.Job.DependsOn) is { } code)
                 return (code, position);
-            if (JobsWaitingFor(job).Where(HoldsGroupForWait).Append(job).Any(holder => IsInGroupOf(holder, followUp)))
+            if (job.WaitingJobs().Where(HoldsGroupForWait).Append(job).Any(holder => IsInGroupOf(holder, followUp)))
             {
                 if (!IsInGroupOf(job, followUp))
                     Coverage.Add("waits for the group of an ancestor");
@@ -54,23 +54,6 @@ public sealed partial class JobModel
 
     private static bool HoldsGroupForWait(ModelJob job) =>
         job is { HasKeptSlotForWait: true, Waits.Count: > 0, Queue.Settings.GroupConcurrency: 1 };
-
-    /// <summary>Returns the jobs that wait for a job, directly or through others, or that would do so after a retry.</summary>
-    private static HashSet<ModelJob> JobsWaitingFor(ModelJob job)
-    {
-        var found = new HashSet<ModelJob>();
-        for (var open = new Stack<ModelJob>([job]); open.TryPop(out ModelJob? next); )
-        {
-            if (next.AsDependency is not { IsFinal: false } dependency)
-                continue;
-            foreach (
-                ModelJob dependent in dependency.Dependents.Where(one => one.Unsettled.Contains(dependency)).Where(found.Add)
-            )
-                open.Push(dependent);
-        }
-
-        return found;
-    }
 
     private void KeepOrYieldSlot(ModelJob job)
     {

@@ -539,4 +539,21 @@ public sealed class ModelJob
             .Where(a => a.Outcome != AttemptOutcome.Released)
             .Select(a => a.Error)
             .FirstOrDefault(e => e is not null);
+
+    /// <summary>Returns the jobs that wait for this job, directly or through others, or that would do so after a retry.</summary>
+    internal HashSet<ModelJob> WaitingJobs()
+    {
+        var found = new HashSet<ModelJob>();
+        for (var open = new Stack<ModelJob>([this]); open.TryPop(out ModelJob? next); )
+        {
+            if (next.AsDependency is not { IsFinal: false } dependency)
+                continue;
+            foreach (
+                ModelJob dependent in dependency.Dependents.Where(one => one.Unsettled.Contains(dependency)).Where(found.Add)
+            )
+                open.Push(dependent);
+        }
+
+        return found;
+    }
 }

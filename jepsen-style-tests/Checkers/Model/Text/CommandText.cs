@@ -76,14 +76,7 @@ internal static class CommandText
                 Require.Readable(CancelOrRetryCommand.TryRead(frame.Body, out CancelOrRetryCommand cancel));
                 return model.Cancel(cancel.Sequence, cancel.IfVersion, KeyOf(cancel.Envelope), cancel.Force);
             case CommandType.Retry:
-                Require.Readable(CancelOrRetryCommand.TryRead(frame.Body, out CancelOrRetryCommand retry));
-                return model.Retry(
-                    retry.Sequence,
-                    retry.IfVersion,
-                    KeyOf(retry.Envelope),
-                    retry.Force,
-                    ViewText.Text(retry.ResumeState)
-                );
+                return Retry(model, frame.Body);
             case CommandType.Complete:
                 return Complete(model, frame.Body);
             case CommandType.Purge or CommandType.Redrive:
@@ -128,6 +121,12 @@ internal static class CommandText
             default:
                 return OnTokens(model, type, frame.Body);
         }
+    }
+
+    private static string Retry(JobModel model, ReadOnlySpan<byte> body)
+    {
+        Require.Readable(CancelOrRetryCommand.TryRead(body, out CancelOrRetryCommand retry));
+        return model.Retry(retry.Sequence, retry.IfVersion, KeyOf(retry.Envelope), retry.Force, ViewText.Text(retry.ResumeState));
     }
 
     private static string Complete(JobModel model, ReadOnlySpan<byte> body)

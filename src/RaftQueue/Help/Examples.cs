@@ -34,30 +34,30 @@ internal static class Examples
             "raftqueue work mail -- sh -c 'mail=$(cat); echo \"sent $mail\"'",
             "raftqueue work urgent mail --concurrency 4 --drain -- wc -c",
         ],
-        ["raftqueue job"] = ["raftqueue job 0000000000000g000000000001", "raftqueue job 0000000000000g000000000001 --wait 30s"],
+        ["raftqueue job"] = ["raftqueue job 000acgdqb9sfm00014pk000001", "raftqueue job 000acgdqb9sfm00014pk000001 --wait 30s"],
         ["raftqueue job logs"] =
         [
-            "raftqueue job logs 0000000000000g000000000001",
-            "raftqueue job logs 0000000000000g000000000001 --json",
+            "raftqueue job logs 000acgdqb9sfm00014pk000001",
+            "raftqueue job logs 000acgdqb9sfm00014pk000001 --json",
         ],
         ["raftqueue job cancel"] =
         [
-            "raftqueue job cancel 0000000000000g000000000001",
-            "raftqueue job cancel 0000000000000g000000000001 --json",
+            "raftqueue job cancel 000acgdqb9sfm00014pk000001",
+            "raftqueue job cancel 000acgdqb9sfm00014pk000001 --json",
         ],
         ["raftqueue job retry"] =
         [
-            "raftqueue job retry 0000000000000g000000000001",
-            "raftqueue job retry 0000000000000g000000000001 --json",
+            "raftqueue job retry 000acgdqb9sfm00014pk000001",
+            "raftqueue job retry 000acgdqb9sfm00014pk000001 --json",
         ],
         ["raftqueue job change"] =
         [
-            "raftqueue job change 0000000000000g000000000001 --priority 9",
-            """raftqueue job change 0000000000000g000000000001 '{"to":"bob@example.org"}'""",
+            "raftqueue job change 000acgdqb9sfm00014pk000001 --priority 9",
+            """raftqueue job change 000acgdqb9sfm00014pk000001 '{"to":"bob@example.org"}'""",
         ],
         ["raftqueue job complete"] =
         [
-            """raftqueue job complete 0000000000000g000000000001 --result '{"by":"ada"}'""",
+            """raftqueue job complete 000acgdqb9sfm00014pk000001 --result '{"by":"ada"}'""",
             "raftqueue job complete --queue approvals --unique-key order-7 --error 'over budget'",
         ],
         ["raftqueue jobs"] =

@@ -84,6 +84,7 @@ suite failover    program  $faults/failover/run.sh           "${node[@]}"
 suite fsync-error -        $faults/fsync-error/run.sh        "${node[@]}"
 suite full-disk   program  $faults/full-disk/run.sh          "${node[@]}"
 suite partition   program  $faults/partition/run.sh          "${node[@]}"
+suite power-loss  program  "$faults/power-loss/run.sh$short" "${node[@]}"
 suite systemd     program  "$faults/systemd/run.sh$short"    cluster-config/{systemd,prometheus} "${deployment[@]}" \
                                                              docs/operations/three-machines.md
 suite kubernetes  program  "$faults/kubernetes/run.sh$short" cluster-config/helm docs/operations/kubernetes.md "${deployment[@]}"

@@ -57,6 +57,9 @@ internal sealed class HistoryRun : IDisposable
     /// <summary>Whether the log is replayed on the reference model, which is too slow for millions of jobs.</summary>
     public bool ReplaysLog { get; set; } = true;
 
+    /// <summary>The queues whose jobs <see cref="End"/> finishes. A suite adds those of its own recorded calls.</summary>
+    public List<string> DrainedQueues { get; } = [.. HistoryClient.Queues];
+
     /// <summary>The calls and jobs of the flow clients. Null before <see cref="End"/>, and if there are none.</summary>
     public RunRecord? Flows { get; private set; }
 
@@ -85,7 +88,8 @@ internal sealed class HistoryRun : IDisposable
         _watcher.Stop();
         foreach (string exit in _watcher.UnexpectedExits)
             _verdict.Check($"{_name}: {exit}", false);
-        _verdict.Check($"{_name}: two nodes reported their state hash at the same index", _watcher.Compared > 0);
+        if (_cluster.All.Count > 1)
+            _verdict.Check($"{_name}: two nodes reported their state hash at the same index", _watcher.Compared > 0);
         _cluster.KillAll();
         return CheckHistory(finalJobs, healedNs, shards);
     }
@@ -104,7 +108,7 @@ internal sealed class HistoryRun : IDisposable
     {
         long start = Stopwatch.GetTimestamp();
         int turn = 0;
-        foreach (string queue in HistoryClient.Queues)
+        foreach (string queue in DrainedQueues)
         {
             while (Stopwatch.GetElapsedTime(start) < Timeout)
             {

@@ -1,0 +1,26 @@
+namespace RaftQueue.PowerLoss;
+
+/// <summary>What the cluster is doing when the power fails. Clients send requests at every moment.</summary>
+internal enum Moment
+{
+    /// <summary>The nodes create their data directories and form the cluster.</summary>
+    FirstStart,
+
+    /// <summary>The nodes only serve the clients.</summary>
+    Load,
+
+    /// <summary>The nodes write checkpoints.</summary>
+    Checkpoint,
+
+    /// <summary>The log moves to its next segment.</summary>
+    NewSegment,
+
+    /// <summary>The nodes restart after kill -9, and can read data that their previous processes never synced.</summary>
+    Crash,
+
+    /// <summary>The nodes restart after the previous cut.</summary>
+    Recovery,
+
+    /// <summary>A node rejoins the cluster with an empty directory.</summary>
+    ReplacedNode,
+}

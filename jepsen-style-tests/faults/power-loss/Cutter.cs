@@ -14,7 +14,7 @@ internal sealed class Cutter(Cluster cluster, Disks disks, Producer producer, Fi
     public long Run(Cut cut)
     {
         ClusterNode node = cluster.All[cut.Node - 1];
-        if (cut.Moment is Moment.FirstStart or Moment.Recovery)
+        if (cut.Moment is Moment.FirstStart or Moment.Bootstrap or Moment.Recovery)
             Start();
         else
             StartAndWork();
@@ -24,11 +24,11 @@ internal sealed class Cutter(Cluster cluster, Disks disks, Producer producer, Fi
             Start();
         }
 
-        if (cut.Moment == Moment.ReplacedNode)
+        if (cut.Moment is Moment.ReplacedNode or Moment.Transfer)
             Replace(node);
-        long segment = cut.Moment == Moment.NewSegment ? NewestSegment(node) + 1 : 1;
-        // A segment begins when the file system writes its name to the disk.
-        disks.Arm(cluster, cut, cut.AwaitsSegment ? $"{segment:D12}.seg" : "");
+        if (cut.Moment is Moment.Bootstrap or Moment.Transfer)
+            AwaitFile(node, cut.Moment == Moment.Bootstrap ? "bootstrap" : "checkpoint.fetching");
+        disks.Arm(cluster, cut, Marker(cut.Moment, node));
         Wait.Until($"the power fails at {cut}", () => Approach(cut.Moment));
         if (cluster.All.FirstOrDefault(each => each.WaitForExit() != KilledExitCode) is { } exited)
             throw Exited(exited);
@@ -47,6 +47,15 @@ internal sealed class Cutter(Cluster cluster, Disks disks, Producer producer, Fi
             Await("a job is confirmed", producer.Enqueue);
     }
 
+    /// <summary>Returns the text that reaches the disk when the moment begins, or "" if it has already begun.</summary>
+    private static string Marker(Moment moment, ClusterNode node) =>
+        moment switch
+        {
+            Moment.NewSegment => $"{NewestSegment(node) + 1:D12}.seg",
+            Moment.Superblock => "RQPAGES",
+            _ => "",
+        };
+
     private static long NewestSegment(ClusterNode node) =>
         Directory
             .GetFiles(Path.Combine(node.DataDirectory, "wal"), "*.seg")
@@ -64,7 +73,7 @@ internal sealed class Cutter(Cluster cluster, Disks disks, Producer producer, Fi
     /// <summary>Sends requests that cause flushes, and returns whether the power has failed.</summary>
     private bool Approach(Moment moment)
     {
-        if (moment == Moment.Checkpoint)
+        if (moment is Moment.Checkpoint or Moment.Superblock)
             producer.Checkpoint();
         if (moment == Moment.NewSegment)
             producer.FillLog();
@@ -85,6 +94,12 @@ internal sealed class Cutter(Cluster cluster, Disks disks, Producer producer, Fi
         Tool.Run("sync", ["--file-system", Path.GetDirectoryName(node.DataDirectory)!]);
         node.Start();
     }
+
+    // A file can come and go between two polls. The cut then follows once the node is ready.
+    private void AwaitFile(ClusterNode node, string name) =>
+        Await($"node {node.Id} creates the file {name}", () =>
+            File.Exists(Path.Combine(node.DataDirectory, "shard-0", name)) || node.TryGet("/healthz/ready", out _)
+        );
 
     private void Await(string description, Func<bool> condition) =>
         Wait.Until(description, () =>

@@ -47,7 +47,7 @@ internal sealed class Options(ParseResult result)
         if (_control is not null)
             return ClusterSizes.Select(nodes => Plan.ForControl(_control, _seed, nodes));
         if (_isShort)
-            return [Draw(0, nodes: 3, Enum.GetValues<Moment>().Length), Draw(1, nodes: 1, cuts: 3), Draw(2, nodes: 1, cuts: 3)];
+            return [Draw(0, nodes: 3, cuts: 7), Draw(1, nodes: 1, cuts: 3), Draw(2, nodes: 1, cuts: 3)];
         return ClusterSizes.SelectMany(nodes =>
             Enumerable.Range(0, _cuts ?? 100).Chunk(CutsPerCluster).Select((cuts, index) => Draw(index, nodes, cuts.Length))
         );

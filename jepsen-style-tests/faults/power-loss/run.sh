@@ -11,7 +11,7 @@
 # Unless --file-system is given, two controls follow, which pass only if the checkers report a lost job: nodes with
 # Durability=quorum-memory, and ext4 mounted with barrier=0. --control runs one of them as an ordinary test, which fails.
 #
-# Needs root, 3 GiB of memory, a kernel with FUSE, loop devices and the three file systems, and the Debian packages python3-fusepy,
+# Needs root, 3 GiB of memory, a kernel with FUSE, loop devices and the three file systems, and the packages python3-fusepy,
 # e2fsprogs, xfsprogs, btrfs-progs and iproute2. The disks exist only in memory. All mounts, processes and ports are in private
 # namespaces, which the kernel removes however the suite ends. Ends with "N passed, N failed".
 set -uo pipefail

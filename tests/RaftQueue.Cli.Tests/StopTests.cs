@@ -47,6 +47,33 @@ public sealed class StopTests : IDisposable
         Assert.Equal(0, await Run.ExitAsync(node));
     }
 
+    /// <summary>When a terminal closes, both the shell and the kernel send the signal.</summary>
+    [Fact]
+    public async Task RepeatedHangupsStopTheNodeGracefully()
+    {
+        // The tests may run under nohup, whose children ignore the signal.
+        string[] arguments = ["--default-signal=HUP", Run.Binary, "serve", "--config", _config];
+        using Process node = Run.StartProgram("env", environment: null, arguments);
+        await WaitForOutputAsync(node, "Listening");
+        using (TcpClient client = await SendPartialRequestAsync())
+        {
+            Run.Signal(node.Id, Run.SigHup);
+            await WaitForOutputAsync(node, "Stopping");
+            Run.Signal(node.Id, Run.SigHup);
+        }
+
+        await WaitForOutputAsync(node, "Stopped");
+        Assert.Equal(0, await Run.ExitAsync(node));
+    }
+
+    [Fact]
+    public async Task ADiskErrorAtStartupIsDescribedAndAllowsARestart()
+    {
+        Directory.CreateDirectory(_scratch.Path("data/identity.new"));
+        Run.Result result = await Run.ToEndAsync("serve", "--config", _config);
+        Assert.Equal((1, "Is a directory"), (result.Code, result.Error.Split(": ")[^1].Trim()));
+    }
+
     [Fact]
     public async Task ASecondSignalExitsImmediately()
     {

@@ -6,6 +6,7 @@ namespace RaftQueue.TestKit.Nodes;
 /// <summary>Runs the built <c>raftqueue</c> command in its own process, as a user would.</summary>
 public static partial class Run
 {
+    public const int SigHup = 1;
     public const int SigInt = 2;
     public const int SigKill = 9;
     public const int SigTerm = 15;
@@ -21,7 +22,7 @@ public static partial class Run
     private static readonly string ProgramDirectory = Environment.GetEnvironmentVariable("RAFTQUEUE_PUBLISHED")
         ?? AppContext.BaseDirectory;
 
-    private static readonly string Binary = Path.Combine(ProgramDirectory, "raftqueue");
+    public static readonly string Binary = Path.Combine(ProgramDirectory, "raftqueue");
 
     public sealed record Result(int Code, string Output, string Error)
     {

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftQueue.Primitives;
 
 /// <summary>A system call on a file failed.</summary>
@@ -11,7 +13,10 @@ public sealed class DiskException : IOException
         : base(message) { }
 
     public DiskException(string call, string path, int errno)
-        : base($"{call} of '{path}' failed: errno {errno}")
+        : this(call, path, errno, new Win32Exception(errno).Message) { }
+
+    private DiskException(string call, string path, int errno, string reason)
+        : base($"{call} of '{path}' failed: {reason}")
     {
         Call = call;
         Errno = errno;
@@ -24,7 +29,7 @@ public sealed class DiskException : IOException
     /// The runtime's exception. Its innermost exception has the error number in the low 16 bits of its HResult.
     /// </param>
     public DiskException(string call, string path, Exception failure)
-        : this(call, path, failure.GetBaseException().HResult & 0xFFFF) { }
+        : this(call, path, failure.GetBaseException().HResult & 0xFFFF, ReasonOf(failure.GetBaseException())) { }
 
     /// <summary>The system call that failed, for example "fdatasync".</summary>
     public string Call { get; } = "";
@@ -43,4 +48,8 @@ public sealed class DiskException : IOException
 
     /// <summary>Whether the disk or the quota is full. Only the allocation failed; existing data is unaffected.</summary>
     public bool IsDiskFull => Errno is NoSpace or QuotaExceeded or NoSpaceOnWindows;
+
+    /// <summary>A negative HResult holds an error number of Windows, even on other systems.</summary>
+    private static string ReasonOf(Exception failure) =>
+        failure.HResult > 0 ? new Win32Exception(failure.HResult).Message : failure.Message;
 }

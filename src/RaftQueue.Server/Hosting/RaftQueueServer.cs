@@ -39,7 +39,8 @@ public static class RaftQueueServer
         }
         catch (Exception exception) when (exception is SettingsException or NodeStartException)
         {
-            return await ExitAsync(UsageError, exception.Message);
+            // A disk error can be temporary, and supervisors do not restart the node after a usage error.
+            return await ExitAsync(exception.InnerException is DiskException ? Failed : UsageError, exception.Message);
         }
         catch (IOException exception)
         {

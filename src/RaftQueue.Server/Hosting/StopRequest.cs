@@ -6,13 +6,14 @@ namespace RaftQueue.Server.Hosting;
 /// A request to stop this process, from SIGTERM, SIGINT or the hosting program. The first signal is always intercepted, even if a
 /// stop was already requested, because a terminal sends SIGINT to a whole process group in which one process may already have
 /// asked the others to stop. A signal during <see cref="DelayAsync"/> ends the delay. Any other further signal terminates the
-/// process immediately.
+/// process immediately. SIGHUP also requests a stop, but never forces one, because a closing terminal can send it twice.
 /// </summary>
 internal sealed class StopRequest : IDisposable
 {
     private readonly TaskCompletionSource<string> _reason = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration _terminate;
     private readonly PosixSignalRegistration _interrupt;
+    private readonly PosixSignalRegistration _hangup;
     private readonly CancellationTokenRegistration _cancelled;
     private TaskCompletionSource? _skipDelay;
     private int _signals;
@@ -21,6 +22,7 @@ internal sealed class StopRequest : IDisposable
     {
         _terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
         _interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
+        _hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnHangup);
         _cancelled = stop.Register(() => _reason.TrySetResult("asked to"));
     }
 
@@ -42,8 +44,15 @@ internal sealed class StopRequest : IDisposable
     public void Dispose()
     {
         _cancelled.Dispose();
+        _hangup.Dispose();
         _interrupt.Dispose();
         _terminate.Dispose();
+    }
+
+    private void OnHangup(PosixSignalContext context)
+    {
+        context.Cancel = true;
+        _reason.TrySetResult(nameof(PosixSignal.SIGHUP));
     }
 
     private void OnSignal(PosixSignalContext context)

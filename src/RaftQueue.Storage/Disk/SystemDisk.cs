@@ -18,7 +18,12 @@ public abstract class SystemDisk : IDisk
 
     public IReadOnlyList<string> ListFiles(string directory) =>
         Directory.Exists(directory)
-            ? [.. new DirectoryInfo(directory).EnumerateFiles().Select(file => file.Name).Order(StringComparer.Ordinal)]
+            ?
+            [
+                .. Try("opendir", directory, new DirectoryInfo(directory).GetFiles)
+                    .Select(file => file.Name)
+                    .Order(StringComparer.Ordinal),
+            ]
             : [];
 
     public virtual void CreateDirectory(string path) =>

@@ -46,7 +46,7 @@ internal static unsafe partial class SelfRestart
             variables.Add($"{each.Key}={each.Value}");
         Console.Out.Flush();
         Execute(program, NativeList(arguments), NativeList(variables));
-        Console.Error.WriteLine($"raftqueue: cannot restart {program}: errno {Marshal.GetLastPInvokeError()}");
+        Console.Error.WriteLine($"raftqueue: cannot restart {program}: {Marshal.GetLastPInvokeErrorMessage()}");
     }
 
     /// <summary>

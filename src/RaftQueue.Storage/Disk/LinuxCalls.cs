@@ -43,6 +43,11 @@ internal static partial class LinuxCalls
 
     public const int LockExclusiveNonBlocking = 2 | 4;
 
+    // FS_IOC_GETFLAGS and FS_IOC_SETFLAGS on x64 and Arm64, and FS_NOCOW_FL.
+    public const uint GetFileFlags = 0x80086601;
+    public const uint SetFileFlags = 0x40086602;
+    public const int NoCopyOnWrite = 0x800000;
+
     /// <summary>
     /// Resolves symbols from the process itself, as a C program does, instead of from a specific library file. This lets a
     /// preloaded fault injection shim intercept the calls, and makes the name of the C library irrelevant.
@@ -80,6 +85,9 @@ internal static partial class LinuxCalls
 
     [LibraryImport(Libc, EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
+
+    [LibraryImport(Libc, EntryPoint = "ioctl")]
+    public static partial int Control(SafeFileHandle file, nuint request, ref long argument);
 
     [LibraryImport(Libc, EntryPoint = "flock", SetLastError = true)]
     public static partial int Lock(SafeFileHandle file, int operation);

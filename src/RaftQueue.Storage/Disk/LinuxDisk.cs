@@ -17,7 +17,10 @@ public sealed class LinuxDisk : SystemDisk
     public override IDiskFile Open(string path, bool create)
     {
         int flags = LinuxCalls.OpenReadWrite | LinuxCalls.OpenCloseOnExec | (create ? LinuxCalls.OpenCreate : 0);
-        return new LinuxFile(path, OpenHandle(path, flags));
+        SafeFileHandle handle = OpenHandle(path, flags);
+        if (create)
+            DisableCopyOnWrite(handle);
+        return new LinuxFile(path, handle);
     }
 
     public override void CreateDirectory(string path)
@@ -67,6 +70,19 @@ public sealed class LinuxDisk : SystemDisk
         }
 
         return handle;
+    }
+
+    /// <summary>
+    /// Does what <c>chattr +C</c> does, because btrfs otherwise needs free space to overwrite a preallocated file. This is a hint
+    /// that other file systems reject, and that has no effect on a file with contents.
+    /// </summary>
+    private static void DisableCopyOnWrite(SafeFileHandle file)
+    {
+        long flags = 0;
+        if (LinuxCalls.Control(file, LinuxCalls.GetFileFlags, ref flags) != 0 || RandomAccess.GetLength(file) > 0)
+            return;
+        flags |= LinuxCalls.NoCopyOnWrite;
+        _ = LinuxCalls.Control(file, LinuxCalls.SetFileFlags, ref flags);
     }
 
     private static SafeFileHandle OpenHandle(string path, int flags)

@@ -126,6 +126,7 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
         Assert.True(report.GetProperty("writes").GetInt64() > 0);
         Assert.True(report.GetProperty("p50Ms").GetDouble() > 0);
         Assert.True(report.GetProperty("maxMs").GetDouble() >= report.GetProperty("p99Ms").GetDouble());
+        Assert.Equal(report.GetProperty("p99Ms").GetDouble() <= 10 ? "ok" : "slow", report.GetProperty("verdict").GetString());
         Assert.Empty(Directory.GetFileSystemEntries(scratch.Directory));
     }
 

@@ -171,6 +171,9 @@ check "the node's user cannot read /etc/raftqueue" succeeds_on 1 \
   'setpriv --reuid raftqueue --regid raftqueue --clear-groups test ! -r /etc/raftqueue/node.key'
 step "5. Create tokens for two teams" forbidden "rejected, as expected" search-index
 check "Python accepts the certificates" python_connects
+step "Schedule backups"
+check "the timer is active, and its backup is intact" succeeds_on 1 \
+  'systemctl is-active raftqueue-backup.timer && raftqueue check /var/lib/raftqueue-backup/???.rq'
 
 start_load
 check "both teams enqueue jobs" load_continues

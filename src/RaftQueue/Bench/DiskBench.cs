@@ -13,9 +13,12 @@ internal sealed class DiskBench
 {
     private const int FileBytes = 16 * 1024 * 1024;
     private const int BlockBytes = 4096;
+    private const int MaxP99Ms = 10;
 
     private readonly LatencyHistogram _writes = new();
     private TimeSpan _elapsed;
+
+    private bool IsSlow => _writes.PercentileMs(0.99) > MaxP99Ms;
 
     /// <summary>Writes to a temporary file in an existing directory for the given time, and then deletes the file.</summary>
     /// <exception cref="DiskException">A disk operation failed.</exception>
@@ -51,6 +54,11 @@ internal sealed class DiskBench
         var table = new TextTable("WRITES", "PER SECOND", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "MAX ms");
         table.Add(_writes.Cells(_elapsed));
         table.Write(writer);
+        writer.WriteLine(
+            IsSlow
+                ? $"slow: P99 is above {MaxP99Ms} ms, and every enqueue, lease and ack waits for such a write. Use a local SSD."
+                : $"ok: P99 is at most {MaxP99Ms} ms, which is fast enough for production."
+        );
     }
 
     public JsonObject ToJson() =>
@@ -63,5 +71,6 @@ internal sealed class DiskBench
             ["p99Ms"] = _writes.PercentileMs(0.99),
             ["p999Ms"] = _writes.PercentileMs(0.999),
             ["maxMs"] = _writes.MaxMs,
+            ["verdict"] = IsSlow ? "slow" : "ok",
         };
 }

@@ -31,7 +31,7 @@ internal sealed class EmbeddedNode : IDisposable
     private readonly KestrelServer _kestrel;
     private readonly Lazy<Task> _stopped;
 
-    private EmbeddedNode(string directory, int memoryBudgetMiB, ILoggerFactory loggers)
+    private EmbeddedNode(string directory, RaftQueueNodeOptions settings, ILoggerFactory loggers)
     {
         var options = new ServerOptions
         {
@@ -43,7 +43,8 @@ internal sealed class EmbeddedNode : IDisposable
             Members = [new MemberSetting(1, "embedded:0", Loopback)],
             AdminToken = new AdminToken(Token),
             IsEmbedded = true,
-            MemoryBudgetMiB = memoryBudgetMiB,
+            MemoryBudgetMiB = settings.MemoryBudgetMiB,
+            MaxStateMiB = settings.MaxStateMiB,
             // The log keeps at least four segments, and a request must fit in one.
             WalSegmentBytes = 4 << 20,
             Limits = new RequestLimits { BodyBytes = MaxBodyBytes },
@@ -82,14 +83,14 @@ internal sealed class EmbeddedNode : IDisposable
     /// <exception cref="NodeStartException">The directory cannot be used.</exception>
     public static EmbeddedNode Start(
         string directory,
-        int memoryBudgetMiB,
+        RaftQueueNodeOptions settings,
         ILoggerFactory loggers,
         CancellationToken cancellationToken
     )
     {
         // The node's threads must not inherit the caller's logging scope or trace.
         using AsyncFlowControl flow = ExecutionContext.SuppressFlow();
-        var node = new EmbeddedNode(directory, memoryBudgetMiB, loggers);
+        var node = new EmbeddedNode(directory, settings, loggers);
         try
         {
             Task.Run(() => node.ListenAsync(cancellationToken), cancellationToken).GetAwaiter().GetResult();

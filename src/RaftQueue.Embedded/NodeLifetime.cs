@@ -84,7 +84,7 @@ internal sealed partial class NodeLifetime(
         {
             try
             {
-                var node = EmbeddedNode.Start(directory, options.MemoryBudgetMiB, loggers, application.ApplicationStopping);
+                var node = EmbeddedNode.Start(directory, options, loggers, application.ApplicationStopping);
                 LogStarted(_logger, directory);
                 _ = WatchAsync(node);
                 return node;

@@ -35,6 +35,12 @@ public static class RaftQueueNodeExtensions
         var options = new RaftQueueNodeOptions();
         configure?.Invoke(options);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MemoryBudgetMiB, MemoryBudget.MinMiB);
+        if (options.MaxStateMiB is { } maxStateMiB)
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(maxStateMiB, StateLimit.MinMiB);
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(maxStateMiB, StateLimit.MaxMiB);
+        }
+
         ArgumentOutOfRangeException.ThrowIfLessThan(options.LockTimeout, TimeSpan.Zero);
         string path = Path.GetFullPath(directory, builder.Environment.ContentRootPath);
 

@@ -10,6 +10,12 @@ public sealed class RaftQueueNodeOptions
     public int MemoryBudgetMiB { get; set; } = 64;
 
     /// <summary>
+    /// The size of the stored jobs above which new ones are rejected, from 16 to 61,440 MiB. The directory needs three times as
+    /// much, plus 1 GiB. The default, null, fits the total size of the volume, so set it if other files use much of that.
+    /// </summary>
+    public int? MaxStateMiB { get; set; }
+
+    /// <summary>
     /// How long the start waits while another process uses the directory, as in an overlapping restart. The default is 60 s.
     /// </summary>
     public TimeSpan LockTimeout { get; set; } = TimeSpan.FromMinutes(1);

@@ -316,6 +316,9 @@ public sealed class Node : IAsyncDisposable
     public IReadOnlyList<BoundUsage> Capacity(IEnumerable<BoundUsage> ofHost) =>
         CapacityReader.Read(_parts, _backups.Running, ofHost);
 
+    /// <summary>Replaces <see cref="NodeOptions.DerivedMaxStateMiB"/>, unless the node was started without one.</summary>
+    public void UpdateDerivedMaxState(int limitMiB) => _parts.Replica.Configuration.StateLimits.DerivedMiB = limitMiB;
+
     /// <summary>Where the node and its host record that a bound has refused a request.</summary>
     public RecentRejections Rejections => _shared.Rejections;
 

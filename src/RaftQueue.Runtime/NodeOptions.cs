@@ -84,6 +84,9 @@ public sealed record NodeOptions
     /// </summary>
     public ReplicatedSettings Settings { get; init; } = new();
 
+    /// <summary>The limit on a shard's state that fits the volume. If set, it replaces that of <see cref="Settings"/>.</summary>
+    public int? DerivedMaxStateMiB { get; init; }
+
     /// <summary>The values of the settings that should be the same on all nodes, by name. Nodes warn about differences.</summary>
     public IReadOnlyDictionary<string, string> SharedSettings { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 

@@ -58,12 +58,12 @@ internal static class TestCommands
         return buffer.WrittenSpan.ToArray();
     }
 
-    public static byte[] Ack(JobId job, ulong fence)
+    public static byte[] Ack(JobId job, ulong fence, ReadOnlySpan<byte> result = default)
     {
         using var buffer = new PooledBuffer();
         var writer = new MessagePackWriter(buffer);
         LeaseVerbCommand.WriteStart(writer, default, 1);
-        new AckItem { Lease = new LeaseReference(job.Slot, job.Sequence, fence) }.Write(writer);
+        new AckItem { Lease = new LeaseReference(job.Slot, job.Sequence, fence), Result = result }.Write(writer);
         return buffer.WrittenSpan.ToArray();
     }
 

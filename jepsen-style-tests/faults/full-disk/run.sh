@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs three real nodes on one small filesystem and fills it. The nodes must reject new work, let leased jobs finish, resume when
-# space is available again, and lose no confirmed job. Needs root to mount a tmpfs. Ends with "N passed, N failed".
+# space is available again, and lose no confirmed job. Then volumes.py fills ext4, XFS and btrfs images under a single node.
+# Needs root, loop devices, e2fsprogs, xfsprogs and btrfs-progs. Ends with "N passed, N failed".
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/scripts/suite.sh
 . tests/scripts/nodes.sh
@@ -31,9 +32,10 @@ all_ready() {
   for node in 0 1 2; do curl -sf -m 2 "http://127.0.0.1:$((port + node))/healthz/ready" >/dev/null || return 1; done
 }
 
+# The default limit on the state would reject jobs before the disk is full.
 start_nodes() {
-  "$scratch/bin/raftqueue" dev --port "$port" --peer-port "$((port + 10))" --data "$disk" --token "$RAFTQUEUE_TOKEN" \
-    >>"$scratch/dev.log" 2>&1 &
+  RaftQueue__MaxStateMiB=32768 "$scratch/bin/raftqueue" dev --port "$port" --peer-port "$((port + 10))" --data "$disk" \
+    --token "$RAFTQUEUE_TOKEN" >>"$scratch/dev.log" 2>&1 &
   dev_pid=$!
   await 60 all_ready
 }
@@ -105,4 +107,7 @@ stored() { [ "$(count ready)" = "$((confirmed + 1))" ]; }
 check "after a restart every confirmed job is present ($((confirmed + 1)), found $(count ready))" await 10 stored
 check "the succeeded jobs are still succeeded" [ "$(count succeeded)" = 11 ]
 check "the dead job is still dead" [ "$(count dead)" = 1 ]
+clean_up
+check "the scenarios of volumes.py pass" \
+  unshare --mount python3 jepsen-style-tests/faults/full-disk/volumes.py "$scratch/bin/raftqueue"
 finish

@@ -479,7 +479,6 @@ internal sealed class ShardApply
             State.Pages.Counters,
             Store.NextTimerMs,
             Store.HasDueWork,
-            Store.Settings != _node.Options.Settings,
             _checkpointIndex,
             _longestPause,
             Store.AwaitsScheduleTimes,

@@ -101,9 +101,10 @@ internal sealed partial class LeaseWaiters(ShardApply apply, ApplyLoop loop, Nod
         }
 
         string? shareName = node.AccessTokens.ShareNameOf(body.Span);
-        if (!HasCapacityFor(shareName, body.Length) || !LeaseCommand.TryRead(body.Span, out LeaseCommand command))
+        bool isDiskFull = apply.Link.Reserve.RejectsLeases(node.Wal, apply.Shard);
+        if (isDiskFull || !HasCapacityFor(shareName, body.Length) || !LeaseCommand.TryRead(body.Span, out LeaseCommand command))
         {
-            apply.Reject(originNode, NotAppliedReason.Overloaded, number);
+            apply.Reject(originNode, isDiskFull ? NotAppliedReason.DiskFull : NotAppliedReason.Overloaded, number);
             return;
         }
 

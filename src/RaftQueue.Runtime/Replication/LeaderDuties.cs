@@ -98,10 +98,14 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         _outbox.Run(nowMicroseconds);
         _quotas.Run(nowMicroseconds);
         _history.Run(nowMicroseconds);
-        if (link.Applied.SettingsDiffer && _settingsIndex <= link.AppliedIndex)
+        // The replay of earlier terms is not growth.
+        bool isDiskFull = applied.Term == replica.Raft.Term && (node.IsDiskFull || replica.VotersAreFull);
+        link.Reserve.Update(isDiskFull, applied.Pages.AllocatedPages);
+        ReplicatedSettings settings = replica.Loop.Configuration.StateLimits.SettingsAfter(applied.Settings);
+        if (_settingsIndex <= applied.Index && settings != applied.Settings)
         {
             _settingsIndex = replica.Raft.LastIndex.Next;
-            replica.Proposals.AddOwn(CommandType.Settings, CommandBodies.Settings(node.Options.Settings));
+            replica.Proposals.AddOwn(CommandType.Settings, CommandBodies.Settings(settings));
         }
 
         if (_checkpointIndex <= link.AppliedIndex && CheckpointIsDue(nowMicroseconds))

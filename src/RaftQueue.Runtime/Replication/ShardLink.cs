@@ -11,11 +11,13 @@ namespace RaftQueue.Runtime;
 /// </summary>
 internal sealed class ShardLink
 {
-    private volatile AppliedView _applied = new(default, 0, default, long.MaxValue, false, false, default, 0, false, false);
+    private volatile AppliedView _applied = new(default, 0, default, long.MaxValue, false, default, 0, false, false);
     private volatile ShardView _view = null!; // published before the loops start
     private volatile CheckpointStatus _checkpoint = new(LogIndex.Zero, 0, 0, 0, 0, 0, 0);
     private long _fetchedBytes;
     private long _repairedPages;
+
+    public ReserveGuard Reserve { get; } = new();
 
     /// <summary>The status of the applied state. The apply loop updates it after each batch of entries.</summary>
     public AppliedView Applied
@@ -121,9 +123,6 @@ internal sealed class ShardLink
 /// <param name="Pages">The counters of the state's pages.</param>
 /// <param name="NextDueMs">When the earliest timer is due, in Unix milliseconds of cluster time.</param>
 /// <param name="HasDueWork">Whether a bulk operation is running or timers are already due.</param>
-/// <param name="SettingsDiffer">
-/// Whether the replicated settings differ from this node's, which it then proposes as the leader.
-/// </param>
 /// <param name="CheckpointIndex">The newest applied checkpoint position.</param>
 /// <param name="LongestCheckpointPauseMicroseconds">The longest time for which a checkpoint blocked applying.</param>
 /// <param name="AwaitsScheduleTimes">Whether the leader must compute the next times of recurring schedules.</param>
@@ -134,7 +133,6 @@ internal sealed record AppliedView(
     PageCounters Pages,
     long NextDueMs,
     bool HasDueWork,
-    bool SettingsDiffer,
     LogIndex CheckpointIndex,
     long LongestCheckpointPauseMicroseconds,
     bool AwaitsScheduleTimes,

@@ -24,6 +24,8 @@ internal sealed class ConfigurationWatch(NodeShared node)
 
     public FailedProbes Probes { get; } = new();
 
+    public StateLimits StateLimits { get; } = new(node.Options);
+
     /// <summary>The current warnings. Thread-safe.</summary>
     public IReadOnlyList<ClusterWarning> Warnings => _warnings;
 
@@ -51,6 +53,7 @@ internal sealed class ConfigurationWatch(NodeShared node)
         _sweptAtMs = nowMs;
         MemberInfo[] members = [.. membership.Voters.Concat(membership.Learners).OrderBy(static member => member.Id.Value)];
         SendReport(loop, members);
+        StateLimits.Update(members, ValueAt);
         // A wiped node's stored addresses are about to be replaced, along with its incarnation.
         MemberInfo[] running = Array.FindAll(members, member =>
             member.Incarnation == (member.Id == node.Self ? node.Incarnation : loop.IncarnationOf(member.Id))
@@ -61,7 +64,10 @@ internal sealed class ConfigurationWatch(NodeShared node)
                 .. running
                     .Select(member => ChangedAddress(loop, member) ?? FailedDials(member, running))
                     .OfType<ClusterWarning>(),
-                .. node.Options.SharedSettings.Keys.Select(name => DifferentValues(name, running)).OfType<ClusterWarning>(),
+                .. node
+                    .Options.SharedSettings.Keys.Union([StateLimits.ExplicitName], StringComparer.Ordinal)
+                    .Select(name => DifferentValues(name, running))
+                    .OfType<ClusterWarning>(),
             ],
             nowMs
         );
@@ -82,6 +88,7 @@ internal sealed class ConfigurationWatch(NodeShared node)
     private void SendReport(ReplicaLoop loop, MemberInfo[] members)
     {
         var report = new Dictionary<string, string>(node.Options.SharedSettings, StringComparer.Ordinal);
+        StateLimits.AddTo(report);
         foreach (MemberInfo member in members)
         {
             if (Probes.FailureOf(member.Id) is { } failure)

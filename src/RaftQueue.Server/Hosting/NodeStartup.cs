@@ -37,7 +37,12 @@ internal static class NodeStartup
             transfers => options.IsEmbedded ? new NodePeers(new NoPeers(), new NoPeers()) : Connect(options, transfers, failed),
             WarmsUpJit: RuntimeFeature.IsDynamicCodeCompiled
         );
-        return Node.Start(ToNodeOptions(options), environment);
+        long volumeBytes = StateLimit.VolumeBytes(options.DataDirectory);
+        long fittingMiB = StateLimit.FittingMiB(volumeBytes, options.Shards);
+        if (options.MaxStateMiB > fittingMiB)
+            ServerLog.StateLimitTooLarge(logger, options.MaxStateMiB.Value, volumeBytes >> 20, fittingMiB);
+        int? derivedMiB = options.MaxStateMiB is null ? StateLimit.DefaultMiB(volumeBytes, options.Shards) : null;
+        return Node.Start(ToNodeOptions(options) with { DerivedMaxStateMiB = derivedMiB }, environment);
     }
 
     private static NodePeers Connect(ServerOptions options, ITransferSource transfers, Action<Exception> failed)
@@ -94,7 +99,7 @@ internal static class NodeStartup
             SharedSettings = SharedSettings(options),
             Settings = new ReplicatedSettings
             {
-                StateHighWaterPages = options.MaxStateMiB * PagesPerMiB,
+                StateHighWaterPages = (options.MaxStateMiB ?? StateLimit.MaxDefaultMiB) * PagesPerMiB,
                 IdempotencyWindowMs = options.IdempotencyWindowMs,
                 MaxIdempotencyKeys = options.MaxIdempotencyKeys,
                 MaxQueues = MaxQueuesPerShard(options.MaxQueues, options.Shards),
@@ -120,9 +125,8 @@ internal static class NodeStartup
     /// <summary>Returns the settings of which only the leader's value applies, and the limits that must be equal.</summary>
     private static Dictionary<string, string> SharedSettings(ServerOptions options)
     {
-        return new(StringComparer.Ordinal)
+        var settings = new Dictionary<string, string>(StringComparer.Ordinal)
         {
-            [nameof(options.MaxStateMiB)] = Text(options.MaxStateMiB),
             [nameof(options.IdempotencyWindowMs)] = Text(options.IdempotencyWindowMs),
             [nameof(options.MaxIdempotencyKeys)] = Text(options.MaxIdempotencyKeys),
             [nameof(options.MaxQueues)] = Text(options.MaxQueues),
@@ -134,6 +138,9 @@ internal static class NodeStartup
             ["Limits:PayloadBytes"] = Text(options.Limits.PayloadBytes),
             ["Limits:ResultBytes"] = Text(options.Limits.ResultBytes),
         };
+        if (options.MaxStateMiB is { } maxStateMiB)
+            settings[nameof(options.MaxStateMiB)] = Text(maxStateMiB);
+        return settings;
 
         static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);
     }

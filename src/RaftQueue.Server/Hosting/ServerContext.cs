@@ -111,6 +111,8 @@ internal sealed class ServerContext(Node node, ServerOptions options, IClock clo
         {
             var volume = new DriveInfo(Path.GetFullPath(options.DataDirectory));
             long size = volume.TotalSize;
+            // The capacity monitor calls this every second, so the default follows a volume that is resized.
+            node.UpdateDerivedMaxState(StateLimit.DefaultMiB(size, options.Shards));
             own.Add(new(Bound.DiskBytes, size - volume.AvailableFreeSpace, size) { IsReached = node.Status().IsDiskFull });
         }
 

@@ -134,6 +134,14 @@ internal static partial class ServerLog
     )]
     public static partial void ShutdownDelayed(ILogger logger, int delayMs);
 
+    [LoggerMessage(
+        34,
+        LogLevel.Warning,
+        "MaxStateMiB is {LimitMiB}, but the data volume of {VolumeMiB} MiB has room for only {FittingMiB}, so the disk may fill "
+            + "before jobs can finish; remove the setting, or enlarge the volume"
+    )]
+    public static partial void StateLimitTooLarge(ILogger logger, int limitMiB, long volumeMiB, long fittingMiB);
+
     [LoggerMessage(40, LogLevel.Warning, "The limit on {Bound} of {Scope} was reached; {Used} of {Limit} are in use. {Advice}")]
     public static partial void BoundReached(ILogger logger, string bound, string scope, long used, long limit, string advice);
 

@@ -2,6 +2,8 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using RaftQueue.Extensions.Hosting;
 
 namespace RaftQueue.Client.Tests;
 
@@ -104,6 +106,20 @@ public sealed class EmbeddedNodeTests : IDisposable
         );
         await ClientOf(host).EnqueueManyAsync("mail", Enumerable.Repeat(payload, 10));
         Assert.Equal(160, (await ClientOf(host).GetQueueAsync("mail"))!.EnqueuedTotal);
+    }
+
+    [Fact]
+    public async Task TheStateLimitCanBeSet()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        Assert.Throws<ArgumentOutOfRangeException>(() => builder.AddRaftQueueNode(Data, node => node.MaxStateMiB = 15));
+        builder.AddRaftQueueNode(Data, node => node.MaxStateMiB = 20);
+        using IHost host = builder.Build();
+        var settings = host.Services.GetRequiredService<IOptions<RaftQueueClientSettings>>().Value;
+        using var http = new HttpClient { BaseAddress = ClientOf(host).Api.Servers[0] };
+        http.DefaultRequestHeaders.Authorization = new("Bearer", settings.Token);
+        await ClientOf(host).EnqueueAsync("mail", "Ada");
+        await http.GetContainingAsync("v1/cluster", $"\"limit\":{20 << 20}");
     }
 
     private static RaftQueueClient ClientOf(IHost host) => host.Services.GetRequiredService<RaftQueueClient>();

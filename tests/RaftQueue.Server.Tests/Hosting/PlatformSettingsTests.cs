@@ -112,6 +112,14 @@ public sealed class PlatformSettingsTests : IDisposable
     }
 
     [Theory]
+    [InlineData(500, 1, 64)]
+    [InlineData(1536, 1, 170)]
+    [InlineData(20_480, 4, 1621)]
+    [InlineData(1L << 40, 1, 32_768)]
+    public void TheDefaultStateLimitFitsTheVolume(long volumeMiB, int shards, int limitMiB) =>
+        Assert.Equal(limitMiB, StateLimit.DefaultMiB(volumeMiB << 20, shards));
+
+    [Theory]
     [InlineData(0, "RaftQueue:Http=http://*:8080")]
     [InlineData(0, "KUBERNETES_SERVICE_HOST=10.0.0.1")]
     [InlineData(3000, "KUBERNETES_SERVICE_HOST=10.0.0.1", "RaftQueue:Http=http://*:8080")]

@@ -47,7 +47,7 @@ internal static class Outcomes
             ),
             NotAppliedReason.DiskFull => Busy(
                 "The disk is full. New work is rejected until space is available; "
-                    + "existing jobs can be finished while reserved space remains."
+                    + "existing jobs can be finished while reserved space remains. Free some space, or delete jobs."
             ),
             NotAppliedReason.CannotRespond => Busy(
                 "This node is fetching its state from the other nodes, or its disk is full; "

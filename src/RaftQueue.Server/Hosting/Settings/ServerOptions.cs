@@ -90,9 +90,8 @@ public sealed record ServerOptions
     /// <summary>The memory limit of the process, or null if it has none. It is not a setting.</summary>
     public long? MemoryLimitMiB { get; init; }
 
-    /// <summary>The size of one shard's state, in memory and on disk, above which new work is rejected.</summary>
-    [Range(16, 61_440)]
-    public int MaxStateMiB { get; init; } = 32_768;
+    /// <summary>The size of one shard's state above which new work is rejected, or null to derive it from the volume.</summary>
+    public int? MaxStateMiB { get; init; }
 
     /// <summary>How long a request waits for a leader before it fails with 503.</summary>
     [Range(0, 600_000)]

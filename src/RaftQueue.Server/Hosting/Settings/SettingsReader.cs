@@ -59,6 +59,9 @@ internal static class SettingsReader
                 QuorumMemory = ReadDurability(settings),
                 HttpLimits = settings.Section("HttpLimits").FillAll(new HttpLimits()),
                 Limits = settings.Section("Limits").FillAll(new RequestLimits()),
+                MaxStateMiB = settings.Has("MaxStateMiB")
+                    ? settings.Integer("MaxStateMiB", StateLimit.MinMiB, StateLimit.MaxMiB)
+                    : null,
                 MemoryLimitMiB = memoryLimitMiB,
                 MaxClusterVersion = ActsAsNextRelease(configuration) ? ClusterVersions.TestOnly : ClusterVersions.Newest,
                 ShutdownDelayMs = DefaultShutdownDelayMs(configuration, http),

@@ -64,10 +64,12 @@ public sealed class RestoringTests
     }
 
     [Fact]
-    public void FencesStayExactInJavaScriptWhateverTheClockShows()
+    public void AClockThatIsCenturiesAheadLeavesIdsAndFencesInRange()
     {
-        using var shard = new Shard { Now = new DateTimeOffset(2400, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds() };
+        using var shard = new Shard();
         shard.RunTogether([Entries.Membership()]);
+        shard.Now = new DateTimeOffset(2400, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
+        shard.BeginRestored();
         shard.Enqueue("q", _job);
         Assert.InRange(Assert.Single(shard.Lease("q")).Fence, 1UL << 52, (1UL << 53) - (1UL << 50));
     }

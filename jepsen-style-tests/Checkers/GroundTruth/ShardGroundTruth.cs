@@ -188,6 +188,12 @@ public sealed class ShardGroundTruth
             );
     }
 
+    private static bool BeginsWithMembership(ReadOnlySpan<byte> entry)
+    {
+        ReadOnlySpan<byte> commands = entry[EntryHeader.Size..];
+        return CommandFrame.TryTake(ref commands, out CommandFrame first) && first.Type == CommandFrame.MembershipType;
+    }
+
     private void Apply(
         in EntryHeader header,
         ReadOnlySpan<byte> entry,
@@ -198,13 +204,13 @@ public sealed class ShardGroundTruth
         int position = 0;
         _model.Index = header.Index.Value;
         bool isBetween = _model.HasRunningOperations;
+        if (header.Index.Value == 1 ? BeginsWithMembership(entry) : header.Term.Value > _entries[^1].Term)
+            _model.StartTerm(entry, header.TimestampMs);
         _model.Begin(header.TimestampMs);
         _entries.Add((_model.Now, header.Term.Value));
         ReadOnlySpan<byte> commands = entry[EntryHeader.Size..];
         while (CommandFrame.TryTake(ref commands, out CommandFrame frame))
         {
-            if (frame.Type == CommandFrame.MembershipType && header.Index.Value == 1)
-                _model.StartNewCluster(entry);
             if (frame.Type < CommandFrame.FirstJobType)
                 continue;
             if (isBetween && !IsInternalCommand((CommandType)frame.Type))

@@ -132,11 +132,14 @@ public sealed partial class JobModel(ReplicatedSettings initial)
     /// </summary>
     public ModelCoverage Coverage { get; } = new();
 
-    /// <summary>Applies a new cluster's first entry: sequences begin at a random number, and fences at the time.</summary>
-    public void StartNewCluster(ReadOnlySpan<byte> firstEntry)
+    /// <summary>Skips numbers before the first entry of a term begins: at random in a new cluster, and later by time.</summary>
+    public void StartTerm(ReadOnlySpan<byte> entry, long timestampMs)
     {
-        _sequence = _operationNumber = new IdSeed(firstEntry).InitialSequence;
-        _fence = (ulong)Now * 1_000;
+        long now = Math.Max(Now, timestampMs);
+        ulong skipped =
+            Index == 1 ? new IdSeed(entry).InitialSequence : Math.Min((ulong)(now - Now) * 1_000, IdSeed.MaxStepAfter(_sequence));
+        (_sequence, _operationNumber) = (_sequence + skipped, _operationNumber + skipped);
+        _fence = Math.Max(_fence, (ulong)now * 1_000);
     }
 
     public void Set(ReplicatedSettings settings)

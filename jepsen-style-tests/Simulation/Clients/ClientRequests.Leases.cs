@@ -12,7 +12,7 @@ namespace RaftQueue.Simulation;
 internal sealed partial class ClientRequests
 {
     /// <summary>Added to a real fencing token to produce one that the server never granted.</summary>
-    private const ulong UnknownFenceOffset = 1_000_000;
+    private const ulong UnknownFenceOffset = 1UL << 50;
 
     private ClientCall UseLease(Grant grant)
     {

@@ -67,12 +67,8 @@ void RunControl(Plan plan)
         Console.WriteLine($"{plan.Name}: the control loses confirmed work, as it must: {Shorten(loss)}");
 }
 
-// A lost job has the wrong payload if its id now refers to a later job.
 static bool IsLostJob(string? finding) =>
-    finding is ['P', '1', ':', ..]
-    && (
-        finding.Contains(" lost job ", StringComparison.Ordinal) || finding.Contains(" wrong payload ", StringComparison.Ordinal)
-    );
+    finding is ['P', '1', ':', ..] && finding.Contains(" lost job ", StringComparison.Ordinal);
 
 // A finding can quote large payloads.
 static string Shorten(string finding) => finding.Length > 400 ? $"{finding[..200]}…{finding[^200..]}" : finding;

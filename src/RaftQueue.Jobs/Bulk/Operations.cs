@@ -74,8 +74,8 @@ internal sealed class Operations
         || !IsWithinShare(_state.Caller.QueuesHash);
 
     /// <summary>
-    /// Advances the counter that numbers bulk operations. Called after a restore, because the original cluster may have issued
-    /// the skipped numbers since the backup.
+    /// Advances the counter that numbers bulk operations. It skips as many numbers as the job sequence does, so that
+    /// clusters do not share operation ids either.
     /// </summary>
     public void SkipNumbers(ulong count)
     {

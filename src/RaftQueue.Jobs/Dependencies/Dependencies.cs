@@ -52,7 +52,7 @@ internal sealed partial class Dependencies(PageStore pages, int header, BlobStor
 
     /// <summary>
     /// Returns the tree key for a job: the lower 48 bits of its sequence number. Keys collide only if two sequence numbers
-    /// in use are exactly 2^48 apart, which takes a job that outlives dozens of restores, whose random steps add up to that.
+    /// in use are exactly 2^48 apart, which takes a job that outlives dozens of restores or years of downtime.
     /// </summary>
     public static long Key(ulong sequence) => (long)(sequence & TreeEntry.MaxMajor);
 

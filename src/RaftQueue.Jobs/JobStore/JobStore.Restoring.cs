@@ -5,8 +5,8 @@ using RaftQueue.Primitives;
 namespace RaftQueue.Jobs;
 
 /// <summary>
-/// Handles the first log entry of a cluster, which is new or restored from a backup. Other systems may have stored the ids and
-/// fences of a cluster that this one replaces, or of another restore of the same backup, so the counters skip ahead.
+/// Handles the first log entry of a new cluster, of a restored cluster, and of a term. Other systems may have stored ids and
+/// fences that this log does not contain, such as those of a cluster that this one replaces, so the counters skip ahead.
 /// </summary>
 public sealed partial class JobStore
 {
@@ -29,7 +29,7 @@ public sealed partial class JobStore
     private const ulong NumbersPerMs = 1_000;
 
     /// <summary>Keeps fences below 2^53, and so exact in JavaScript, even if the clocks are centuries ahead.</summary>
-    private const ulong MaxInitialFence = 3UL << 51;
+    private const ulong MaxClockFence = 3UL << 51;
 
     /// <summary>The maximum assumed clock skew between the original cluster and the restored one.</summary>
     private const long MaxClockSkewMs = 60_000;
@@ -70,20 +70,34 @@ public sealed partial class JobStore
     private static bool BeginsWith(ReadOnlySpan<byte> commands, ushort type) =>
         CommandFrame.TryTake(ref commands, out CommandFrame frame) && frame.Type == type;
 
-    private void StartNewCluster(IdSeed seed) => StartNumbers(seed.InitialSequence, seed.SlotTag);
-
-    private void StartNumbers(ulong skipped, ushort slotTag)
+    private void StartNewCluster(IdSeed seed)
     {
-        Root.LastSequence += skipped;
-        _operations.SkipNumbers(skipped);
-        Root.SlotTag = slotTag;
-        Root.LastFence = Math.Max(Root.LastFence, Math.Min(NumbersPerMs * (ulong)_entry.Now, MaxInitialFence));
+        Root.SlotTag = seed.SlotTag;
+        SkipNumbers(seed.InitialSequence);
+    }
+
+    /// <summary>
+    /// Skips the numbers of confirmed entries that the log may have lost, as after a power failure with <c>quorum-memory</c>, or
+    /// when a single node's directory is rolled back.
+    /// </summary>
+    private void StartTerm() => SkipNumbers(MaxIssuedWithin(_entry.Now - LastTimestampMs));
+
+    /// <summary>The result is capped at about 2^42, so that a wrong clock cannot use up the sequences.</summary>
+    private ulong MaxIssuedWithin(long elapsedMs) =>
+        Math.Min(NumbersPerMs * (ulong)elapsedMs, IdSeed.MaxStepAfter(Root.LastSequence));
+
+    /// <summary>Skips sequences and operation numbers, and raises the fences to the current time.</summary>
+    private void SkipNumbers(ulong count)
+    {
+        Root.LastSequence += count;
+        _operations.SkipNumbers(count);
+        Root.LastFence = Math.Max(Root.LastFence, Math.Min(NumbersPerMs * (ulong)_entry.Now, MaxClockFence));
     }
 
     private void ResumeFromBackup(IdSeed seed)
     {
-        ulong gap = NumbersPerMs * (ulong)(_entry.Now - LastTimestampMs + MaxClockSkewMs);
-        StartNumbers(gap + seed.StepAfter(Root.LastSequence + gap), seed.SlotTag);
+        Root.SlotTag = seed.SlotTag;
+        SkipNumbers(MaxIssuedWithin(_entry.Now - LastTimestampMs + MaxClockSkewMs) + seed.StepAfter(Root.LastSequence));
         Root.Delivery.UntilMs = 0;
         // Do not count the time between the backup and the restore toward the expiry of idempotency keys. A client may have
         // been unable to retry a request while the cluster was down, and the key must still identify that retry as a duplicate

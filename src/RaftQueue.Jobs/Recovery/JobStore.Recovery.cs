@@ -15,7 +15,7 @@ public sealed partial class JobStore
     internal void BeginReconciliation(long endMs, long nowMs)
     {
         _pages.BeginStep();
-        Root.LastSequence += NumbersPerMs * (ulong)(nowMs - LastTimestampMs + MaxClockSkewMs);
+        Root.LastSequence += MaxIssuedWithin(nowMs - LastTimestampMs + MaxClockSkewMs);
         Root.Delivery.UntilMs = 0;
         _state.Dependencies.RenewHolds(endMs + JobLimits.DependencyHoldMs);
     }

@@ -49,7 +49,7 @@ internal struct RootPage
     /// <summary>The last sequence that was issued or skipped (see <see cref="IdSeed"/>).</summary>
     public ulong LastSequence;
 
-    /// <summary>The fencing token of the newest lease. It begins at the cluster's first start, in Unix microseconds.</summary>
+    /// <summary>The fencing token of the newest lease. Each term raises it to the time in Unix microseconds.</summary>
     public ulong LastFence;
 
     /// <summary>

@@ -77,8 +77,8 @@ public sealed partial class ModelRun : IDisposable
         byte[] first = _encodeEntry(++_index, _now, [Entries.Membership()]);
         _local.Apply(first);
         _follower.Apply(first);
-        _model.Begin(_now);
-        _model.StartNewCluster(first);
+        _model.Index = _index;
+        _model.StartTerm(first, _now);
         Add(CommandType.Settings, Bodies.Settings(Settings), () => ResultText.Head(ResultCode.Ok, false, _index));
         Flush();
     }

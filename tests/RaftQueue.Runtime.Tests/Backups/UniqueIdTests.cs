@@ -56,6 +56,34 @@ public sealed class UniqueIdTests
         }
     }
 
+    [Fact]
+    public void AClusterThatLostConfirmedEntriesDoesNotRepeatTheirIdsAndFences()
+    {
+        int runsWithLoss = 0;
+        for (ulong seed = 0; seed < 8; seed++)
+        {
+            using var cluster = new SimulatedCluster(1, 1, seed, options =>
+                options with
+                {
+                    Durability = Durability.QuorumMemory,
+                }
+            );
+            Start(cluster, backup: null);
+            cluster.RunFor(1_000);
+            LeaseToken[] before = EnqueueAndLease(cluster);
+            cluster.Crash(cluster[1], TestKit.CrashMode.PowerLoss);
+            cluster.RunFor(100);
+            Start(cluster, backup: null);
+            runsWithLoss += Ack(cluster, before[^1]) == LeaseVerbStatus.LeaseLost ? 1 : 0;
+
+            LeaseToken after = EnqueueAndLease(cluster, "later")[0];
+            Assert.True(after.Job.Sequence > before[^1].Job.Sequence, $"{after} follows {before[^1]}");
+            Assert.True(after.Fence > before[^1].Fence, $"{after} follows {before[^1]}");
+        }
+
+        Assert.NotEqual(0, runsWithLoss);
+    }
+
     private static SimulatedCluster Started(int nodes, ulong seed, byte[]? backup = null)
     {
         var cluster = new SimulatedCluster(nodes, 1, seed);

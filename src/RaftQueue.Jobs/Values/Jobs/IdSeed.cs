@@ -10,8 +10,8 @@ public readonly struct IdSeed
 {
     private const ulong MaxInitialSequence = 1UL << 50;
 
-    /// <summary>Random steps keep a sequence below this value, because some tree keys order only sequences below 2^51.</summary>
-    private const ulong MaxRandomSequence = 7UL << 48;
+    /// <summary>Steps keep a sequence below this value, because some tree keys order only sequences below 2^51.</summary>
+    private const ulong MaxSkippedSequence = 7UL << 48;
 
     /// <summary>A slot has 46 bits, because the index of unique keys uses the next two as flags.</summary>
     private const int SlotTags = 1 << 14;
@@ -34,9 +34,9 @@ public readonly struct IdSeed
     /// <summary>The number after which a new shard's sequences begin, below 2^50.</summary>
     public ulong InitialSequence => _step % MaxInitialSequence;
 
-    /// <summary>
-    /// Returns how many sequences a restored shard skips at random: up to 1/256 of the remaining range, so that no succession of
-    /// restores exhausts the range.
-    /// </summary>
-    public ulong StepAfter(ulong sequence) => _step % (1 + ((MaxRandomSequence - Math.Min(sequence, MaxRandomSequence)) / 256));
+    /// <summary>Returns how many sequences a restored shard skips at random.</summary>
+    public ulong StepAfter(ulong sequence) => _step % (1 + MaxStepAfter(sequence));
+
+    /// <summary>Returns 1/256 of the remaining range, which no succession of such steps can therefore exhaust.</summary>
+    public static ulong MaxStepAfter(ulong sequence) => (MaxSkippedSequence - Math.Min(sequence, MaxSkippedSequence)) / 256;
 }

@@ -19,7 +19,12 @@ internal sealed class Disks : IDisposable
         string script = Path.Combine(AppContext.BaseDirectory, "disks.py");
         string[] arguments = [script, Images, $"{plan.Nodes}", $"{plan.FileSystem.SectorBytes}", $"{plan.Seed}"];
         _server = Process.Start(
-            new ProcessStartInfo("/usr/bin/python3", arguments) { RedirectStandardInput = true, RedirectStandardOutput = true }
+            new ProcessStartInfo("/usr/bin/python3", arguments)
+            {
+                UseShellExecute = false,
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            }
         )!;
         Call("is_on"); // responds once the images exist
     }

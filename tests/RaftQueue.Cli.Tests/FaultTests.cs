@@ -296,7 +296,7 @@ public sealed class FaultTests
         string segment = Directory.GetFiles(Path.Combine(directory, "wal")).Order(StringComparer.Ordinal).First();
         await using (FileStream file = File.Open(segment, FileMode.Open, FileAccess.ReadWrite))
         {
-            file.Position = 3 * 4096 + 100;
+            file.Position = 3 * 4096 + 60; // Every batch has a shard row here, whereas its padding has no checksum.
             int value = file.ReadByte();
             file.Position--;
             file.WriteByte((byte)(value ^ 1));

@@ -3,7 +3,7 @@
 # EarlierDirectoryTests. Run it for every release, and whenever a format changes.
 #
 # Usage: save-fixtures.sh NAME. Needs curl and node.
-name="$(realpath "${1:?usage: save-fixtures.sh NAME}")"
+fixture="$(realpath "${1:?usage: save-fixtures.sh NAME}")"
 cd "$(dirname "$0")/../.." || exit 1
 source tests/scripts/suite.sh
 port="${PORT:-18451}"
@@ -18,7 +18,7 @@ finish_one() { # finish_one QUEUE: leases and acks a job
 
 fill() {
   local century=3153600000000
-  enqueue kept '{"payload":{"n":1}}' >"$name.ids" &&
+  enqueue kept '{"payload":{"n":1}}' >"$fixture.ids" &&
     send PUT limits/api '{"concurrency":2}' >/dev/null &&
     send PUT schedules/yearly '{"cron":"0 0 1 1 *","queue":"fired","job":{"payload":1}}' >/dev/null &&
     enqueue kept "{\"jobs\":[{\"delayMs\":$century},{\"group\":\"g\"},{\"group\":\"g\"},{\"limits\":[\"api\"]}]}" >/dev/null &&
@@ -26,7 +26,7 @@ fill() {
     finish_one other &&
     send POST leases '{"queues":["other"]}' >/dev/null &&
     raftqueue backup "$scratch/backup" >/dev/null && # takes a checkpoint
-    enqueue kept '{"unique":{"key":"one"}}' >>"$name.ids" &&
+    enqueue kept '{"unique":{"key":"one"}}' >>"$fixture.ids" &&
     enqueue late '{"jobs":[{},{"state":"dead","error":"failed"}]}' >/dev/null &&
     finish_one late
 }
@@ -40,7 +40,7 @@ check "the node stores the jobs" fill
 clean_up
 # Parameter 1 is the quality; the default takes minutes.
 compress='process.stdin.pipe(require("zlib").createBrotliCompress({ params: { 1: 5 } })).pipe(process.stdout)'
-tar -c --owner=0 --group=0 --numeric-owner --exclude="*.spare" -C "$scratch/data" . | node -e "$compress" >"$name.tar.br" ||
+tar -c --owner=0 --group=0 --numeric-owner --exclude="*.spare" -C "$scratch/data" . | node -e "$compress" >"$fixture.tar.br" ||
   abort "the archive is written"
-node -e "$compress" <"$scratch/backup" >"$name.rq.br" || abort "the backup is written"
+node -e "$compress" <"$scratch/backup" >"$fixture.rq.br" || abort "the backup is written"
 finish

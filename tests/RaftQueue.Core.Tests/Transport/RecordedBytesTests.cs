@@ -33,10 +33,13 @@ public sealed class RecordedBytesTests
     [Fact]
     public void HandshakeKeepsItsBytes() => AssertBytes(s_handshakeHex, s_handshake);
 
-    [Fact]
-    public void TheHandshakeOfAnEarlierPrereleaseIsRejected()
+    [Theory]
+    [InlineData("9f", 2)]
+    [InlineData("dc0010", 1)]
+    public void TheHandshakeOfAnEarlierPrereleaseIsRejected(string header, int missingFields)
     {
-        Assert.True(ControlMessageCodec.TryDecode(Convert.FromHexString("9f" + s_handshakeHex[6..^2]), out Handshake? earlier));
+        byte[] bytes = Convert.FromHexString(header + s_handshakeHex[6..^(2 * missingFields)]);
+        Assert.True(ControlMessageCodec.TryDecode(bytes, out Handshake? earlier));
         Assert.Contains("incompatible prerelease", Handshake.Compare(s_handshake, earlier), StringComparison.Ordinal);
     }
 

@@ -72,6 +72,20 @@ public sealed unsafe partial class PageStore
     public bool IsShortOfSpace { get; private set; }
 
     /// <summary>
+    /// Sizes the file's reserve for a small state that has grown, because its first checkpoint may be far off. Returns whether
+    /// <see cref="MaintainFile"/> should be called to preallocate that reserve.
+    /// </summary>
+    public bool TryRaiseReserve()
+    {
+        const long StepPages = (1 << 20) / PageSize;
+        const long MaxPages = (64 << 20) / PageSize; // A larger state has checkpoints, which renew the reserve.
+        if (_slots is null || AllocatedPages > MaxPages || AllocatedPages < _slots.LivePages + StepPages)
+            return false;
+        _slots.LivePages = AllocatedPages;
+        return true;
+    }
+
+    /// <summary>
     /// Whether <see cref="MaintainFile"/> should be called to sync or grow the checkpoint file. This is true only once pages have
     /// been evicted to the file, or if the file is low on space.
     /// </summary>

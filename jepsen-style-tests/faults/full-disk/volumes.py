@@ -163,6 +163,22 @@ class Volumes(unittest.TestCase):
         self.finish_jobs_until_rejected()
         self.assert_remedies_work()
 
+    def test_resume_states_leave_room_after_another_file_fills_a_new_volume(self):
+        self.mount("tmpfs", 520)
+        self.start()
+        for _ in range(40):
+            self.accepted("POST", "/v1/queues/q/jobs", {"payload": LARGE})
+        self.until("the reserve exists", lambda: shutil.disk_usage(self.volume).used >= (256 + 16) * MIB)
+        self.fill_with_another_file()
+        jobs = self.accepted("POST", "/v1/leases", {"queues": ["q"], "maxJobs": 10, "leaseMs": 600_000})["jobs"]
+        for job in jobs * 80:
+            extend = {"token": job["lease"]["token"], "leaseMs": 600_000, "resumeState": LARGE}
+            if not self.call("POST", "/v1/leases/extend", {"extends": [extend]}):
+                break
+        self.accepted("POST", "/v1/leases/ack", {"acks": [{"token": job["lease"]["token"]} for job in jobs]})
+        self.accepted("DELETE", "/v1/queues/q?force=true")
+        self.accepted("POST", "/v1/queues/other/jobs", {"payload": 1})
+
     def test_the_limit_follows_an_enlarged_volume(self):
         self.mount("tmpfs", 1024)
         self.start()

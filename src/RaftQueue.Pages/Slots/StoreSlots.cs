@@ -19,8 +19,8 @@ internal sealed class StoreSlots
     public SlotMap Frozen { get; set; } = new();
 
     /// <summary>
-    /// The number of pages in the state, as of the last checkpoint snapshot or eviction. The owning page store writes it, and any
-    /// thread may read it.
+    /// The number of pages in the state, as of the last checkpoint snapshot, eviction or raise of the reserve. The owning page
+    /// store writes it, and any thread may read it.
     /// </summary>
     public long LivePages
     {

@@ -261,8 +261,12 @@ internal sealed class ShardApply
     public bool MaintainPages(long nowMicroseconds)
     {
         PageStore pages = State.Pages;
-        bool due = pages.NeedsMaintenance && nowMicroseconds >= Volatile.Read(ref _maintainNotBefore);
-        if (due && Interlocked.CompareExchange(ref _maintaining, 1, 0) == 0)
+        bool mayStart = Volatile.Read(ref _maintaining) == 0 && nowMicroseconds >= Volatile.Read(ref _maintainNotBefore);
+        if (
+            mayStart
+            && (pages.TryRaiseReserve() || pages.NeedsMaintenance)
+            && Interlocked.CompareExchange(ref _maintaining, 1, 0) == 0
+        )
             _checkpoints.MaintainPages(State, OnPagesMaintained);
         pages.CollectWrittenBatches();
         // Retry a page eviction that failed for lack of disk space. Page allocations normally trigger eviction, but there may be

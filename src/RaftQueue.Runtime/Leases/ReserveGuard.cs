@@ -18,12 +18,12 @@ internal sealed class ReserveGuard
     private long _minPagesWhileFull = long.MaxValue;
     private volatile bool _hasGrownTooMuch;
 
-    /// <summary>
-    /// Returns whether the state has grown too much since the disk became full, or the log's last segment is needed for the entry
-    /// of the checkpoint that frees the older ones. Thread-safe.
-    /// </summary>
-    public bool RejectsLeases(WriteAheadLog wal, ShardId shard) =>
-        _hasGrownTooMuch || (wal.IsInLastSegment && wal.SegmentsPinnedBy(shard) > 1);
+    /// <summary>Returns whether the log's last segment is needed for the checkpoints that free the others. Thread-safe.</summary>
+    public static bool AwaitsCheckpoint(WriteAheadLog wal, ShardId shard) =>
+        wal.IsInLastSegment && wal.SegmentsPinnedBy(shard) > 1;
+
+    /// <summary>Returns whether the state or the log has grown too much since the disk became full. Thread-safe.</summary>
+    public bool RejectsLeases(WriteAheadLog wal, ShardId shard) => _hasGrownTooMuch || AwaitsCheckpoint(wal, shard);
 
     /// <summary>Called on the replica loop while this node leads the shard.</summary>
     public void Update(bool isDiskFull, long pages)

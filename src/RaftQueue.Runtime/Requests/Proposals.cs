@@ -26,6 +26,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     private const long EntriesPerCommitTime = 32;
 
     private const long MaxBatchBytes = 64 * 1024;
+    private const int LargeExtendBytes = 64 * 1024; // more than the largest batch of plain extensions
 
     /// <summary>The number of waiting commands above which new work from other nodes is rejected.</summary>
     public const int MaxWaitingCommands = 65_536;
@@ -172,7 +173,8 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
             return;
         DropRejected();
         RaftNode raft = replica.Raft;
-        int next = 0;
+        int deferred = ReserveGuard.AwaitsCheckpoint(node.Wal, replica.Shard) ? DeferStateWrites() : 0;
+        int next = deferred;
         while (next < _waiting.Count && raft.AcceptsCommands)
         {
             int count = EntryBuilder.CountFitting(_waiting, next);
@@ -196,7 +198,20 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
             }
         }
 
-        _waiting.RemoveRange(0, next);
+        _waiting.RemoveRange(deferred, next - deferred);
+    }
+
+    /// <summary>
+    /// Moves large extends to the front of the list, where they keep waiting, and returns their number. A running job can store
+    /// any number of states, which would leave no room in the log for the checkpoints that free it, or for acks and purges.
+    /// </summary>
+    private int DeferStateWrites()
+    {
+        Predicate<WaitingCommand> isLarge = static command => command is { Type: CommandType.Extend, Size: > LargeExtendBytes };
+        List<WaitingCommand> deferred = _waiting.FindAll(isLarge);
+        _waiting.RemoveAll(isLarge);
+        _waiting.InsertRange(0, deferred);
+        return deferred.Count;
     }
 
     /// <summary>

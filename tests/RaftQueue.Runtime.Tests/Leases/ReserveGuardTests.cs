@@ -1,5 +1,7 @@
 using System.Text;
 using RaftQueue.Jobs;
+using RaftQueue.Jobs.Commands;
+using RaftQueue.MessagePack;
 using RaftQueue.Primitives;
 using RaftQueue.Simulation;
 
@@ -39,5 +41,44 @@ public sealed class ReserveGuardTests
         Assert.Single(TestCommands.Grants(Lease()));
 
         CommandOutcome Lease() => cluster.Await(cluster.LeaseAsync(cluster[nodes], "work", 1, waitMs: 0), "a lease");
+    }
+
+    /// <summary>Only a checkpoint frees the log, and it needs both an entry in the log and space in its own file.</summary>
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void ARunningJobKeepsStoringItsStateOnAFullDisk(int nodes, bool hasCheckpoint)
+    {
+        using var cluster = new SimulatedCluster(nodes, 1, seed: 43, options => options with { WalSegmentBytes = 4 << 20 });
+        cluster.StartAll();
+        cluster.AwaitLeader();
+        string large = new('1', 900_000);
+        cluster.Enqueue(cluster[1], "work", large);
+        cluster.Enqueue(cluster[1], "work", large);
+        if (hasCheckpoint)
+            cluster.Await(cluster[1].Node!.RequestCheckpointAsync(default), "a checkpoint");
+        cluster.RunFor(2_000);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Disk.CapacityBytes = node.Disk.UsedBytes;
+
+        CommandOutcome leased = cluster.Await(cluster.LeaseAsync(cluster[1], "work", 1, waitMs: 0), "a lease");
+        (JobId job, ulong fence, _) = Assert.Single(TestCommands.Grants(leased));
+        using var extend = new PooledBuffer();
+        LeaseVerbCommand.WriteStart(new MessagePackWriter(extend), default, 1);
+        new ExtendItem
+        {
+            Lease = LeaseReference.Of(new LeaseToken(job, fence)),
+            LeaseMs = 600_000,
+            Resume = new ResumeWrite { State = Encoding.UTF8.GetBytes(large) },
+        }.Write(new MessagePackWriter(extend));
+        for (int write = 0; write < 40; write++)
+            Apply(CommandType.Extend, extend.WrittenSpan.ToArray());
+        Apply(CommandType.Ack, TestCommands.Ack(job, fence));
+        Apply(CommandType.Purge, TestCommands.OfQueue("work"u8));
+
+        void Apply(CommandType type, byte[] body) =>
+            Assert.Equal(OutcomeKind.Applied, cluster.Await(cluster[1].Node!.SubmitAsync(job.Shard, type, body), $"{type}").Kind);
     }
 }

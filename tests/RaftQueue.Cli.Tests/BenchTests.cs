@@ -126,9 +126,19 @@ public sealed class BenchTests(LocalCluster cluster) : IClassFixture<LocalCluste
         Assert.True(report.GetProperty("writes").GetInt64() > 0);
         Assert.True(report.GetProperty("p50Ms").GetDouble() > 0);
         Assert.True(report.GetProperty("maxMs").GetDouble() >= report.GetProperty("p99Ms").GetDouble());
-        Assert.Equal(report.GetProperty("p99Ms").GetDouble() <= 10 ? "ok" : "slow", report.GetProperty("verdict").GetString());
+        string bySpeed = report.GetProperty("p99Ms").GetDouble() <= 10 ? "ok" : "slow";
+        bool isInMemory = new DriveInfo(scratch.Directory).DriveFormat == "tmpfs";
+        Assert.Equal(isInMemory ? "volatile" : bySpeed, report.GetProperty("verdict").GetString());
         Assert.Empty(Directory.GetFileSystemEntries(scratch.Directory));
     }
+
+    [Fact]
+    public async Task TheDiskBenchmarkDoesNotRecommendMemory() =>
+        Assert.Contains(
+            "volatile:",
+            (await Run.ToEndAsync("bench", "disk", "/dev/shm", "--seconds", "0.1")).Ok(),
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("--rate", "0")]

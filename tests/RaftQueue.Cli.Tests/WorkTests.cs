@@ -17,6 +17,17 @@ public sealed partial class WorkTests(LocalCluster cluster) : IClassFixture<Loca
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
+    public async Task TheSecondHangupOfAClosingTerminalLetsTheCommandFinish()
+    {
+        string id = await EnqueueAsync("hangup");
+        const string Script = "kill -HUP $PPID; sleep 0.2; kill -HUP $PPID; sleep 1";
+        string[] arguments = ["--default-signal=HUP", Run.Binary, "work", "hangup", "--", "sh", "-c", Script];
+        using Process work = Run.StartProgram("env", cluster.Environment, arguments);
+        Assert.Equal(0, await Run.ExitAsync(work));
+        Assert.Equal("succeeded", (await cluster.JsonAsync("job", id)).GetProperty("state").GetString());
+    }
+
+    [Fact]
     public async Task StandardErrorIsPrintedAndStoredInTheJobsLog()
     {
         const string Script = @"echo result; printf 'one\r\n\ntwo' >&2";

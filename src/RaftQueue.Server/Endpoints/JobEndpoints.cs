@@ -21,7 +21,8 @@ internal static class JobEndpoints
 {
     private const string NotRetriable =
         "The job cannot be retried: it is not finished, it has moved to another queue (see movedTo), "
-        + "or one of its dependencies was deleted or expired before it succeeded (see dependencies).";
+        + "or one of its dependencies was deleted or expired before it succeeded (see dependencies). "
+        + "To end a backoff, change the job's delay to 0, or use a bulk retry ('raftqueue jobs retry QUEUE --retrying').";
 
     // The service decides whether the role suffices for the particular job.
     private static readonly AccessPolicy ReadJob = new(Roles.Read | Roles.Enqueue);

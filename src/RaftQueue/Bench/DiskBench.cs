@@ -17,8 +17,13 @@ internal sealed class DiskBench
 
     private readonly LatencyHistogram _writes = new();
     private TimeSpan _elapsed;
+    private bool _isInMemory;
 
-    private bool IsSlow => _writes.PercentileMs(0.99) > MaxP99Ms;
+    private (string Name, string Reason) Verdict =>
+        _isInMemory ? ("volatile", "the directory is in memory, so a restart of the machine loses every job.")
+        : _writes.PercentileMs(0.99) > MaxP99Ms
+            ? ("slow", $"P99 is above {MaxP99Ms} ms, and every enqueue, lease and ack waits for such a write. Use a local SSD.")
+        : ("ok", $"P99 is at most {MaxP99Ms} ms, which is fast enough for production.");
 
     /// <summary>Writes to a temporary file in an existing directory for the given time, and then deletes the file.</summary>
     /// <exception cref="DiskException">A disk operation failed.</exception>
@@ -29,6 +34,7 @@ internal sealed class DiskBench
         try
         {
             using IDiskFile file = disk.Open(path, create: true);
+            _isInMemory = new DriveInfo(Path.GetFullPath(directory)).DriveFormat is "tmpfs" or "ramfs";
             file.Allocate(FileBytes);
             byte[] block = new byte[BlockBytes];
             long start = Stopwatch.GetTimestamp();
@@ -54,11 +60,7 @@ internal sealed class DiskBench
         var table = new TextTable("WRITES", "PER SECOND", "P50 ms", "P90 ms", "P99 ms", "P99.9 ms", "MAX ms");
         table.Add(_writes.Cells(_elapsed));
         table.Write(writer);
-        writer.WriteLine(
-            IsSlow
-                ? $"slow: P99 is above {MaxP99Ms} ms, and every enqueue, lease and ack waits for such a write. Use a local SSD."
-                : $"ok: P99 is at most {MaxP99Ms} ms, which is fast enough for production."
-        );
+        writer.WriteLine($"{Verdict.Name}: {Verdict.Reason}");
     }
 
     public JsonObject ToJson() =>
@@ -71,6 +73,6 @@ internal sealed class DiskBench
             ["p99Ms"] = _writes.PercentileMs(0.99),
             ["p999Ms"] = _writes.PercentileMs(0.999),
             ["maxMs"] = _writes.MaxMs,
-            ["verdict"] = IsSlow ? "slow" : "ok",
+            ["verdict"] = Verdict.Name,
         };
 }

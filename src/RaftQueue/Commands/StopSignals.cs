@@ -4,6 +4,7 @@ namespace RaftQueue.Commands;
 
 /// <summary>
 /// Exposes SIGINT, SIGTERM and SIGHUP as two tokens. The first signal requests a graceful stop, and the second an immediate one.
+/// SIGHUP never forces a stop, because a closing terminal can send it twice.
 /// </summary>
 internal sealed class StopSignals : IDisposable
 {
@@ -35,7 +36,7 @@ internal sealed class StopSignals : IDisposable
         context.Cancel = true;
         if (!_stop.IsCancellationRequested)
             _stop.Cancel();
-        else
+        else if (context.Signal != PosixSignal.SIGHUP)
             _abort.Cancel();
     }
 }

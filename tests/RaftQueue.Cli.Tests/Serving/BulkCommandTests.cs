@@ -12,6 +12,8 @@ public sealed class BulkCommandTests(LocalCluster cluster) : IClassFixture<Local
         (await cluster.CommandAsync("enqueue", "outage", "1")).Ok();
         Job job = Assert.Single(await client.LeaseAsync(new LeaseRequest(["outage"])));
         await client.NackAsync(new Nack(job.Lease!.Token!) { Delay = TimeSpan.FromHours(1) });
+        Assert.Contains("--retrying", (await cluster.CommandAsync("job", "retry", job.Id)).Error, StringComparison.Ordinal);
+        Assert.Contains("--retrying", (await cluster.CommandAsync("jobs", "retry", "outage")).Error, StringComparison.Ordinal);
         Assert.Equal("1 job", (await cluster.CommandAsync("jobs", "retry", "outage", "--retrying")).Ok());
         Assert.Equal(1, await cluster.CountAsync("outage", "ready"));
     }

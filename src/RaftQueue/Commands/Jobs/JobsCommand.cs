@@ -137,6 +137,8 @@ internal sealed class JobsCommand
             int code = await OperationCommand.FollowAsync(run, id);
             if (action == BulkAction.Cancel && code == ExitCode.Success)
                 await ReportRemainingAsync(run, filter);
+            if (action == BulkAction.Retry && filter is { Retrying: null, States: null })
+                Console.Error.WriteLine("raftqueue: this retries dead and cancelled jobs. To end backoffs, add --retrying.");
             return code;
         });
     }

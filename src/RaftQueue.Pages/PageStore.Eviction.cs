@@ -71,19 +71,8 @@ public sealed unsafe partial class PageStore
     /// </summary>
     public bool IsShortOfSpace { get; private set; }
 
-    /// <summary>
-    /// Sizes the file's reserve for a small state that has grown, because its first checkpoint may be far off. Returns whether
-    /// <see cref="MaintainFile"/> should be called to preallocate that reserve.
-    /// </summary>
-    public bool TryRaiseReserve()
-    {
-        const long StepPages = (1 << 20) / PageSize;
-        const long MaxPages = (64 << 20) / PageSize; // A larger state has checkpoints, which renew the reserve.
-        if (_slots is null || AllocatedPages > MaxPages || AllocatedPages < _slots.LivePages + StepPages)
-            return false;
-        _slots.LivePages = AllocatedPages;
-        return true;
-    }
+    /// <inheritdoc cref="StoreSlots.TryRaiseReserve"/>
+    public bool TryRaiseReserve() => _slots?.TryRaiseReserve(AllocatedPages) ?? false;
 
     /// <summary>
     /// Whether <see cref="MaintainFile"/> should be called to sync or grow the checkpoint file. This is true only once pages have
@@ -147,10 +136,7 @@ public sealed unsafe partial class PageStore
             IsShortOfSpace = _writeBehindFailed = false;
     }
 
-    /// <summary>
-    /// Syncs the checkpoint file and preallocates space in it as needed. Returns false if too little disk space is available.
-    /// Safe to call from any thread.
-    /// </summary>
+    /// <inheritdoc cref="CheckpointFile.Maintain"/>
     public bool MaintainFile() => _file?.Maintain() ?? true;
 
     private ulong CountUse(ulong entry)

@@ -33,4 +33,18 @@ internal sealed class StoreSlots
     /// be reused yet.
     /// </summary>
     public List<SlotMap> Held { get; } = [];
+
+    /// <summary>
+    /// Sizes the file's reserve for a small state that has grown, because its first checkpoint may be far off. Returns whether
+    /// <see cref="PageStore.MaintainFile"/> should be called to preallocate that reserve.
+    /// </summary>
+    public bool TryRaiseReserve(long pages)
+    {
+        const long StepPages = (1 << 20) / PageStore.PageSize;
+        const long MaxPages = (64 << 20) / PageStore.PageSize; // A larger state has checkpoints, which renew the reserve.
+        if (pages > MaxPages || pages < LivePages + StepPages)
+            return false;
+        LivePages = pages;
+        return true;
+    }
 }

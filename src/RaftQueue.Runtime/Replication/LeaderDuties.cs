@@ -28,6 +28,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     // write one.
     private const int PauseFactor = 2;
     private const int MaxPinnedSegments = 4;
+    private const int MinFreedPages = 256;
     private const int UrgentPinnedSegments = 8;
     private const long MaxWorkMicroseconds = 2_500_000;
     private const long MinWorkMicroseconds = 1_000_000;
@@ -43,6 +44,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     private LogIndex _checkpointIndex;
     private long _correctedAt;
     private long _checkpointAt;
+    private (long Older, long Newest) _checkpointPages = (long.MaxValue, long.MaxValue); // the size of their states, if known
     private long _workSeenAt;
     private long _workSeen;
     private long _yieldAt;
@@ -55,6 +57,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
     public void TermStarted(long nowMicroseconds)
     {
         _tickIndex = _settingsIndex = _checkpointIndex = LogIndex.Zero;
+        _checkpointPages = (long.MaxValue, long.MaxValue);
         _history.TermStarted();
         _schedules.TermStarted();
         _outbox.TermStarted();
@@ -111,6 +114,7 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         if (_checkpointIndex <= link.AppliedIndex && CheckpointIsDue(nowMicroseconds))
         {
             _checkpointAt = nowMicroseconds;
+            _checkpointPages = (_checkpointPages.Newest, applied.Pages.AllocatedPages);
             replica.SkipsCheckpoint.Clear();
             _checkpointIndex = replica.Raft.LastIndex.Next;
             replica.Proposals.AddOwn(CommandType.Checkpoint, CommandBodies.Empty);
@@ -231,6 +235,10 @@ internal sealed class LeaderDuties(ShardReplica replica, NodeShared node)
         // checkpoint frees.
         bool isAnyFull = node.IsDiskFull || replica.Raft.IsAnyFull;
         if (pinned > (isAnyFull ? 1 : MaxPinnedSegments))
+            return true;
+        // Deleted jobs keep their space until both retained checkpoints have been replaced.
+        long freedPages = Math.Max(_checkpointPages.Older, _checkpointPages.Newest) - replica.Link.Applied.Pages.AllocatedPages;
+        if (isAnyFull && freedPages >= MinFreedPages)
             return true;
         return replica.LogBytesSinceCheckpoint > node.Options.CheckpointLogMiB * 1024L * 1024
             || IsReplayExpensive(nowMicroseconds, isAnyFull)

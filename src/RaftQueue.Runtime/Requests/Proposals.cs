@@ -26,7 +26,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     private const long EntriesPerCommitTime = 32;
 
     private const long MaxBatchBytes = 64 * 1024;
-    private const int LargeExtendBytes = 64 * 1024; // more than the largest batch of plain extensions
+    private const int LargeWriteBytes = 64 * 1024; // more than the largest batch of plain acks or extensions
 
     /// <summary>The number of waiting commands above which new work from other nodes is rejected.</summary>
     public const int MaxWaitingCommands = 65_536;
@@ -173,7 +173,7 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
             return;
         DropRejected();
         RaftNode raft = replica.Raft;
-        int deferred = ReserveGuard.AwaitsCheckpoint(node.Wal, replica.Shard) ? DeferStateWrites() : 0;
+        int deferred = ReserveGuard.AwaitsCheckpoint(node.Wal, replica.Shard) ? DeferLargeWrites() : 0;
         int next = deferred;
         while (next < _waiting.Count && raft.AcceptsCommands)
         {
@@ -202,12 +202,19 @@ internal sealed class Proposals(ShardReplica replica, NodeShared node)
     }
 
     /// <summary>
-    /// Moves large extends to the front of the list, where they keep waiting, and returns their number. A running job can store
-    /// any number of states, which would leave no room in the log for the checkpoints that free it, or for acks and purges.
+    /// Moves the large writes of workers to the front of the list, where they keep waiting, and returns their number. Results and
+    /// resume states would otherwise leave no room in the log for the checkpoints that free it, or for a purge.
     /// </summary>
-    private int DeferStateWrites()
+    private int DeferLargeWrites()
     {
-        Predicate<WaitingCommand> isLarge = static command => command is { Type: CommandType.Extend, Size: > LargeExtendBytes };
+        Predicate<WaitingCommand> isLarge = static command =>
+            command.Size > LargeWriteBytes
+            && command.Type
+                is CommandType.Ack
+                    or CommandType.Nack
+                    or CommandType.Extend
+                    or CommandType.Release
+                    or CommandType.Reschedule;
         List<WaitingCommand> deferred = _waiting.FindAll(isLarge);
         _waiting.RemoveAll(isLarge);
         _waiting.InsertRange(0, deferred);

@@ -43,6 +43,59 @@ public sealed class ReserveGuardTests
         CommandOutcome Lease() => cluster.Await(cluster.LeaseAsync(cluster[nodes], "work", 1, waitMs: 0), "a lease");
     }
 
+    /// <summary>The segments have the size of an embedded node's, so the results exceed the log's whole reserve.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void ManyLargeResultsAtOnceLeaveRoomForAPurge(int nodes)
+    {
+        using var cluster = new SimulatedCluster(nodes, 1, seed: 44, options => options with { WalSegmentBytes = 4 << 20 });
+        cluster.StartAll();
+        cluster.AwaitLeader();
+        string large = new('1', 900_000);
+        for (int i = 0; i < 25; i++)
+            cluster.Enqueue(cluster[1], "work", i < 20 ? "1" : large);
+        var grants = TestCommands.Grants(cluster.Await(cluster.LeaseAsync(cluster[1], "work", 20, waitMs: 0), "the leases"));
+        cluster.RunFor(2_000);
+        foreach (SimulatedNode node in cluster.Nodes)
+            node.Disk.CapacityBytes = node.Disk.UsedBytes;
+
+        byte[] result = Encoding.UTF8.GetBytes(large);
+        List<Task<CommandOutcome>> acks = grants.ConvertAll(grant =>
+            Submit(CommandType.Ack, TestCommands.Ack(grant.Job, grant.Fence, result)).AsTask()
+        );
+        cluster.RunUntil(() => acks.TrueForAll(ack => ack.IsCompleted), "the acks have responses", 60_000, 100);
+        Assert.Equal(
+            OutcomeKind.Applied,
+            cluster.Await(Submit(CommandType.Purge, TestCommands.OfQueue("work"u8)), "a purge").Kind
+        );
+
+        ValueTask<CommandOutcome> Submit(CommandType type, byte[] body) =>
+            cluster[1].Node!.SubmitAsync(default(ShardId), type, body);
+    }
+
+    [Fact]
+    public void AnIdleNodeAcceptsJobsAgainAfterAPurge()
+    {
+        using var cluster = new SimulatedCluster(1, 1, seed: 45, options => options with { WalSegmentBytes = 4 << 20 });
+        cluster.StartAll();
+        cluster.AwaitLeader();
+        cluster[1].Disk.CapacityBytes = 80 << 20;
+        string large = new('1', 900_000);
+        while (cluster.Await(cluster.EnqueueAsync(cluster[1], "work", large), "an enqueue").Kind == OutcomeKind.Applied)
+            cluster.RunFor(200);
+        cluster.RunFor(10_000);
+        Assert.True(cluster[1].Node!.Status().IsDiskFull);
+
+        cluster.Await(
+            cluster[1].Node!.SubmitAsync(default(ShardId), CommandType.Purge, TestCommands.OfQueue("work"u8)),
+            "a purge"
+        );
+        cluster.RunFor(30_000);
+        Assert.False(cluster[1].Node!.Status().IsDiskFull);
+        cluster.Enqueue(cluster[1], "work", large);
+    }
+
     /// <summary>Only a checkpoint frees the log, and it needs both an entry in the log and space in its own file.</summary>
     [Theory]
     [InlineData(1, false)]

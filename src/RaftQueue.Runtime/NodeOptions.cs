@@ -126,6 +126,9 @@ public sealed record NodeOptions
 
     public long WalSegmentBytes { get; init; } = DefaultWalSegmentBytes;
 
+    /// <summary>The size of a shard's entries in flight. On a full disk, they must leave room in the last log segment.</summary>
+    public long MaxUncommittedBytes { get; init; } = DefaultWalSegmentBytes / 8;
+
     /// <summary>This node's peer address in <see cref="Members"/>, or empty for a joining node that is not listed.</summary>
     internal string PeerAdvertised => Members.FirstOrDefault(member => member.Id == NodeId)?.Peer ?? "";
 

@@ -164,8 +164,7 @@ internal sealed record NodeParts(
             SelfIncarnation = shared.Incarnation,
             Shard = shard,
             ElectionTimeoutMs = options.ElectionTimeoutMs,
-            // On a full disk, the entries in flight must leave room in the log's last segment (see ReserveGuard).
-            MaxUncommittedBytes = options.WalSegmentBytes / 8,
+            MaxUncommittedBytes = options.MaxUncommittedBytes,
             HeartbeatMs = options.HeartbeatMs,
         };
         raftOptions = raftOptions with { CommitNoticeMs = Math.Min(raftOptions.CommitNoticeMs, options.HeartbeatMs - 1) };

@@ -88,6 +88,7 @@ internal static class NodeStartup
             Shards = options.Shards,
             MaxClusterVersion = options.MaxClusterVersion,
             WalSegmentBytes = options.WalSegmentBytes,
+            MaxUncommittedBytes = options.WalSegmentBytes / 8,
             HeartbeatMs = options.HeartbeatMs,
             ElectionTimeoutMs = options.ElectionTimeoutMs,
             Durability = options.QuorumMemory ? Durability.QuorumMemory : Durability.QuorumFsync,

@@ -49,7 +49,7 @@ public sealed class ReserveGuardTests
     [InlineData(3)]
     public void ManyLargeResultsAtOnceLeaveRoomForAPurge(int nodes)
     {
-        using var cluster = new SimulatedCluster(nodes, 1, seed: 44, options => options with { WalSegmentBytes = 4 << 20 });
+        using var cluster = new SimulatedCluster(nodes, 1, seed: 44, AsEmbedded);
         cluster.StartAll();
         cluster.AwaitLeader();
         string large = new('1', 900_000);
@@ -77,7 +77,7 @@ public sealed class ReserveGuardTests
     [Fact]
     public void AnIdleNodeAcceptsJobsAgainAfterAPurge()
     {
-        using var cluster = new SimulatedCluster(1, 1, seed: 45, options => options with { WalSegmentBytes = 4 << 20 });
+        using var cluster = new SimulatedCluster(1, 1, seed: 45, AsEmbedded);
         cluster.StartAll();
         cluster.AwaitLeader();
         cluster[1].Disk.CapacityBytes = 80 << 20;
@@ -104,7 +104,7 @@ public sealed class ReserveGuardTests
     [InlineData(3, true)]
     public void ARunningJobKeepsStoringItsStateOnAFullDisk(int nodes, bool hasCheckpoint)
     {
-        using var cluster = new SimulatedCluster(nodes, 1, seed: 43, options => options with { WalSegmentBytes = 4 << 20 });
+        using var cluster = new SimulatedCluster(nodes, 1, seed: 43, AsEmbedded);
         cluster.StartAll();
         cluster.AwaitLeader();
         string large = new('1', 900_000);
@@ -134,4 +134,11 @@ public sealed class ReserveGuardTests
         void Apply(CommandType type, byte[] body) =>
             Assert.Equal(OutcomeKind.Applied, cluster.Await(cluster[1].Node!.SubmitAsync(job.Shard, type, body), $"{type}").Kind);
     }
+
+    private static NodeOptions AsEmbedded(NodeOptions options) =>
+        options with
+        {
+            WalSegmentBytes = 4 << 20,
+            MaxUncommittedBytes = 512 << 10,
+        };
 }

@@ -161,8 +161,11 @@ public sealed partial class JobModel
 
     private void GrantAhead(ModelQueue queue, ModelLease request, long until, ref int overdueBudget)
     {
-        while (request.HasRoom && LeasesLeft(queue) > 0 && PullAheadCandidates(queue, until).FirstOrDefault() is { } job)
+        // A request does not return to a job that it has skipped, even if it then ends the job that blocked that one.
+        (List<string?> skipped, (long, ulong) after) = ([], default);
+        while (request.HasRoom && LeasesLeft(queue) > 0 && JobsAhead(queue, until, skipped, after).FirstOrDefault() is { } job)
         {
+            after = skipped.Count > 0 ? (job.RunAt, job.Sequence) : default;
             if (IsExpiredOrClaimed(job, ref overdueBudget, out bool mayContinue))
             {
                 if (!mayContinue)

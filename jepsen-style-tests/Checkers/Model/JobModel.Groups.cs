@@ -146,10 +146,9 @@ public sealed partial class JobModel
         queue.AdmittedThroughGroup = null;
     }
 
-    private IEnumerable<ModelJob> PullAheadCandidates(ModelQueue queue, long until)
+    private IEnumerable<ModelJob> JobsAhead(ModelQueue queue, long until, List<string?> skipped, (long, ulong) after)
     {
-        var skipped = new List<string?>();
-        foreach ((long runAt, ulong sequence) in queue.Scheduled)
+        foreach ((long runAt, ulong sequence) in queue.Scheduled.SkipWhile(job => job.CompareTo(after) <= 0))
         {
             if (runAt > until || skipped.Count == MaxSkippedAhead)
                 yield break;

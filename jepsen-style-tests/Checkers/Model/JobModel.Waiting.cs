@@ -26,7 +26,7 @@ public sealed partial class JobModel
                     .Concat(
                         queue.Scheduled.TakeWhile(job => job.RunAt <= Now).Select(job => _jobs[job.Sequence]).Where(CouldStart)
                     )
-                    .Concat(PullAheadCandidates(queue, Now + pullAhead))
+                    .Concat(JobsAhead(queue, Now + pullAhead, skipped: [], after: default))
             )
             .FirstOrDefault(job => !IsClaimed(job) && !(job.DiesAt <= Now));
 }

@@ -18,9 +18,9 @@ internal sealed class ReserveGuard
     private long _minPagesWhileFull = long.MaxValue;
     private volatile bool _hasGrownTooMuch;
 
-    /// <summary>Returns whether the log's last segment is needed for the checkpoints that free the others. Thread-safe.</summary>
+    /// <summary>Returns whether the rest of the log is needed for the checkpoints that free its segments. Thread-safe.</summary>
     public static bool AwaitsCheckpoint(WriteAheadLog wal, ShardId shard) =>
-        wal.IsInLastSegment && wal.SegmentsPinnedBy(shard) > 1;
+        wal.IsNearlyExhausted && wal.SegmentsPinnedBy(shard) > 1;
 
     /// <summary>Returns whether the state or the log has grown too much since the disk became full. Thread-safe.</summary>
     public bool RejectsLeases(WriteAheadLog wal, ShardId shard) => _hasGrownTooMuch || AwaitsCheckpoint(wal, shard);

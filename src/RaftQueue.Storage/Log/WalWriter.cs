@@ -44,6 +44,13 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
     public LogActivity Activity { get; } = new();
 
+    /// <summary>Gets the free bytes of the newest segment as of the last write, or 0 before the first. Thread-safe.</summary>
+    public long BytesLeftInSegment
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
     public bool HasPending => _pending.Count > 0;
 
     public WalPosition SyncedTo { get; private set; } = log.End;
@@ -322,6 +329,7 @@ internal sealed class WalWriter(IClock clock, RecoveredLog log, ShardLog[] logs,
 
         _segmentHeader = null;
         _end = end;
+        BytesLeftInSegment = FreeBytes;
         NeedsMark = true;
         IsMarked = false;
         IdleSince = clock.MonotonicMicroseconds;

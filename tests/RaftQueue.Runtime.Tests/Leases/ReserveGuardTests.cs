@@ -75,6 +75,24 @@ public sealed class ReserveGuardTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
+    public void JobsAreLeasedWhileMostOfALargeLastSegmentIsFree()
+    {
+        using var cluster = new SimulatedCluster(1, 1, seed: 46, options => options with { WalSegmentBytes = 64 << 20 });
+        cluster.StartAll();
+        cluster.AwaitLeader();
+        cluster.Enqueue(cluster[1], "work", "1");
+        cluster.RunFor(30_000);
+        cluster[1].Disk.CapacityBytes = cluster[1].Disk.UsedBytes;
+
+        // Acks of an unknown job fill two segments and a little of the third, without growing the state.
+        byte[] ack = TestCommands.Ack(new JobId(1, default, 1), 1, Encoding.UTF8.GetBytes(new string('1', 1 << 20)));
+        for (int i = 0; i < 132; i++)
+            cluster.Await(cluster[1].Node!.SubmitAsync(default(ShardId), CommandType.Ack, ack.ToArray()), "an ack");
+        Assert.Equal(OutcomeKind.Applied, cluster.Await(cluster.LeaseAsync(cluster[1], "work", 1, waitMs: 0), "a lease").Kind);
+    }
+
+    [Fact]
     public void AnIdleNodeAcceptsJobsAgainAfterAPurge()
     {
         using var cluster = new SimulatedCluster(1, 1, seed: 45, AsEmbedded);

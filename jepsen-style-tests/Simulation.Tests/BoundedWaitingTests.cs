@@ -13,6 +13,7 @@ public sealed class BoundedWaitingTests
     [InlineData(346)] // A job that needs a slow rate and a concurrency limit.
     [InlineData(447)] // Reservations for one job after another, while it is another queue's turn.
     [InlineData(98173731079310)] // A queue that gets no offer, because every permit is reserved for another queue's job.
+    [InlineData(115000668462966)] // A reserved permit that was lent while the job's other permit was being fetched.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
 
     [Fact]

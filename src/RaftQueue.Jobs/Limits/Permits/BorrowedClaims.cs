@@ -28,7 +28,8 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
 
     /// <summary>
     /// Returns whether the claiming job lacks a permit that another shard could be withholding, of a limit that sorts before
-    /// <paramref name="name"/>.
+    /// <paramref name="name"/>. A permit is not lacking while its home shard is about to respond: a job would otherwise lose its
+    /// reserved permit whenever it fetches another.
     /// </summary>
     public bool LacksEarlierPermit(in PermitClaim claim, ReadOnlySpan<byte> name, long now)
     {
@@ -36,11 +37,26 @@ internal sealed class BorrowedClaims(ShardState state, LimitUses uses)
         {
             if (Compare(names.Current, name) >= 0 || uses.FreePermits(names.Current, now, claim.Sequence) > 0)
                 continue;
+            if (uses.Loans.AwaitsResponse(state.NumberOf(names.Current), now))
+                continue;
             if (uses.Loans.HasRemoteHome(names.Current) || uses.Read(names.Current, now).Unreported > 0)
                 return true;
         }
 
         return false;
+    }
+
+    /// <summary>Called when a home shard has no permit, so that the job's reserved permits can go to other shards.</summary>
+    public void NoteDenied(in PermitClaim claim, long now)
+    {
+        if (claim.UntilMs <= now || !claim.ReservesSlot)
+            return;
+        for (var names = new LimitNames(state.AllLimitsOf(state.Jobs.Load(claim.Slot))); names.MoveNext(); )
+        {
+            long limit = state.NumberOf(names.Current);
+            if (uses.TryFind(limit, out long slot))
+                uses.ScheduleCheck(limit, slot, now);
+        }
     }
 
     /// <summary>

@@ -137,6 +137,8 @@ internal sealed class PermitLoans(ShardState state, LimitUses uses, RecordSlab s
         state.Entry.Output.Permits.Add(new PermitEvent(PermitEventKind.Responded, limit));
         UseSpares(ref use);
         slab.Write(slot, use);
+        if (use.Spare == 0)
+            Claims.NoteDenied(use.Claim, now);
     }
 
     private void ApplyReport(long limit, long slot, scoped in LimitPermitCommand report, long now)

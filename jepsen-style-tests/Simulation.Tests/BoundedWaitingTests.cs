@@ -14,6 +14,7 @@ public sealed class BoundedWaitingTests
     [InlineData(447)] // Reservations for one job after another, while it is another queue's turn.
     [InlineData(98173731079310)] // A queue that gets no offer, because every permit is reserved for another queue's job.
     [InlineData(115000668462966)] // A reserved permit that was lent while the job's other permit was being fetched.
+    [InlineData(227209019029169)] // A backlog of a higher priority that reserves and uses every permit of a slow rate.
     public void NoJobStarves(ulong replay) => Assert.Null(WaitingProperty.FindFailure(replay));
 
     [Fact]
@@ -29,6 +30,28 @@ public sealed class BoundedWaitingTests
     {
         Exception starved = Assert.Throws<PropertyViolatedException>(() => Repeat(secondQueuesLimit: 1, kinds: [0, 2]));
         Assert.Contains("queue 1, priority 9, limits [1] had room", starved.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(9, 4, true)]
+    [InlineData(9, 40, false)]
+    [InlineData(0, 4, false)]
+    public void APermitMayStayIdleOnlyUntilAJobOfAHigherPriorityUsesIt(int priority, int startsPerUse, bool isAllowed)
+    {
+        var worker = new WaitingCase.Worker([0], Slots: 1, WaitMs: 0, PauseMs: 0, CarriesAcks: false);
+        WaitingCase.JobKind[] jobs = [new(0, 0, [0]), new(0, priority, [0, 1]), new(0, 0, [])];
+        WaitingCase.NamedLimit[] limits = [new(1, null), new(null, startsPerUse * 3_000)];
+        var checker = new WaitingChecker(new(1, 1, 3_000, limits, jobs, [worker], HasGroups: false));
+        Exception? violation = Record.Exception(() =>
+        {
+            for (int i = 0; i < 40; i++)
+            {
+                int kind = i % startsPerUse == 0 ? 1 : 2;
+                checker.Start(kind, worker, new HashSet<int>(), nowMs: i * 3_000);
+                checker.Finish(kind);
+            }
+        });
+        Assert.Equal(isAllowed ? null : typeof(PropertyViolatedException), violation?.GetType());
     }
 
     /// <summary>Checks a history in which a worker of two queues receives these kinds of jobs in turn.</summary>

@@ -39,7 +39,7 @@ internal sealed class WaitingChecker(WaitingCase waiting)
             CheckSeveralLimits(other, kind, nowMs);
         }
 
-        Reset(_inOrder, key => key.Kind == kind);
+        Reset(_inOrder, key => key.Kind == kind || UsesReservedPermit(started, waiting.Kinds[key.Kind]));
         Reset(_inTurns, key => key.Queue == started.Queue && started.Limits.Contains(key.Limit));
         Reset(_byFewerLimits, _ => started.Limits.Length > 1);
         _sequences[kind] += waiting.Kinds.Length;
@@ -98,6 +98,16 @@ internal sealed class WaitingChecker(WaitingCase waiting)
         int passes = job.Limits.Min(limit => _byFewerLimits.GetValueOrDefault((kind, limit)).Count);
         Require.That(passes <= MaxPasses, $"P7: {job} waited while younger jobs used each of their limits {passes} times");
     }
+
+    /// <summary>
+    /// A permit that waits for the other permits of a job of a higher priority is not free. Workers learn that only when the job
+    /// starts, so passes still count against a reservation that is never used.
+    /// </summary>
+    private bool UsesReservedPermit(WaitingCase.JobKind started, WaitingCase.JobKind job) =>
+        started.Limits.Length > 1
+        && started.Queue == job.Queue
+        && started.Priority > job.Priority
+        && started.Limits.Intersect(job.Limits).Any(limit => waiting.Limits[limit].Concurrency is null or 1);
 
     private bool IsContended(int limit) =>
         !(waiting.Limits[limit].Concurrency >= 100) && waiting.Kinds.Count(kind => kind.Limits.Contains(limit)) > 1;

@@ -7,13 +7,9 @@ internal sealed partial class ResumableRun
     private volatile bool _hasReturned;
     private volatile bool _hasFailed;
     private bool _isShownToMiddleware;
-    private JobOutcome? _loserFailure;
 
     /// <summary>Whether the handler has ended with an error that leaves no attempts for its pending steps.</summary>
     public bool HasFailedPermanently { get; private set; }
-
-    /// <summary>Whether the run was decided by a step that failed after the handler had reached a wait or sleep.</summary>
-    public bool HasOnlyLoserFailed => _outcome is not null && ReferenceEquals(_outcome, _loserFailure);
 
     /// <summary>Whether the handler has ended for the caller. The losers of a race may still run their inner steps.</summary>
     private bool IsCallerClosed => _hasFailed || (_hasReturned && (Scope == _handlerScope || Scope.IsInterrupted));
@@ -51,23 +47,11 @@ internal sealed partial class ResumableRun
         }
     }
 
-    /// <summary>Ends the run at a step's error that is not final, unless the handler has ended without that step.</summary>
-    public Exception FailAttempt(string name, Exception error)
-    {
-        if (_hasReturned || _hasFailed)
-            return Interrupt(new JobInterruptedException($"Step \"{name}\" failed after the handler had ended."));
-        JobOutcome failure = StepFailures.Retry(name, error);
-        if (_outcome is null && Waits.IsPreparingSince(_handlerScope, time: 0) && _handlerScope.FindUnawaitedStep() is null)
-            _loserFailure = failure;
-        return End(failure);
-    }
-
-    /// <summary>Lets a suspension replace a loser's failure. A later run calls that step again. Requires the lock.</summary>
-    public void DiscardLoserFailure()
-    {
-        if (HasOnlyLoserFailed)
-            _outcome = null;
-    }
+    /// <summary>Ends the run at a step's error that is not final, unless the handler has already failed.</summary>
+    public Exception FailAttempt(string name, Exception error) =>
+        _hasFailed
+            ? Interrupt(new JobInterruptedException($"Step \"{name}\" failed after the handler had ended."))
+            : End(StepFailures.Retry(name, error));
 
     /// <summary>Unwinds the handler if it must not begin further work.</summary>
     public void ThrowIfEnding()

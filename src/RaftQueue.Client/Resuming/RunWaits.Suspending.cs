@@ -107,8 +107,7 @@ internal sealed partial class RunWaits
     {
         lock (run.Lock)
         {
-            if (!run.HasOnlyLoserFailed)
-                run.ThrowIfDecided();
+            run.ThrowIfDecided();
             if ((run.Scope.FindUnawaitedStep()?.Key ?? _preparing.Find(each => each != call)?.Key) is { } other)
                 throw RejectConcurrent(call, other);
             _draining = call;

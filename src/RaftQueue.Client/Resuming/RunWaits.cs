@@ -72,7 +72,6 @@ internal sealed partial class RunWaits(ResumableRun run)
             await DrainAsync(call).ConfigureAwait(false);
             lock (run.Lock)
             {
-                run.DiscardLoserFailure();
                 (ResumeDocument document, long nowMs) = (run.Document, run.ClusterTimeMs);
                 if (isNew)
                     document = document with { Sleeps = document.Sleeps.With(name, nowMs + durationMs) };
@@ -133,9 +132,6 @@ internal sealed partial class RunWaits(ResumableRun run)
             await DrainAsync(call).ConfigureAwait(false);
         lock (run.Lock)
         {
-            // An event yields to the failure, because the failed step may be the one that triggers it.
-            if (children is { Length: > 0 })
-                run.DiscardLoserFailure();
             run.ThrowIfDecided();
             if (wait.DependsOn.Count == 0)
             {

@@ -34,21 +34,6 @@ public sealed class RaceTests : ResumingFixture
     }
 
     [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 2)]
-    public async Task ALosersErrorYieldsToAReturnOrAWaitForChildren(bool waits, int runs)
-    {
-        await RunAsync(async () =>
-        {
-            Assert.Equal("fast", await RaceAsync(() => Runs == 1 ? throw new IOException() : Task.CompletedTask));
-            if (waits)
-                await Wait("w");
-        });
-        AssertSucceeded();
-        Assert.Equal(runs, Runs);
-    }
-
-    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task ALosingBranchDoesNotContinuePastAReturnOrAWait(bool waits)

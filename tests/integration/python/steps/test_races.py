@@ -64,7 +64,6 @@ class RaceTests(StepCase):
     async def test_a_return_waits_for_the_loser_but_ends_its_branch(self):
         for handler in [
             lambda job: self.quotes(job, has_next=True),
-            lambda job: self.quotes(job, OSError()),
             lambda job: job.step_async("outer", self.quotes, job, has_next=True),
         ]:
             self.assertEqual("fast", await self.result(await self.begin(handler)))

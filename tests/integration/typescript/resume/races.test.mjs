@@ -4,7 +4,7 @@ import { describe, test } from "node:test";
 import { PermanentError } from "raftqueue";
 import { testJob } from "raftqueue/testing";
 import { assertRejected, gate } from "../support.mjs";
-import { failing, nothing, runToEnd, timelineOf } from "./effects.mjs";
+import { failing, nothing, runToEnd } from "./effects.mjs";
 
 /** The step "slow" runs `body` once "fast" has won, and its branch then continues with `next`. */
 function race(step, body = () => "slow", next) {
@@ -37,17 +37,6 @@ describe("a race", { concurrency: true }, () => {
     assert.deepEqual(winners, ["a3", "a3"]);
   });
 
-  test("sleeps although the loser fails, and calls it again later", async (t) => {
-    const body = failing(new Error("down"), 1);
-    const { id } = await runToEnd(t, ({ step, sleep }) => race(step, body).then(() => sleep("s", 1)));
-    const expected = [
-      'Step "slow" failed after N ms: Error: down',
-      'Sleep "s" started for 1 ms',
-      'Step "slow" succeeded after N ms',
-    ];
-    assert.deepEqual((await timelineOf(id)).slice(1), expected);
-  });
-
   test("fails the attempt instead of waiting for an event if the loser fails", async (t) => {
     const codes = [];
     await runToEnd(t, async ({ step, createExternal, waitForEvent }) => {
@@ -57,11 +46,6 @@ describe("a race", { concurrency: true }, () => {
       await waitForEvent("w", id).catch(({ code }) => codes.push(code));
     });
     assert.deepEqual(codes, ["retrying"]);
-  });
-
-  test("only logs the error of a loser after the handler has returned", async (t) => {
-    const { id, result, attempt } = await runToEnd(t, ({ step }) => race(step, failing(new Error("down"))));
-    assert.deepEqual([result, attempt, (await timelineOf(id))[1]], ["fast", 1, 'Step "slow" failed after N ms: Error: down']);
   });
 
   test("finishes the loser but not its branch when the handler or an enclosing step returns", async (t) => {

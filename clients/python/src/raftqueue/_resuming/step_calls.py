@@ -114,7 +114,8 @@ class StepCalls:
         with control.transaction():
             self._failures.count_attempt(call)
             self._log(call, "failed", f": {summary_of(error)}")
-            if control.failed_step or self._suspension.outlasts_failures or (control.root.has_ended and not control.is_suspended):
+            has_handler_failed = control.root.has_ended and not (control.is_suspended or control.allows_inner_steps)
+            if control.failed_step or has_handler_failed:
                 self._warn(call, error)
             else:
                 control.failed_step = FailedStep(call.key.name, error)

@@ -32,11 +32,6 @@ class Suspension:
         self._control, self._names, self._failures = control, names, failures
         self._pending: tuple[Key, Any, Json, str] | None = None
 
-    @property
-    def outlasts_failures(self) -> bool:
-        """Whether the job is released even if an overtaken step fails. An event may depend on that step, so its wait is not."""
-        return self._pending is not None and (self._pending[0].kind == "sleep" or "then" in self._pending[2])
-
     def claim(self, key: Key) -> Scope:
         self.require_sequential(key)
         scope = self._names.claim(key)

@@ -20,10 +20,6 @@ interface Reason {
 /** Records why a run must end, so that catching the error does not change that. */
 export class Ending {
   isFinished = false;
-  /** Whether a sleep or a wait for children is about to end the run, even if an overtaken step fails. */
-  ignoresStepErrors = false;
-  /** Such a failure still decides the run if it stops the handler before the suspension does. */
-  #ignored: Reason | undefined;
   readonly #scopes: Scopes;
   readonly #stopping: AbortSignal;
   readonly #signal: AbortSignal;
@@ -64,16 +60,13 @@ export class Ending {
   }
 
   failHandler(error: unknown): void {
-    this.#reason ??= this.#ignored ?? { error, source: "handler", control: new JobInterruptedError("ended") };
+    this.#reason ??= { error, source: "handler", control: new JobInterruptedError("ended") };
   }
 
-  /** Fails the attempt with an error that is not final, unless the handler has ended. Returns the error for the step's caller. */
+  /** Fails the attempt with an error that is not final. Returns the error for the step's caller. */
   failStep(step: string, error: unknown): unknown {
-    if (this.#scopes.handler.hasEnded) return this.interrupt(new JobInterruptedError("ended"));
     const control = new JobInterruptedError("retrying", { cause: error });
-    const reason: Reason = { error, source: "step", step, control };
-    if (this.ignoresStepErrors && !this.hasBegun) return this.interrupt((this.#ignored ??= reason).control);
-    if (!this.#hasFailed) this.#reason = reason;
+    if (!this.#hasFailed) this.#reason = { error, source: "step", step, control };
     return this.interrupt();
   }
 

@@ -29,8 +29,6 @@ export class Resumption {
   readonly gate: Gate;
   /** The wait or sleep that ends the run, until the handler can see that. A call in the meantime is concurrent with it. */
   suspending: Key | undefined;
-  /** The digest that a replayed wait is computing, during which the handler has not caught up with the last run. */
-  pendingDigest: Promise<unknown> | undefined;
 
   constructor(
     readonly inputs: RunInputs,

@@ -160,12 +160,9 @@ class StepAttempt {
     }
     if (attempts !== Infinity) this.#run.change(() => state.set("attempts", this.#name, attempt));
     this.#log("failed", summary);
-    // The handler may not have called the other steps of its Promise.all yet, or may still be replaying its way to a sleep.
-    do {
-      await this.#run.pendingDigest;
-      await nextTurn();
-      await this.#run.gate.afterReplays();
-    } while (this.#run.pendingDigest);
+    // The handler may not have called the other steps of its Promise.all yet.
+    await nextTurn();
+    await this.#run.gate.afterReplays();
     throw ending.failStep(this.#name, error);
   }
 

@@ -53,7 +53,7 @@ export class Suspension {
     if (storedEnd === undefined && durationMs <= 0) return;
     if (storedEnd !== undefined && (!clusterNow || storedEnd <= clusterNow())) return run.replayWait();
     // A test job continues in the same run, which a failed step has interrupted.
-    if (!clusterNow) return this.#alone(key, false, async () => run.recordBranch(() => run.failures.markContinued()));
+    if (!clusterNow) return this.#alone(key, async () => run.recordBranch(() => run.failures.markContinued()));
     const end = storedEnd ?? clusterNow() + Math.ceil(durationMs);
     return this.suspend(key, async () => (state) => {
       state.set("sleeps", name, end);
@@ -63,9 +63,8 @@ export class Suspension {
     });
   }
 
-  /** A wait for an event yields to the error of an overtaken step, which may be the step that triggers the event. */
-  async suspend(key: Key, plan: () => Promise<Start>, isEvent = false): Promise<never> {
-    await this.#alone(key, !isEvent, async () => {
+  async suspend(key: Key, plan: () => Promise<Start>): Promise<never> {
+    await this.#alone(key, async () => {
       const start = await plan();
       this.requireActive();
       this.#start = start;
@@ -75,13 +74,12 @@ export class Suspension {
   }
 
   /** Runs `action` once the overtaken steps have ended, and rejects the job if anything else is concurrent with it. */
-  async #alone(key: Key, ignoresStepErrors: boolean, action: () => Promise<void>): Promise<void> {
+  async #alone(key: Key, action: () => Promise<void>): Promise<void> {
     const run = this.#run;
     const { handler } = run.scopes;
     const concurrent = handler.unfinished ?? run.suspending;
     if (concurrent) throw run.rejectConcurrent(concurrent, key);
     run.suspending = key;
-    run.ending.ignoresStepErrors = ignoresStepErrors;
     try {
       await handler.awaitSteps();
       this.requireActive();
@@ -90,7 +88,6 @@ export class Suspension {
       await nextTurn();
     } finally {
       run.suspending = undefined;
-      run.ending.ignoresStepErrors = false;
     }
     this.requireActive();
   }

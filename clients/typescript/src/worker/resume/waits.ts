@@ -59,9 +59,7 @@ export class Waits {
     const encoded: EncodedChild[] = ending.orFail(() => jobs.map((job) => encodeFollowUp(job.queue, job)));
     const digest = isFunction ? undefined : digestOf(encoded);
     if (range) {
-      this.#run.pendingDigest = digest;
-      if (range.digest === (await digest!.finally(() => (this.#run.pendingDigest = undefined))))
-        return this.#outcomes(key, range);
+      if (range.digest === (await digest)) return this.#outcomes(key, range);
       throw ending.reject(`The jobs of ${describeKey(key)} differ from those of an earlier run.`, USE_FUNCTION);
     }
     if (jobs.length === 0) {
@@ -80,7 +78,7 @@ export class Waits {
 
   async forEvent(name: string, id: string): Promise<Dependency> {
     const { key, range, followUps } = this.#claim(name);
-    if (!range) return this.#suspend(key, 1, followUps, async () => ({ dependsOn: [id], onDependencyFailure: "run" }), true);
+    if (!range) return this.#suspend(key, 1, followUps, async () => ({ dependsOn: [id], onDependencyFailure: "run" }));
     const dependencies = await this.#load(key, range);
     if (dependencies.length !== 1 || dependencies[0]!.id !== id) {
       throw this.#run.ending.reject(
@@ -127,13 +125,7 @@ export class Waits {
     return list;
   }
 
-  async #suspend(
-    key: Key,
-    count: number,
-    followUps: number | undefined,
-    plan: () => Promise<Wait>,
-    isEvent = false,
-  ): Promise<never> {
+  async #suspend(key: Key, count: number, followUps: number | undefined, plan: () => Promise<Wait>): Promise<never> {
     this.#requireWithinLimits(key, count);
     const planStart = async (): Promise<Start> => {
       const { digest, children, ...fields } = await plan();
@@ -143,7 +135,7 @@ export class Waits {
         return { ...fields, then: children };
       };
     };
-    return this.#suspension.suspend(key, planStart, isEvent);
+    return this.#suspension.suspend(key, planStart);
   }
 
   #requireWithinLimits(key: Key, count: number): void {
